@@ -37,6 +37,7 @@ import "./scenarios/lifecycle/recovery_test.ts";
 import "./scenarios/lifecycle/request_counts_test.ts";
 import "./scenarios/lifecycle/retain_test.ts";
 import "./scenarios/lifecycle/update_test.ts";
+import "./scenarios/reporting/policies_test.ts";
 import "./scenarios/reporting/progress_test.ts";
 import "./scenarios/reporting/status_test.ts";
 import "./scenarios/reporting/telemetry_test.ts";

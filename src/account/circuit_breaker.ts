@@ -126,7 +126,8 @@ export class CircuitBreaker {
  */
 export function isExpected(object: ExternalDatabase): boolean {
   const { metadata, status } = object;
-  return !isObserveOnly(object) && status?.observeOnly !== true && status?.providerId !== undefined &&
+  return !isObserveOnly(object) && status?.internal?.observeOnly !== true &&
+    status?.providerId !== undefined &&
     status.endpoint !== undefined &&
     metadata.deletionTimestamp === undefined;
 }

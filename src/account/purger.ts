@@ -218,7 +218,7 @@ export class Purger {
 function dependsOn(object: ExternalDatabase, { id, tags, databaseName }: Database): boolean {
   const { metadata, status = {} } = object;
   if (isTerminating(object) && !hasFinalizer(object)) return false;
-  if (status.providerId === id || status.repointingTo === id) return true;
+  if (status.providerId === id || status.internal?.repointingTo === id) return true;
   if (metadata.namespace !== tags[TAG.namespace]) return false;
   const spec = specOf(object);
   const sameName = (metadata.name === tags[TAG.crName] && ifExistsOf(object) !== "Create") ||

@@ -45,7 +45,7 @@ export class ActorStores implements Stores {
   ) {
     const now = this.receivedAt = env.clock.monotonic();
     this.resource = new ResourceStore(object);
-    this.cache = new ExternalStateCache(now, object.status?.copies);
+    this.cache = new ExternalStateCache(now, object.status?.observed?.related);
     this.log = new OperationLog(object);
     this.backoff = new Backoff(now);
     this.secrets = [new SecretStore(undefined, this.backoff)];

@@ -177,7 +177,7 @@ export const conditionSchema = z.object({
   message: z.string().max(32768).describe("Human-readable explanation of the status."),
 });
 
-/** Schema of an entry in `status.updateAttempts`. */
+/** Schema of an entry in `status.internal.updateAttempts`. */
 export const updateAttemptSchema = z.object({
   field: z.string().max(63).describe("The field being updated."),
   attempts: z.int32().min(0).describe("Number of updates sent for the desired value."),
@@ -210,17 +210,9 @@ const bindingSchema = z.object({
 /** What the status records about a connection Secret. */
 export type Binding = z.infer<typeof bindingSchema>;
 
-/** Schema of a resource's `status`. */
-export const statusSchema = z.object({
-  state: z.enum(["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"]).optional()
-    .describe("Lifecycle state of the resource."),
-  endpoint: z.string().max(1024).optional().describe("Address of the database, as host:port."),
-  providerId: z.string().max(253).optional().describe("ID of the database at the provider."),
+const internalStatusSchema = z.object({
   resourceUid: z.string().max(253).optional().describe(
     "UID of the resource that recorded providerId. Set as soon as provisioning starts, after which the class cannot change. It differs from metadata.uid after a restore from a backup.",
-  ),
-  identifier: z.string().max(253).optional().describe(
-    "Name of the database at the provider, such as the RDS DB instance identifier. If a blue/green switchover gives this name to another database, the resource switches to that database.",
   ),
   previousIdentifier: z.string().max(253).optional().describe(
     "The identifier before the database was last renamed.",
@@ -234,7 +226,35 @@ export const statusSchema = z.object({
   supersededProviderId: z.string().max(253).optional().describe(
     "Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.",
   ),
-  policies: z.object({
+  repointingTo: z.string().max(253).optional().describe(
+    "ID of the database that the resource is switching to after a change to spec.providerId.",
+  ),
+  server: z.string().max(64).optional().describe(
+    "Identity of the SQL server that was sent the create request. Set only until providerId is.",
+  ),
+  observeOnly: z.boolean().optional().describe(
+    "True if this resource has only observed the database and has never modified or tagged it.",
+  ),
+  deletingProviderId: z.string().max(253).optional().describe(
+    "ID of the database being deleted. Recorded before the delete request is sent.",
+  ),
+  provisioningFailures: z.int32().min(0).optional().describe(
+    "Number of consecutive databases that failed before becoming available.",
+  ),
+  recreateCount: z.int32().min(0).optional().describe(
+    "Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.",
+  ),
+  lastRecreateTime: z.string().meta({ format: "date-time" }).optional().describe(
+    "When the operator last started to recreate a missing database.",
+  ),
+  updateAttempts: z.array(updateAttemptSchema).max(32).meta({
+    "x-kubernetes-list-type": "map",
+    "x-kubernetes-list-map-keys": ["field"],
+  }).optional().describe("Updates that were sent to the provider and have not taken effect yet."),
+  lastHandledConfirmation: z.string().max(262144).optional().describe(
+    "Last handled value of the db.my.domain/confirm-absence annotation.",
+  ),
+  rememberedPolicies: z.object({
     deletionPolicy: z.enum(["Snapshot", "Retain"]).optional().describe(
       "The safest default for spec.deletionPolicy that the class has had. Does not apply to an adopted database.",
     ),
@@ -253,26 +273,44 @@ export const statusSchema = z.object({
   }).optional().describe(
     "Policies that the operator remembers, so that editing the class cannot weaken the protection of an existing database.",
   ),
-  repointingTo: z.string().max(253).optional().describe(
-    "ID of the database that the resource is switching to after a change to spec.providerId.",
+});
+
+/** Schema of a resource's `status`. */
+export const statusSchema = z.object({
+  state: z.enum(["Pending", "Creating", "Available", "Drifted", "Deleting", "Finalized"]).optional()
+    .describe("Lifecycle state of the resource."),
+  endpoint: z.string().max(1024).optional().describe("Address of the database, as host:port."),
+  providerId: z.string().max(253).optional().describe("ID of the database at the provider."),
+  identifier: z.string().max(253).optional().describe(
+    "Name of the database at the provider, such as the RDS DB instance identifier. If a blue/green switchover gives this name to another database, the resource switches to that database.",
+  ),
+  policies: z.object({
+    deletionPolicy: specSchema.shape.deletionPolicy.unwrap().describe(
+      "What deleting this resource does to the database.",
+    ),
+    recoveryWindow: z.string().max(32).optional().describe(
+      "How long a deletion can be undone. Set only if deletionPolicy is Delete and the provider can lock a database.",
+    ),
+    onMissing: specSchema.shape.onMissing.unwrap().describe(
+      "What happens if the database is deleted outside the operator.",
+    ),
+    driftPolicy: specSchema.shape.driftPolicy.unwrap().describe(
+      "What happens if the database differs from the spec.",
+    ),
+  }).optional().describe(
+    "The policies in effect, from the spec, the class and the origin of the database. Unset while the operator cannot determine them.",
   ),
   copy: copyStatusSchema.optional().describe(
     "The source and progress of the copy in spec.restoreFrom.database.",
   ),
-  copies: z.array(z.string().max(253)).max(10).optional().describe(
-    "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",
-  ),
   lostProviderId: z.string().max(253).optional().describe(
-    "ID of the last database that went missing and was replaced by a new one. See lastRecreateTime.",
+    "ID of the last database that went missing and was replaced by a new one.",
   ),
   providerState: z.string().max(253).optional().describe(
     "State of the database as reported by the provider.",
   ),
   account: z.string().max(1024).optional().describe(
     "ID of the provider account that holds the database.",
-  ),
-  server: z.string().max(64).optional().describe(
-    "Identity of the SQL server that was sent the create request. Set only until providerId is.",
   ),
   className: z.string().max(253).optional().describe(
     "The ExternalDatabaseClass that manages the database. Unset for the account configured by the operator's flags.",
@@ -281,23 +319,8 @@ export const statusSchema = z.object({
     "Sequence number of the current database, which increases each time it is recreated. Unset means 1.",
   ),
   adopted: z.boolean().optional().describe("True when the database was adopted rather than created."),
-  observeOnly: z.boolean().optional().describe(
-    "True if this resource has only observed the database and has never modified or tagged it.",
-  ),
   finalSnapshot: z.string().max(63).optional().describe(
     "Name of the final snapshot taken before the database is deleted.",
-  ),
-  deletingProviderId: z.string().max(253).optional().describe(
-    "ID of the database being deleted. Recorded before the delete request is sent.",
-  ),
-  provisioningFailures: z.int32().min(0).optional().describe(
-    "Number of consecutive databases that failed before becoming available.",
-  ),
-  recreateCount: z.int32().min(0).optional().describe(
-    "Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.",
-  ),
-  lastRecreateTime: z.string().meta({ format: "date-time" }).optional().describe(
-    "When the operator last started to recreate a missing database.",
   ),
   observedGeneration: z.int32().min(0).optional().describe(
     "The metadata.generation that the operator last reconciled, or 0 for a new resource.",
@@ -313,11 +336,10 @@ export const statusSchema = z.object({
     used: z.string().max(32).optional().describe(
       "Used storage as a quantity, such as 11Mi. It is rounded up, and updated when it changes by a tenth or crosses sizeGb. Set only for providers that do not enforce sizeGb.",
     ),
+    related: z.array(z.string().max(253)).max(10).optional().describe(
+      "IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.",
+    ),
   }).optional().describe("Properties of the database as last reported by the provider."),
-  updateAttempts: z.array(updateAttemptSchema).max(32).meta({
-    "x-kubernetes-list-type": "map",
-    "x-kubernetes-list-map-keys": ["field"],
-  }).optional().describe("Updates that were sent to the provider and have not taken effect yet."),
   binding: bindingSchema.optional().describe(
     "Reference to the connection Secret, following the Service Binding specification (servicebinding.io).",
   ),
@@ -331,14 +353,14 @@ export const statusSchema = z.object({
   lastHandledReconcile: z.string().max(262144).optional().describe(
     "Last handled value of the db.my.domain/reconcile annotation.",
   ),
-  lastHandledConfirmation: z.string().max(262144).optional().describe(
-    "Last handled value of the db.my.domain/confirm-absence annotation.",
-  ),
   conditions: z.array(conditionSchema).max(16).meta({
     "x-kubernetes-list-type": "map",
     "x-kubernetes-list-map-keys": ["type"],
   }).optional().describe(
     "Current conditions of the database. The dashboard explains each reason at /reasons. To wait for the database, use kubectl wait --for=condition=Ready.",
+  ),
+  internal: internalStatusSchema.optional().describe(
+    "The operator's bookkeeping. These fields are unstable and can change in any release. Do not edit them or depend on them.",
   ),
 });
 
@@ -346,6 +368,8 @@ export const statusSchema = z.object({
 export type ExternalDatabaseSpec = z.infer<typeof specSchema>;
 /** `status` of an ExternalDatabase. */
 export type ExternalDatabaseStatus = z.infer<typeof statusSchema>;
+/** `status.internal` of an ExternalDatabase. */
+export type InternalStatus = z.infer<typeof internalStatusSchema>;
 /** One condition in `status.conditions`. */
 export type Condition = z.infer<typeof conditionSchema>;
 /** The update attempts for one spec field. */

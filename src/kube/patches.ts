@@ -22,6 +22,8 @@ export function testUid(uid: string): JsonPatchOperation {
   return { op: "test", path: "/metadata/uid", value: uid };
 }
 
+type Fields = Readonly<Record<string, unknown>>;
+
 /** The parts of a resource that a patch can test. */
 type Resource = Pick<ExternalDatabase, "metadata" | "spec" | "status">;
 
@@ -33,16 +35,19 @@ type Resource = Pick<ExternalDatabase, "metadata" | "spec" | "status">;
 const OWNERSHIP_FIELDS = {
   metadata: ["deletionTimestamp"],
   spec: ["className", "providerId", "managementPolicy", "onMissing"],
-  status: ["providerId", "incarnation", "state", "deletingProviderId", "repointingTo"],
+  status: ["providerId", "incarnation", "state"],
+  internal: ["deletingProviderId", "repointingTo"],
 } as const;
 
 /** Tests that fields still have the values that `object` shows. A test for `null` matches an absent field. */
 function testFields(
   object: Resource,
-  section: keyof Resource,
+  section: keyof Resource | "internal",
   fields: readonly string[],
 ): JsonPatchOperation[] {
-  const values = object[section] as Readonly<Record<string, unknown>> | undefined;
+  const nested = section === "internal";
+  const values = (nested ? object.status?.internal : object[section]) as Fields | undefined;
+  if (nested && object.status && !values) return testFields(object, "status", ["internal"]);
   // A JSON patch cannot test a field whose parent is missing. In that case, require an unchanged
   // resourceVersion instead. An empty spec counts as missing, because the client decodes a missing spec as
   // `{}`.
@@ -52,13 +57,13 @@ function testFields(
   }
   return fields.map((field) => ({
     op: "test",
-    path: `/${section}/${field}`,
+    path: `${nested ? "/status" : ""}/${section}/${field}`,
     value: values?.[field] ?? null,
   }));
 }
 
 function testOwnership(object: Resource): JsonPatchOperation[] {
-  return (["metadata", "spec", "status"] as const).flatMap((section) =>
+  return (["metadata", "spec", "status", "internal"] as const).flatMap((section) =>
     testFields(object, section, OWNERSHIP_FIELDS[section])
   );
 }
@@ -126,11 +131,6 @@ export function testRecordedId(object: Resource): JsonPatchOperation[] {
   return object.status?.providerId === undefined ? [] : testFields(object, "status", ["providerId"]);
 }
 
-/** Status fields to set. `undefined` removes a field. */
-export type StatusChange = {
-  readonly [K in keyof ExternalDatabaseStatus]?: ExternalDatabaseStatus[K] | undefined;
-};
-
 /** Preconditions of a status patch, in addition to the UID. */
 export interface StatusGuard {
   /**
@@ -149,24 +149,24 @@ export interface StatusGuard {
 }
 
 /**
- * Returns a patch for the status subresource, or `undefined` if nothing would change. The patch never has to
+ * Returns a patch for the status subresource, or `undefined` if nothing would change. It sets only the fields that
+ * `change` or `change.internal` names, and removes those whose value is `undefined`. The patch never has to
  * create `/status` itself, because the CRD's default gives every resource a status.
  */
 export function patchStatus(
   object: Resource,
-  change: StatusChange,
+  change: ExternalDatabaseStatus,
   guard: StatusGuard = {},
 ): JsonPatchOperation[] | undefined {
-  const status = (object.status ?? {}) as Readonly<Record<string, unknown>>;
-  const writes: JsonPatchOperation[] = [];
-  for (const [field, value] of Object.entries(change)) {
-    const path = `/status/${escapePointer(field)}`;
-    if (value === undefined || value === null) {
-      if (status[field] !== undefined) writes.push({ op: "remove", path });
-    } else if (!equal(status[field], value)) {
-      writes.push({ op: "add", path, value });
-    }
+  const status = object.status ?? {};
+  const { internal = {}, ...fields } = change;
+  const internalWrites = setFields("/status/internal", status.internal ?? {}, internal);
+  if (internalWrites.length > 0 && status.internal === undefined) {
+    // Without the test, a delayed write could erase fields that were added in the meantime.
+    const path = "/status/internal";
+    internalWrites.unshift({ op: "test", path, value: null }, { op: "add", path, value: {} });
   }
+  const writes = [...setFields("/status", status, fields), ...internalWrites];
   if (writes.length === 0) return undefined;
   const guarded = (["providerId", "incarnation"] as const).filter((field) => guard[field] !== false);
   const changesOwnership = guarded.some((field) => field in change && change[field] !== status[field]);
@@ -180,10 +180,18 @@ export function patchStatus(
     ...testFields(
       object,
       "status",
-      status["copy"] && writes.some(({ path }) => path === "/status/copy") ? ["copy"] : [],
+      status.copy && writes.some(({ path }) => path === "/status/copy") ? ["copy"] : [],
     ),
     ...writes,
   ];
+}
+
+function setFields(parent: string, before: Fields, change: Fields): JsonPatchOperation[] {
+  return Object.entries(change).flatMap(([field, value]): JsonPatchOperation[] => {
+    if (equal(before[field], value ?? undefined)) return [];
+    const path = `${parent}/${escapePointer(field)}`;
+    return [value === undefined || value === null ? { op: "remove", path } : { op: "add", path, value }];
+  });
 }
 
 /**

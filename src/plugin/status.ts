@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { deletionEffect } from "../api/deletion_effect.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { alignColumns } from "../util/columns.ts";
 import { formatDuration } from "../util/format_duration.ts";
@@ -21,7 +22,7 @@ export async function status({ kubectl, name, clock, print }: Invocation): Promi
     table([header, ...rows]);
   };
   const database = await kubectl.database(name);
-  table(summary(database));
+  table([...summary(database), ["Deletion:", deletionEffect(database)]]);
   section(["USER", "ACCESS", "SECRET", "NEXT ROTATION"], userRows(database, clock.now()));
   section(["LAST SEEN", "TYPE", "REASON", "MESSAGE"], eventRows(await kubectl.events(database), clock.now()));
 }

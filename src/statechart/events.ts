@@ -77,7 +77,7 @@ export function classifyResource(ctx: Context): EventType | undefined {
   if (suspensionOf(ctx) !== undefined) return "resource.suspended";
   if (hasOpenAttempt(object)) return "resource.copying";
   if (isObserveOnly(object) || object.status?.providerId === undefined) return undefined;
-  return (object.status.repointingTo ?? repointTarget(object)) === undefined
+  return (object.status.internal?.repointingTo ?? repointTarget(object)) === undefined
     ? undefined
     : "resource.repointed";
 }

@@ -177,7 +177,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a purge ignores a resource that records the database": {
     file: "src/account/purger.ts",
-    edit: ["status.providerId === id || status.repointingTo === id", "false"],
+    edit: ["status.providerId === id || status.internal?.repointingTo === id", "false"],
     test: ["tests/simulation/recovery_oracles_test.ts", "a resource that records the database"],
   },
   "a purge ignores a waiting resource": {

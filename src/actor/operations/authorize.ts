@@ -159,9 +159,10 @@ async function taggedResource(
 /** Returns whether the resource named in a database's tags still owns that database, or is about to. */
 function mayOwn(resource: ExternalDatabase, database: Database): boolean {
   if (resource.metadata.deletionTimestamp !== undefined && !hasFinalizer(resource)) return false;
-  const { providerId, repointingTo } = resource.status ?? {};
+  const { providerId, internal } = resource.status ?? {};
   if (providerId === undefined) return !isRetained(database);
-  return providerId === database.id || repointingTo === database.id || isSuccessor(resource, database);
+  return providerId === database.id || internal?.repointingTo === database.id ||
+    isSuccessor(resource, database);
 }
 
 async function isSoleCandidate(

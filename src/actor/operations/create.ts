@@ -126,10 +126,10 @@ async function reportIfSlow(
   // writes.
   const isRetry = run.ctx.backoff.failures.create !== undefined;
   const { env, ctx: { object: { metadata: { namespace, name } } } } = run;
-  const publish = async (fields: { server?: string } = {}) => {
+  const publish = async (internal: { server?: string } = {}) => {
     const ctx = requireUnchanged(run);
     const writer = new StatusWriter({ ...run, ctx });
-    await (isRetry ? writer.patch(ctx.object, fields) : writer.publish(fields));
+    await (isRetry ? writer.patch(ctx.object, { internal }) : writer.publish({ internal }));
   };
   let writing: Promise<void> | undefined;
   const timer = env.clock.setTimeout(() => {

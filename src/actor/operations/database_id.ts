@@ -5,6 +5,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { mergeStatus } from "../../api/status.ts";
 import type { Database } from "../../providers/provider.ts";
 import { readiness } from "../../statechart/conditions/readiness.ts";
 import type { Context } from "../../statechart/context.ts";
@@ -110,18 +111,18 @@ export async function writeId(
   const takenBack = requestedId(object) === undefined && wasAdopted(object, database) &&
     TAG.provisioned in database.tags;
   const driftPolicy = takenBack ? object.class?.defaults?.driftPolicy ?? "Repair" : undefined;
-  const status: ExternalDatabaseStatus = {
-    ...object.status,
-    ...identityOf(ctx, database),
+  const status = mergeStatus(mergeStatus(object.status ?? {}, identityOf(ctx, database)), {
     providerId: database.id,
-    resourceUid: object.metadata.uid,
-    policies: { ...object.status?.policies, driftPolicy },
     incarnation: incarnationOf(object),
     account: account ?? object.status?.account,
     adopted: wasAdopted(object, database) || (isSuccessor(object, database) && isAdopted(object)) ||
       undefined,
-    observeOnly: (isObserveOnly(object) && database.tags[TAG.uid] !== object.metadata.uid) || undefined,
-  };
+    internal: {
+      resourceUid: object.metadata.uid,
+      rememberedPolicies: { ...object.status?.internal?.rememberedPolicies, driftPolicy },
+      observeOnly: (isObserveOnly(object) && database.tags[TAG.uid] !== object.metadata.uid) || undefined,
+    },
+  });
   const copies = copiesOf(database.id, (cache.lookup?.found ?? []).filter((d) => !belongsToOther(ctx, d)));
   const recorded = { ...ctx, object: { ...object, status }, cache: new ExternalStateCache(view.now, copies) };
   recorded.cache.put(observation, view.now);
@@ -170,7 +171,7 @@ async function verifySuccessor(run: OperationRun, id: string): Promise<Present> 
 function identityOf({ object, cache: { lookup } }: Context, database: Database): ExternalDatabaseStatus {
   const { id, identifier } = database;
   const { status = {} } = object;
-  if (id === status.providerId) return { identifier, previousIdentifier: status.identifier };
+  if (id === status.providerId) return { identifier, internal: { previousIdentifier: status.identifier } };
   const named = requestedId(object);
   // After a blue/green switchover, `spec.providerId` still names the old instance and must be ignored.
   // If the status has no ID to compare with, assume a switchover when both the database in the spec and
@@ -181,11 +182,13 @@ function identityOf({ object, cache: { lookup } }: Context, database: Database):
     : repointTarget(object) === undefined;
   return {
     identifier,
-    previousIdentifier: undefined,
-    supersededProviderId: switched && named !== id ? named : undefined,
-    repointingTo: undefined,
     endpoint: status.providerId === undefined || isSuccessor(object, database) ? status.endpoint : undefined,
     lostProviderId: status.lostProviderId === id ? undefined : status.lostProviderId,
+    internal: {
+      previousIdentifier: undefined,
+      supersededProviderId: switched && named !== id ? named : undefined,
+      repointingTo: undefined,
+    },
   };
 }
 
@@ -232,22 +235,23 @@ export async function clearId(run: OperationRun): Promise<void> {
     conditions: statusOf(ctx, run.report).conditions.filter(({ type }) => type !== "WithinQuota"),
     providerId: undefined,
     identifier: undefined,
-    previousIdentifier: undefined,
     adopted: undefined,
     endpoint: undefined,
     providerState: undefined,
-    deletingProviderId: undefined,
     finalSnapshot: undefined,
-    observeOnly: undefined,
     observed: undefined,
-    updateAttempts: undefined,
-    ...(failed && { provisioningFailures: (object.status?.provisioningFailures ?? 0) + 1 }),
-    ...(lost &&
-      {
+    ...(lost && { lostProviderId: lost }),
+    internal: {
+      previousIdentifier: undefined,
+      deletingProviderId: undefined,
+      observeOnly: undefined,
+      updateAttempts: undefined,
+      ...(failed && { provisioningFailures: (object.status?.internal?.provisioningFailures ?? 0) + 1 }),
+      ...(lost && {
         recreateCount: Math.min(recentRecreateCount(object.status, env.clock.now()) + 1, MAX_INT32),
         lastRecreateTime: timestamp(env.clock),
-        lostProviderId: lost,
       }),
+    },
   });
   // A provisioning failure already has its own Event.
   if (written === undefined || lost === undefined) return;

@@ -33,7 +33,7 @@ export function recordIntent(run: OperationRun): Promise<void> {
   const database = databaseOf(run.ctx);
   const finalSnapshot = isTerminating(object) ? snapshotOf(object, database) : undefined;
   return new StatusWriter(run).publish({
-    deletingProviderId: database.id,
+    internal: { deletingProviderId: database.id },
     ...(finalSnapshot && { finalSnapshot }),
   });
 }

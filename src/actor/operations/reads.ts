@@ -41,7 +41,7 @@ export async function observe(run: OperationRun): Promise<void> {
   const { uid: namespaceUid } = await authorizeNamespace(env, object, signal);
   const observation = await readTarget(run, observedId(object) ?? "", namespaceUid);
   // After a blue/green switchover, a name in `spec.providerId` belongs to the replacement. Resolve it again.
-  const { observeOnly, resolvedProviderId: resolved } = object.status ?? {};
+  const { observeOnly, resolvedProviderId: resolved } = object.status?.internal ?? {};
   const replaced = observation.kind === "absent" || observation.database.retiredFrom !== undefined;
   if (replaced && observeOnly && resolved !== undefined && resolved.name === specOf(object).providerId) {
     await readTarget(run, resolved.name, namespaceUid, resolved.id);
@@ -75,8 +75,8 @@ export async function confirm(run: OperationRun): Promise<void> {
  * restored it as the replacement, with other tags, so that a lookup does not find it.
  */
 export async function findNamesake(run: OperationRun): Promise<Database | undefined> {
-  const { providerId, identifier, previousIdentifier } = run.ctx.object.status ?? {};
-  for (const name of [identifier, previousIdentifier]) {
+  const { providerId, identifier, internal } = run.ctx.object.status ?? {};
+  for (const name of [identifier, internal?.previousIdentifier]) {
     const read = name === undefined ? undefined : await readById(run, name);
     if (read?.kind === "present" && read.database.id !== providerId && read.database.state !== "Deleting") {
       return run.stores.cache.namesake = read.database;

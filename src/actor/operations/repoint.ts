@@ -3,7 +3,7 @@
  * kept and tagged as retained.
  *
  * Every step is idempotent, so the operation resumes after a crash by running again. If the resource is
- * deleted during the switch, while `status.repointingTo` is set, both databases are kept.
+ * deleted during the switch, while `status.internal.repointingTo` is set, both databases are kept.
  *
  * @module
  */
@@ -35,12 +35,12 @@ import { retainTarget, setRetained } from "./retain.ts";
  */
 export function repoint(run: OperationRun): Promise<void> {
   const { env, ctx: { object } } = run;
-  const intent = object.status?.repointingTo;
+  const intent = object.status?.internal?.repointingTo;
   const target = repointTarget(object);
   const options: MutationOptions = {
     priority: "create",
     isWanted: (ctx) =>
-      ctx.object.status?.repointingTo === intent && repointTarget(ctx.object) === target &&
+      ctx.object.status?.internal?.repointingTo === intent && repointTarget(ctx.object) === target &&
       classLimit(ctx) === undefined,
   };
   if (target !== undefined && (intent ?? target) === target) {
@@ -49,7 +49,7 @@ export function repoint(run: OperationRun): Promise<void> {
   return guardedMutation(run, options, async (mutation) => {
     if (intent !== undefined) await retainTarget(mutation, intent);
     await setRetained(mutation, await readPrevious(mutation), false);
-    await new StatusWriter(run).patch(object, { repointingTo: undefined });
+    await new StatusWriter(run).patch(object, { internal: { repointingTo: undefined } });
   });
 }
 
@@ -65,8 +65,8 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
       } because it runs a different engine than spec.engine. Check spec.providerId`,
     );
   }
-  if (object.status?.repointingTo === undefined) {
-    return void await new StatusWriter(run).patch(object, { repointingTo: target });
+  if (object.status?.internal?.repointingTo === undefined) {
+    return void await new StatusWriter(run).patch(object, { internal: { repointingTo: target } });
   }
 
   await archiveCredentials(env, object, signal);

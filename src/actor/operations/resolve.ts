@@ -34,9 +34,12 @@ export async function readTarget(
     });
   }
   const resolvedProviderId = { name: target, id: database.id };
-  const written = await new StatusWriter(run).patch(object, { resolvedProviderId });
-  if (written !== undefined && written.status?.resolvedProviderId === undefined) {
-    throw new OperationError("rejected", "The CRD lacks status.resolvedProviderId. Apply the current CRDs");
+  const written = await new StatusWriter(run).patch(object, { internal: { resolvedProviderId } });
+  if (written !== undefined && written.status?.internal?.resolvedProviderId === undefined) {
+    throw new OperationError(
+      "rejected",
+      "The CRD lacks status.internal.resolvedProviderId. Apply the current CRDs",
+    );
   }
   throw new SupersededError("spec.providerId was resolved to an ID");
 }

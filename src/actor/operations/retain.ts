@@ -17,7 +17,7 @@ import { readById, readRecorded } from "../requests.ts";
  * too.
  */
 export function retain(run: OperationRun): Promise<void> {
-  const { providerId, repointingTo } = run.ctx.object.status ?? {};
+  const { providerId, internal: { repointingTo } = {} } = run.ctx.object.status ?? {};
   return guardedMutation(run, { priority: "urgent", isWanted: keepsDatabase }, async (mutation) => {
     if (repointingTo !== undefined) await retainTarget(mutation, repointingTo);
     const database = await readRecorded(run);

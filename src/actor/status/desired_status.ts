@@ -4,14 +4,19 @@
  * @module
  */
 import { ANNOTATION, TAG } from "../../api/constants.ts";
-import type { Condition, ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import type {
+  Condition,
+  ExternalDatabase,
+  ExternalDatabaseStatus,
+  InternalStatus,
+} from "../../api/schema.ts";
 import { MAX_USERS } from "../../api/users.ts";
 import { SETTING_FIELDS } from "../../api/settings.ts";
 import { type ConditionValue, oneLine } from "../../statechart/conditions/condition.ts";
 import { progressOf } from "../../statechart/conditions/progress.ts";
 import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
 import { type Context, forSecret } from "../../statechart/context.ts";
-import { policiesOf, rememberedPolicies } from "../../statechart/model/policies.ts";
+import { policiesInEffect, policiesOf, rememberedPolicies } from "../../statechart/model/policies.ts";
 import { quotaCondition, usageToReport } from "../../statechart/model/quota.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { grantedAccess } from "../../statechart/model/users.ts";
@@ -47,20 +52,23 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     synced: condition("Synced", report.synced, object),
   };
   const conditions = [main.ready, main.synced];
+  const internal: InternalStatus = { ...before.internal };
   const status: Draft = {
     ...before,
+    internal,
+    policies: publishedPolicies(ctx),
     state: report.state,
     observedGeneration: generation,
     conditions,
   };
-  if (before.providerId !== undefined) drop(status, "server");
+  if (before.providerId !== undefined) drop(internal, "server");
   if (database !== undefined && before.providerId === database.id) {
     // Publish details only of a database that the resource owns or is authorized to observe.
     const own = database.tags[TAG.uid] === object.metadata.uid;
     const shown = mayBeShown(ctx);
     if (own) {
-      drop(status, "observeOnly");
-      if (before.resourceUid !== undefined) status.resourceUid = object.metadata.uid;
+      drop(internal, "observeOnly");
+      if (internal.resourceUid !== undefined) internal.resourceUid = object.metadata.uid;
       if (database.identifier !== undefined) status.identifier ??= database.identifier;
     }
     if (shown) {
@@ -80,8 +88,8 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
       if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     }
     if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
-      drop(status, "provisioningFailures");
-      drop(status, "deletingProviderId");
+      drop(internal, "provisioningFailures");
+      drop(internal, "deletingProviderId");
       drop(status, "finalSnapshot");
     }
     // If the policy is no longer Snapshot, clear the snapshot name, unless the provider is already deleting
@@ -93,8 +101,8 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     const repair = specProblem(object) === undefined
       ? openAttempts(ctx.log.updateAttempts, desiredSpec(object), database)
       : ctx.log.updateAttempts;
-    if (repair.length > 0) status.updateAttempts = [...repair];
-    else drop(status, "updateAttempts");
+    if (repair.length > 0) internal.updateAttempts = [...repair];
+    else drop(internal, "updateAttempts");
   }
   if (database === undefined && before.providerId !== undefined) {
     const last = before.conditions?.find(({ type }) => type === "WithinQuota");
@@ -105,16 +113,19 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     conditions.push({ ...main[progress.cause], type: progress.type, status: "True" });
   }
   if (before.providerId !== undefined) {
-    const policies = rememberedPolicies(object, supportsRecovery(ctx.view));
-    if (policies !== undefined || before.policies !== undefined) status.policies = policies;
+    internal.rememberedPolicies = rememberedPolicies(object, supportsRecovery(ctx.view));
   }
-  if (ctx.cache.copies.length > 0 && before.providerId !== undefined) status.copies = [...ctx.cache.copies];
-  else drop(status, "copies");
+  if (ctx.cache.copies.length > 0 && before.providerId !== undefined) {
+    status.observed = { ...status.observed, related: [...ctx.cache.copies] };
+  } else if (status.observed?.related !== undefined) {
+    const { related: _, ...observed } = status.observed;
+    status.observed = observed;
+  }
   // After a blue/green switchover, `supersededProviderId` marks `spec.providerId` as outdated. Clear the mark
   // once the spec names the current database.
   const named = requestedId(object);
-  if (named !== undefined && named === before.providerId) drop(status, "supersededProviderId");
-  if (before.resolvedProviderId?.name !== specOf(object).providerId) drop(status, "resolvedProviderId");
+  if (named !== undefined && named === before.providerId) drop(internal, "supersededProviderId");
+  if (internal.resolvedProviderId?.name !== specOf(object).providerId) drop(internal, "resolvedProviderId");
 
   const binding = bindingStatus(ctx);
   if (binding !== undefined) status.binding = binding;
@@ -123,23 +134,35 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   if (bindings.length > 0) status.userBindings = bindings;
   else drop(status, "userBindings");
   // Record that provisioning has started, in case someone removes the finalizer. See `isNew`.
-  if (hasFinalizer(object) && before.providerId === undefined) status.resourceUid ??= object.metadata.uid;
+  if (hasFinalizer(object) && before.providerId === undefined) internal.resourceUid ??= object.metadata.uid;
   const className = before.className ?? pinnedClassName(object);
   if (className !== undefined && className !== "") status.className = className;
 
   // MassAbsence means that many databases seem to be missing at once, so this one may still exist. Clear
   // `deletingProviderId`, which marks a delete as started. Otherwise, a restarted operator would assume that
   // its own delete removed the database, and would remove the finalizer.
-  if (report.synced.reason === "MassAbsence") drop(status, "deletingProviderId");
+  if (report.synced.reason === "MassAbsence") drop(internal, "deletingProviderId");
   const asked = object.metadata.annotations?.[ANNOTATION.reconcile];
   if (asked !== undefined && isReconcileHandled(ctx)) status.lastHandledReconcile = asked;
   const confirmed = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
   // The confirm-absence annotation lets a user confirm that a missing database is really gone. Mark it as
   // handled once a database exists, so that the old value does not apply if a database goes missing later.
   if (confirmed !== undefined && (report.synced.status === "True" || isPresent(ctx, report))) {
-    status.lastHandledConfirmation = confirmed;
+    internal.lastHandledConfirmation = confirmed;
   }
   return status;
+}
+
+/**
+ * Returns `status.policies`. Without the class and the provider's defaults, only the values that were published
+ * for the current spec are known.
+ */
+function publishedPolicies({ object, view }: Context): Draft["policies"] {
+  const { metadata, status } = object;
+  if (view.provider !== undefined && view.class?.missing === undefined) {
+    return policiesInEffect(object, supportsRecovery(view));
+  }
+  return status?.observedGeneration === metadata.generation ? status.policies : undefined;
 }
 
 /** Returns the entries of `spec.users`, followed by those of removed users, which `revokeUsers` drops. */
@@ -155,7 +178,7 @@ function userBindings(ctx: Context): NonNullable<Draft["userBindings"]> {
 }
 
 /** Clears a field. Avoids `delete`, which makes V8 objects slower on this hot path. */
-function drop(status: Draft, field: Exclude<keyof Draft, "state" | "conditions">): void {
+function drop<T extends object>(status: Partial<T>, field: keyof T): void {
   if (status[field] !== undefined) status[field] = undefined;
 }
 
@@ -208,6 +231,8 @@ export function changedStatusFields(before: ExternalDatabaseStatus = {}, after: 
   for (const field in is) {
     const same = field === "conditions"
       ? conditionsEqual(before.conditions ?? [], after.conditions)
+      : field === "internal"
+      ? equal(before.internal ?? {}, after.internal ?? {})
       : equal(was[field], is[field]);
     if (!same) changed.push(field);
   }

@@ -91,7 +91,7 @@ function howRecorded(
   database: Database,
   created: boolean,
 ): keyof typeof RECORDED {
-  if (after.status?.observeOnly === true) return "Observing";
+  if (after.status?.internal?.observeOnly === true) return "Observing";
   if (wasAdopted(object, database)) return "Adopted";
   if (log.sent("adopt", database.id)) return "Recovered";
   return created ? "Created" : "Recorded";
@@ -100,7 +100,8 @@ function howRecorded(
 /** Emits Events for the problems and recoveries in a status change. */
 export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
   emitQuotaEvent(env, before, after);
-  const copies = after.status?.copies?.filter((id) => !before.status?.copies?.includes(id)) ?? [];
+  const copies =
+    after.status?.observed?.related?.filter((id) => !before.status?.observed?.related?.includes(id)) ?? [];
   if (copies.length > 0) {
     const note = `Other databases carry this resource's tags: ${
       quoteAll(copies)
@@ -226,7 +227,7 @@ function kept(cause: ReleaseCause, ctx: Context): boolean {
 /** Returns whether the resource has never been ready. A recreated database does not count as new. */
 function wasNeverReady(before: ExternalDatabase): boolean {
   const ready = condition(before, "Ready");
-  if (ready?.status === "True" || before.status?.recreateCount !== undefined) return false;
+  if (ready?.status === "True" || before.status?.internal?.recreateCount !== undefined) return false;
   const state = before.status?.state ?? "Pending";
   if (state === "Pending" || state === "Creating") return true;
   // The database is available but its initial password has not been applied.

@@ -4,6 +4,7 @@
  * @module
  */
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { mergeStatus } from "../../api/status.ts";
 import { patchStatus, type StatusGuard } from "../../kube/patches.ts";
 import type { Context } from "../../statechart/context.ts";
 import { equal } from "../../util/equal.ts";
@@ -28,16 +29,13 @@ export class StatusWriter {
   static isOutdated(ctx: Context, report: StateReport): boolean {
     if (report.synced.transient || ctx.resource.removed) return false;
     const status = statusOf(ctx, report);
-    const { lastWrite, object } = ctx.resource;
-    const pruned = lastWrite?.resourceVersion === object.metadata.resourceVersion
-      ? lastWrite.change
-      : undefined;
+    const { object, writtenStatus } = ctx.resource;
     const deletion = ctx.log.sent("delete");
     const endsSoon = deletion?.outcome === "accepted" && ctx.view.now - deletion.at < SHORT_DELETION_MS;
     return changedStatusFields(object.status, status).some((field) =>
       !endsSoon || field !== "providerState"
     ) &&
-      (pruned === undefined || changedStatusFields({ ...object.status, ...pruned }, status).length > 0);
+      (writtenStatus === object.status || changedStatusFields(writtenStatus, status).length > 0);
   }
 
   /** Writes the conditions of the current state, with any additional fields, and emits Events for what changed. */
@@ -45,7 +43,7 @@ export class StatusWriter {
     const { env, stores, ctx, report } = this.run;
     // If the resource came only from a list or watch, it may be stale. Test its resourceVersion, so that this
     // write cannot overwrite a newer status.
-    const written = await this.write(ctx.object, { ...statusOf(ctx, report), ...fields }, {
+    const written = await this.write(ctx.object, mergeStatus(statusOf(ctx, report), fields), {
       resourceVersion: !stores.resource.confirmed,
     });
     if (written !== undefined) emitStatusEvents(env, ctx.object, written);
@@ -74,14 +72,21 @@ export class StatusWriter {
     const written = await patchResource(this.run, "patchStatus", operations);
     // Remember the fields that the API server dropped, as it does with an older CRD, to avoid rewriting them
     // forever.
-    const before: Record<string, unknown> = object.status ?? {};
-    const stored: Record<string, unknown> = written?.status ?? {};
-    const pruned = Object.entries(change).filter(([field, value]) =>
-      !equal(before[field], value) && !equal(stored[field], value)
-    );
-    resource.lastWrite = written && pruned.length > 0
-      ? { change: Object.fromEntries(pruned), resourceVersion: written.metadata.resourceVersion }
-      : undefined;
+    const { internal = {}, ...fields } = change;
+    const pruned = unapplied(fields, object.status, written?.status);
+    const prunedInternal = unapplied(internal, object.status?.internal, written?.status?.internal);
+    resource.lastWrite = written && (pruned ?? prunedInternal) &&
+      { change: { ...pruned, internal: prunedInternal }, resourceVersion: written.metadata.resourceVersion };
     return written;
   }
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns the fields that a write tried to change and did not, or `undefined` if there are none. */
+function unapplied(change: Fields, before: Fields = {}, after: Fields = {}): Fields | undefined {
+  const entries = Object.entries(change).filter(([field, value]) =>
+    !equal(before[field], value) && !equal(after[field], value)
+  );
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }

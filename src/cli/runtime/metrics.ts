@@ -74,7 +74,7 @@ function* readActors(runners: Iterable<ActorRunner>, now: number): Iterable<Acto
     const reason = (overQuota && primary?.status === "True" ? quota : primary)?.reason || "Pending";
     const bytes = parseQuantity(status?.observed?.used);
     const isProvisioning = (state === "Pending" || state === "Creating") &&
-      status?.recreateCount === undefined &&
+      status?.internal?.recreateCount === undefined &&
       metadata.deletionTimestamp === undefined && reason !== "Paused" && !needsUserAction(reason);
     const age = isProvisioning ? (now - Date.parse(metadata.creationTimestamp ?? "")) / 1_000 : NaN;
     const replaced = replacementOf(runner);

@@ -176,7 +176,7 @@ export function isCreateOutcomeUnknown(ctx: Context): boolean {
 
 /** Provisioning failed too often. A spec edit or a reconcile request allows one more attempt. */
 export function hasExhaustedAttempts({ object, resource }: Context): boolean {
-  const { provisioningFailures = 0, providerId } = object.status ?? {};
-  return provisioningFailures + 1 >= MAX_PROVISIONING_FAILURES && !reconcileDue(object) &&
-    !isEdited(object) && !resource.hasWritten("deletingProviderId", providerId);
+  const { internal, providerId } = object.status ?? {};
+  return (internal?.provisioningFailures ?? 0) + 1 >= MAX_PROVISIONING_FAILURES && !reconcileDue(object) &&
+    !isEdited(object) && resource.writtenStatus?.internal?.deletingProviderId !== providerId;
 }

@@ -33,7 +33,7 @@ import { deletionSuspensionOf } from "../queries/suspension.ts";
 import { supportsRecovery } from "../view.ts";
 import { isNotFound, mayRecreate } from "./drift.ts";
 
-/** If writing `status.deletingProviderId` fails this many times, the database is deleted anyway. */
+/** If writing `status.internal.deletingProviderId` fails this many times, the database is deleted anyway. */
 const MAX_INTENT_ATTEMPTS = 3;
 
 /**
@@ -86,7 +86,7 @@ export function nothingToCleanUp(ctx: Context): boolean {
  * resource's UID tag yet.
  */
 export function isAdoptionUnfinished(ctx: Context): boolean {
-  const { observeOnly, repointingTo } = ctx.object.status ?? {};
+  const { observeOnly, repointingTo } = ctx.object.status?.internal ?? {};
   const database = presentDatabase(ctx);
   return observeOnly === true && repointingTo === undefined && database !== undefined &&
     ownership(ctx, database) === "foreign";
@@ -157,10 +157,10 @@ export function isProtected(ctx: Context): boolean {
 export function isIntentRecorded(ctx: Context): boolean {
   const { object, resource, backoff } = ctx;
   if (leftUnrecordedCreate(ctx)) return true; // The resource is gone, so it has no status to write to.
-  const recorded = resource.hasWritten("deletingProviderId", object.status?.providerId);
+  const recorded = resource.writtenStatus?.internal?.deletingProviderId === object.status?.providerId;
   if (!isTerminating(object)) return recorded;
   const snapshot = snapshotOf(object, databaseOf(ctx));
-  if (snapshot !== undefined && !resource.hasWritten("finalSnapshot", snapshot)) return false;
+  if (snapshot !== undefined && resource.writtenStatus?.finalSnapshot !== snapshot) return false;
   return recorded || (backoff.failures.recordIntent?.attempt ?? 0) >= MAX_INTENT_ATTEMPTS;
 }
 

@@ -162,7 +162,7 @@ export function mayFollowIdentifier(ctx: Context): boolean {
  * retained.
  */
 export function isSwitchingOver(ctx: Context): boolean {
-  return ctx.object.status?.repointingTo === undefined && hasIdentifierMoved(ctx) &&
+  return ctx.object.status?.internal?.repointingTo === undefined && hasIdentifierMoved(ctx) &&
     (needsLookup(ctx) || mayFollowIdentifier(ctx));
 }
 
@@ -180,5 +180,5 @@ export function isApplyingPassword(ctx: Context): boolean {
  * until the switch ends.
  */
 export function isRepointing({ object }: Context): boolean {
-  return object.status?.repointingTo !== undefined;
+  return object.status?.internal?.repointingTo !== undefined;
 }

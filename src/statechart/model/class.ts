@@ -33,7 +33,7 @@ export function classNameOf(object: ExternalDatabase, defaultClass: string | und
     const pinned = metadata.annotations?.[PINNED_CLASS];
     if (pinned !== undefined) return pinned;
     // A status that records the start but no class belongs to the account that the flags configure.
-    if (hasFinalizer(object) || status?.resourceUid !== undefined) return "";
+    if (hasFinalizer(object) || status?.internal?.resourceUid !== undefined) return "";
   }
   return requestedClass(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
 }
@@ -139,7 +139,7 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
   const { metadata, status } = object;
   const keeps = isObserveOnly(object) || metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
   // With a finalizer and no ID, a create may have been sent.
-  const ownsNothing = status?.providerId === undefined ? !hasFinalizer(object) : status.observeOnly;
+  const ownsNothing = status?.providerId === undefined ? !hasFinalizer(object) : status.internal?.observeOnly;
   if (keeps && ownsNothing && !adopting) return undefined;
   const policy = keeps
     ? "Retain"
@@ -201,7 +201,7 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
       instanceClasses.join(", ") || "its default"
     }. ${LIMIT_ADVICE}`;
   }
-  const { observeOnly, repointingTo } = object.status ?? {};
+  const { observeOnly, repointingTo } = object.status?.internal ?? {};
   const startsRepointing = repointTarget(object) !== undefined && repointingTo === undefined && !observeOnly;
   if (startsRepointing && allowed.deletionPolicies?.includes("Retain") === false) {
     return `Switching to spec.providerId would retain the current database, but ${classLabel} does not allow deletion policy "Retain". ${LIMIT_ADVICE}`;

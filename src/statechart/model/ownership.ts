@@ -40,7 +40,7 @@ export function isFromClass({ tags }: Database, clusterId: string, className: st
   return tags[TAG.cluster] === clusterId && (tags[TAG.className] ?? "") === className;
 }
 
-/** Maximum number of entries in `status.copies`. */
+/** Maximum number of entries in `status.observed.related`. */
 const MAX_REPORTED_COPIES = 10;
 
 /**
@@ -116,15 +116,15 @@ export function copiesOf(id: string, tagged: readonly Database[]): readonly stri
 export function isSuccessor({ metadata, status }: ExternalDatabase, database: Database): boolean {
   const { id, identifier, state, tags } = database;
   return identifier !== undefined && id !== status?.providerId && tags[TAG.uid] === metadata.uid &&
-    (identifier === status?.identifier || identifier === status?.previousIdentifier) &&
+    (identifier === status?.identifier || identifier === status?.internal?.previousIdentifier) &&
     state !== "Deleting" && !isRetained(database);
 }
 
 /** Returns `spec.providerId` if it asks the resource to switch from its current database to another one. */
 export function repointTarget(object: ExternalDatabase): string | undefined {
   const wanted = requestedId(object);
-  const { providerId: recorded, supersededProviderId } = object.status ?? {};
-  return recorded === undefined || wanted === recorded || wanted === supersededProviderId
+  const { providerId: recorded, internal } = object.status ?? {};
+  return recorded === undefined || wanted === recorded || wanted === internal?.supersededProviderId
     ? undefined
     : wanted;
 }
@@ -141,13 +141,13 @@ export function asksToAdopt(object: ExternalDatabase, id: string): boolean {
  * then take it from each other indefinitely.
  */
 export function mayReclaim({ metadata, status }: ExternalDatabase, { tags }: Database): boolean {
-  const restoredFromBackup = (status?.resourceUid ?? metadata.uid) !== metadata.uid;
-  return tags[TAG.uid] === undefined || status?.observeOnly === true || restoredFromBackup;
+  const restoredFromBackup = (status?.internal?.resourceUid ?? metadata.uid) !== metadata.uid;
+  return tags[TAG.uid] === undefined || status?.internal?.observeOnly === true || restoredFromBackup;
 }
 
 /** Returns whether the resource manages the database `id` in `account`, according to its status. */
 export function hasRecorded(object: ExternalDatabase, id: string, account: string | undefined): boolean {
   const { status } = object;
-  return status?.providerId === id && !status.observeOnly && hasFinalizer(object) &&
+  return status?.providerId === id && !status.internal?.observeOnly && hasFinalizer(object) &&
     (status.account ?? account) === account;
 }

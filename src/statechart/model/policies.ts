@@ -4,10 +4,16 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import type { ExternalDatabase, ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../api/schema.ts";
+import {
+  type ExternalDatabase,
+  type ExternalDatabaseSpec,
+  type ExternalDatabaseStatus,
+  type InternalStatus,
+  statusSchema,
+} from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
 import { recoveryWindowOf, requestedWindow } from "./recovery_window.ts";
-import { requestedId, specOf } from "./spec.ts";
+import { isManagementKnown, isObserveOnly, requestedId, specOf, specProblem } from "./spec.ts";
 
 /** The effective policies. Defaults depend on whether the database was created or adopted. */
 export interface Policies {
@@ -26,17 +32,38 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
   // Ignore the class's defaults for an adopted database, because they could delete its data.
   const inherited = adopted ? undefined : object.class?.defaults;
   return {
-    deletion: status?.repointingTo !== undefined
+    deletion: status?.internal?.repointingTo !== undefined
       ? "Retain"
       : spec.deletionPolicy ?? (adopted ? "Retain" : defaultDeletionPolicy(object)),
     drift: spec.driftPolicy ?? inherited?.driftPolicy ??
-      (adopted ? status?.policies?.driftPolicy ?? "Report" : "Repair"),
+      (adopted ? status?.internal?.rememberedPolicies?.driftPolicy ?? "Report" : "Repair"),
     missing: spec.providerId !== undefined
       ? "Report"
       // With `restoreFrom`, recreating would serve the snapshot's old data as current, so ignore the class
       // default.
       : spec.onMissing ?? (adopted || spec.restoreFrom ? "Report" : defaultOnMissing(object)),
   };
+}
+
+/**
+ * Returns `status.policies`, or `undefined` if the stored spec has a policy that this operator does not know.
+ * `recoverable` is whether the provider supports a recovery window.
+ */
+export function policiesInEffect(
+  object: ExternalDatabase,
+  recoverable: boolean,
+): ExternalDatabaseStatus["policies"] {
+  if (!isManagementKnown(object)) return undefined;
+  if (isObserveOnly(object)) return { deletionPolicy: "Retain", onMissing: "Report", driftPolicy: "Report" };
+  const { deletion, drift, missing } = policiesOf(object);
+  const policies = {
+    deletionPolicy: deletion,
+    ...(recoverable && deletion === "Delete" && { recoveryWindow: recoveryWindowOf(object) }),
+    onMissing: missing,
+    driftPolicy: drift,
+  };
+  // The API server would refuse the whole status because of one unknown value.
+  return specProblem(object) === undefined ? policies : statusSchema.shape.policies.safeParse(policies).data;
 }
 
 /**
@@ -69,14 +96,16 @@ const DELETION_POLICIES = ["Delete", "Snapshot", "Retain"] as const;
 /**
  * Returns the deletion policy for a resource that sets none and whose database the operator created.
  *
- * The default can change over time, so this takes the current default or `status.policies.deletionPolicy`,
+ * The default can change over time, so this takes the current default or the remembered one,
  * whichever keeps more data. If the class forbids that policy, the result is the next policy that keeps more
  * data and that the class allows.
  */
 function defaultDeletionPolicy({ class: inherited, status }: ExternalDatabase): Policies["deletion"] {
   const current = inherited?.defaults?.deletionPolicy ?? inherited?.providerDeletionPolicy ?? "Delete";
   const policy =
-    DELETION_POLICIES.findLast((each) => each === current || each === status?.policies?.deletionPolicy) ??
+    DELETION_POLICIES.findLast((each) =>
+      each === current || each === status?.internal?.rememberedPolicies?.deletionPolicy
+    ) ??
       current;
   const asSafe = DELETION_POLICIES.slice(DELETION_POLICIES.indexOf(policy));
   return asSafe.find((each) => inherited?.deletionPolicies?.includes(each)) ?? policy;
@@ -84,20 +113,21 @@ function defaultDeletionPolicy({ class: inherited, status }: ExternalDatabase): 
 
 /** Returns the `onMissing` policy for a resource that sets none and whose database the operator created. */
 function defaultOnMissing({ class: inherited, status }: ExternalDatabase): Policies["missing"] {
-  return status?.policies?.onMissing ?? inherited?.defaults?.onMissing ?? inherited?.providerOnMissing ??
+  return status?.internal?.rememberedPolicies?.onMissing ?? inherited?.defaults?.onMissing ??
+    inherited?.providerOnMissing ??
     "Recreate";
 }
 
 /**
- * Returns `status.policies` for a resource that has a database: the protection that a later edit of its class
- * must not take away. `recoverable` is whether the provider supports a recovery window.
+ * Returns the policies to remember for a resource that has a database: the protection that a later edit of its
+ * class must not take away. `recoverable` is whether the provider supports a recovery window.
  */
 export function rememberedPolicies(
   object: ExternalDatabase,
   recoverable: boolean,
-): ExternalDatabaseStatus["policies"] {
+): InternalStatus["rememberedPolicies"] {
   const deletion = defaultDeletionPolicy(object);
-  const policies = { ...object.status?.policies };
+  const policies = { ...object.status?.internal?.rememberedPolicies };
   if (deletion !== "Delete" && deletion !== object.class?.providerDeletionPolicy) {
     policies.deletionPolicy = deletion;
   }

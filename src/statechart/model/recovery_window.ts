@@ -29,7 +29,8 @@ export function recoveryWindowOf(object: ExternalDatabase): string {
   const wanted = requested ?? fallback;
   if (name === "") return wanted;
   const { min, max = longest(DEFAULT_MAX, fallback) } = allowed ?? {};
-  const { recoveryWindow: remembered, requestedRecoveryWindow } = object.status?.policies ?? {};
+  const { recoveryWindow: remembered, requestedRecoveryWindow } =
+    object.status?.internal?.rememberedPolicies ?? {};
   return longest(
     parseDuration(wanted) > parseDuration(max) ? max : wanted,
     min,

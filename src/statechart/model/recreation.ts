@@ -16,8 +16,8 @@ const RESET_AFTER_MS = 4 * 3_600_000;
 
 /** Returns the number of recent consecutive recreations. */
 export function recentRecreateCount(status: ExternalDatabaseStatus | undefined, wallNow: number): number {
-  const last = Date.parse(status?.lastRecreateTime ?? "");
-  return Number.isNaN(last) || wallNow - last > RESET_AFTER_MS ? 0 : status?.recreateCount ?? 0;
+  const last = Date.parse(status?.internal?.lastRecreateTime ?? "");
+  return Number.isNaN(last) || wallNow - last > RESET_AFTER_MS ? 0 : status?.internal?.recreateCount ?? 0;
 }
 
 /**
@@ -32,7 +32,7 @@ export function recreationWaitMs(ctx: Context): number {
   const changedSinceLoss = ctx.backoff.resetAt > ctx.cache.phaseSince;
   if (losses === 0 || changedSinceLoss || reconcileDue(ctx.object) || isEdited(ctx.object)) return 0;
   const wait = exponentialMs(RECREATION_WAIT, losses - 1);
-  const left = Date.parse(status?.lastRecreateTime ?? "") + wait - ctx.view.wallNow;
+  const left = Date.parse(status?.internal?.lastRecreateTime ?? "") + wait - ctx.view.wallNow;
   // Ignore a timestamp far in the future, which was written by an incorrect clock.
   return left > 2 * wait ? 0 : Math.max(left, 0);
 }

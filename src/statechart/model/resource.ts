@@ -15,14 +15,14 @@ export function hasFinalizer(object: ExternalDatabase): boolean {
  * Returns whether provisioning has not started, so that no create can have been sent and the class may change.
  *
  * Adding the finalizer starts provisioning. Users can remove the finalizer, so every later status repeats the
- * fact in `status.resourceUid`. Until then, the class annotation does, unless it was copied from another
+ * fact in `status.internal.resourceUid`. Until then, the class annotation does, unless it was copied from another
  * resource into a manifest that the operator has not seen yet.
  */
 export function isNew(object: ExternalDatabase): boolean {
-  const { resourceUid, providerId, className, incarnation, conditions } = object.status ?? {};
+  const { internal, providerId, className, incarnation, conditions } = object.status ?? {};
   const pinned = object.metadata.annotations?.[PINNED_CLASS] !== undefined && conditions !== undefined;
   return !hasFinalizer(object) && !pinned &&
-    (resourceUid ?? providerId ?? className ?? incarnation) === undefined;
+    (internal?.resourceUid ?? providerId ?? className ?? incarnation) === undefined;
 }
 
 /**
@@ -30,7 +30,7 @@ export function isNew(object: ExternalDatabase): boolean {
  * admission policy applies the same rule, and refuses to delete such a resource without the finalizer.
  */
 export function mayOwnDatabase({ status }: ExternalDatabase): boolean {
-  return (status?.providerId ?? status?.className) !== undefined && !status?.observeOnly;
+  return (status?.providerId ?? status?.className) !== undefined && !status?.internal?.observeOnly;
 }
 
 /**
@@ -44,7 +44,7 @@ export function reconcileDue(object: ExternalDatabase): boolean {
 /** Returns whether the confirm-absence annotation has a value that has not been handled yet. */
 export function userConfirmedAbsence(object: ExternalDatabase): boolean {
   const value = object.metadata.annotations?.[ANNOTATION.confirmAbsence];
-  return value !== undefined && value !== object.status?.lastHandledConfirmation;
+  return value !== undefined && value !== object.status?.internal?.lastHandledConfirmation;
 }
 
 /** Maximum value of a counter in the status. */

@@ -81,7 +81,7 @@ export function isManagementKnown(object: ExternalDatabase): boolean {
 /** Returns `spec.providerId`, or the ID to which it was resolved if it is a name. */
 export function requestedId(object: ExternalDatabase): string | undefined {
   const { providerId } = specOf(object);
-  const resolved = object.status?.resolvedProviderId;
+  const resolved = object.status?.internal?.resolvedProviderId;
   return providerId !== undefined && resolved?.name === providerId ? resolved.id : providerId;
 }
 
@@ -90,9 +90,9 @@ export function requestedId(object: ExternalDatabase): string | undefined {
  * that is the one. Otherwise, it is the database in `spec.providerId`.
  */
 export function observedId(object: ExternalDatabase): string | undefined {
-  const { providerId, observeOnly } = object.status ?? {};
+  const { providerId, internal } = object.status ?? {};
   const named = requestedId(object);
-  return observeOnly ? named ?? providerId : providerId ?? named;
+  return internal?.observeOnly ? named ?? providerId : providerId ?? named;
 }
 
 /** Returns whether the operator may create or update the resource's database. */

@@ -76,7 +76,7 @@ export function openAttempts(
   return [...pendingAttempts(attempts, change), ...running];
 }
 
-/** Returns a value as it is stored in `status.updateAttempts`, which holds at most 63 characters. */
+/** Returns a value as it is stored in `status.internal.updateAttempts`, which holds at most 63 characters. */
 function desiredText(value: unknown): string {
   const text = formatValue(value);
   return text.length <= 63 ? text : checksum(text).slice(0, 16);

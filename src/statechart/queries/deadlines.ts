@@ -110,6 +110,6 @@ export function updateSettlesAt({ log, view }: Context): number {
  * interrupted, returns the time after which the provider can no longer apply those tag requests.
  */
 export function repointingSettlesAt(ctx: Context): number {
-  if (ctx.object.status?.repointingTo === undefined) return -Infinity;
+  if (ctx.object.status?.internal?.repointingTo === undefined) return -Infinity;
   return Math.max(consistentAt(ctx), ctx.log.unknownUpdateAt + consistencyWindowMs(ctx.view));
 }

@@ -90,7 +90,7 @@ export function isDeleteRequested({ object: { status }, resource, log }: Context
   const id = status?.providerId;
   return id !== undefined &&
     (log.sent("delete", id) !== undefined ||
-      (resource.inheritedIntent === id && status?.deletingProviderId === id));
+      (resource.inheritedIntent === id && status?.internal?.deletingProviderId === id));
 }
 
 /**
@@ -161,7 +161,7 @@ export function hasIdentifierMoved(ctx: Context): boolean {
   if (owner !== "ours") return owner === "renamed";
   // An earlier rename may have been part of a blue/green switchover. Before deleting, check whether another
   // database took over the old name.
-  const unchecked = isTerminating(object) && object.status.previousIdentifier !== undefined &&
+  const unchecked = isTerminating(object) && object.status.internal?.previousIdentifier !== undefined &&
     cache.lookedUpAt < cache.readAt;
   return unchecked || successorOf(ctx) !== undefined;
 }

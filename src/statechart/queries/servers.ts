@@ -16,10 +16,10 @@ import { adoptionTarget } from "./discovery.ts";
 
 /** Returns the identity of the server that holds the database, or that was sent a create which may have succeeded. */
 function ownServer({ object, log }: Context): string | undefined {
-  const { providerId, server } = object.status ?? {};
+  const { providerId, internal } = object.status ?? {};
   if (isObserveOnly(object) && providerId !== observedId(object)) return undefined;
   if (providerId !== undefined) return serverOf(providerId);
-  return log.last(({ kind }) => kind === "create")?.outcome === "refused" ? undefined : server;
+  return log.last(({ kind }) => kind === "create")?.outcome === "refused" ? undefined : internal?.server;
 }
 
 /** Returns the servers that a search for the resource's database must reach, or `undefined` for all. */

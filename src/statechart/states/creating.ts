@@ -146,7 +146,7 @@ function replacing(ctx: Context): ConditionValue {
 }
 
 function failure(ctx: Context, advice: string): ConditionValue {
-  const count = (ctx.object.status?.provisioningFailures ?? 0) + 1;
+  const count = (ctx.object.status?.internal?.provisioningFailures ?? 0) + 1;
   return no(
     "ProvisioningFailed",
     `Provisioning of database ${quotedId(ctx)} failed (${count} in a row). ${advice}`,

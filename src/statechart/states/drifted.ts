@@ -231,7 +231,7 @@ export const Drifted: StateConfig = {
       dueAt: (ctx) =>
         classLimit(ctx)
           ? Infinity
-          : ctx.object.status?.repointingTo === repointTarget(ctx.object)
+          : ctx.object.status?.internal?.repointingTo === repointTarget(ctx.object)
           ? -Infinity
           : repointingSettlesAt(ctx),
       synced: (ctx) =>

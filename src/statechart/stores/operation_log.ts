@@ -67,7 +67,7 @@ export class OperationLog {
 
   constructor({ status }: ExternalDatabase) {
     this.account = status?.account;
-    this.updateAttempts = status?.updateAttempts ?? [];
+    this.updateAttempts = status?.internal?.updateAttempts ?? [];
   }
 
   /** Appends an entry. */

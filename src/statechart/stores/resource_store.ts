@@ -5,7 +5,7 @@
  */
 import { isOlder } from "../../api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
-import { equal } from "../../util/equal.ts";
+import { mergeStatus } from "../../api/status.ts";
 import { hasFinalizer, isNew, isTerminating } from "../model/resource.ts";
 import { inheritValidation } from "../model/spec.ts";
 
@@ -47,7 +47,7 @@ export class ResourceStore {
   idPublished: boolean;
   /**
    * ID of the database that an earlier operator process was about to delete, from
-   * `status.deletingProviderId`.
+   * `status.internal.deletingProviderId`.
    */
   inheritedIntent: string | undefined;
   /** Whether the resource is being deleted because its CRD is. */
@@ -65,7 +65,7 @@ export class ResourceStore {
   constructor(public object: ExternalDatabase) {
     this.seenSinceNew = isNew(object);
     this.idPublished = object.status?.providerId !== undefined;
-    this.inheritedIntent = object.status?.deletingProviderId;
+    this.inheritedIntent = object.status?.internal?.deletingProviderId;
   }
 
   /** Stores a copy unless a newer one is stored. Returns whether it did. */
@@ -116,17 +116,17 @@ export class ResourceStore {
     this.restores++;
     this.discontinuity = "restored";
     this.removed = this.lastWrite = undefined;
-    this.inheritedIntent = object.status?.deletingProviderId;
+    this.inheritedIntent = object.status?.internal?.deletingProviderId;
     this.confirmed = false;
     this.writtenAt = -Infinity;
   }
 
-  /** Returns whether the status has this value, or would have it if the CRD had not pruned the field. */
-  hasWritten(field: keyof ExternalDatabaseStatus, value: unknown): boolean {
+  /** The status as it would be if the CRD had pruned no field from the last write. */
+  get writtenStatus(): ExternalDatabaseStatus | undefined {
     const { lastWrite, object } = this;
-    return equal(object.status?.[field], value) ||
-      (lastWrite?.resourceVersion === object.metadata.resourceVersion && field in lastWrite.change &&
-        equal(lastWrite.change[field], value));
+    return lastWrite?.resourceVersion === object.metadata.resourceVersion
+      ? mergeStatus(object.status ?? {}, lastWrite.change)
+      : object.status;
   }
 
   #discontinuitySince(before: ExternalDatabase): Discontinuity | undefined {

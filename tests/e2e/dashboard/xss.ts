@@ -154,6 +154,7 @@ browserTest("markup in any API field is displayed as text", async (browser) => {
       reason: image(`reason${n}`),
       message: script(`message${n}`),
     })),
+    deletion: image("deletion"),
     policies: { driftPolicy: image("policy") },
     failures: [{
       operation: "modify",

@@ -117,7 +117,13 @@ Deno.test("kubectl edb", async (t) => {
     }]);
     const text = await succeeds(edb(`status orders --context viewer -n ${namespace}`));
     for (
-      const row of [/\d+Mi of 20Gi/, /reports +ReadOnly +orders-reports +in (29|30)d/, /Created/, /forged/]
+      const row of [
+        /\d+Mi of 20Gi/,
+        /reports +ReadOnly +orders-reports +in (29|30)d/,
+        /Created/,
+        /forged/,
+        /Deletion: .*locks .* 7d/,
+      ]
     ) {
       assertMatch(text, row);
     }

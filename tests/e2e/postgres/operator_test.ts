@@ -233,7 +233,7 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
       await sql(second, `CREATE DATABASE ${name} OWNER ${name}`);
 
       await cluster.setCredentials(listing(first, second));
-      const { providerId } = await cluster.ready("orders", ({ copies }) => copies?.length === 1);
+      const { providerId } = await cluster.ready("orders", ({ observed }) => observed?.related?.length === 1);
       await cluster.wipeStatus("orders");
       assertEquals((await cluster.ready("orders")).providerId, providerId);
       await cluster.delete("orders");

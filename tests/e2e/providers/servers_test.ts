@@ -246,7 +246,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
       await cluster.restart();
       await notReady("lost", identity);
       await list(b.url, a.url);
-      const { endpoint, server } = await cluster.ready("lost");
+      const { endpoint, internal: { server } = {} } = await cluster.ready("lost");
       assertEquals([endpoint, server, await b.databases()], [addressOf(a), undefined, before]);
       await cluster.delete("lost");
     },

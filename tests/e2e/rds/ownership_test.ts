@@ -39,7 +39,7 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
       });
       await admin.call("PromoteReadReplica", { DBInstanceIdentifier: "replica" });
       const replica = await admin.available("replica");
-      await cluster.ready("audited", ({ copies }) => copies?.length === 2);
+      await cluster.ready("audited", ({ observed }) => observed?.related?.length === 2);
       await cluster.delete("audited");
       assertEquals(await admin.tagged("audited"), [copy, replica]);
     },

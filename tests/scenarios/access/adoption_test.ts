@@ -320,7 +320,7 @@ Deno.test("switching from ObserveOnly to Full adopts the database without waitin
     const id = world.get("first")!.status!.providerId!;
     await world.delete("first");
     world.cluster.create("default", "orders", { providerId: id, managementPolicy: "ObserveOnly" });
-    await world.waitFor(() => world.get("orders")?.status?.observeOnly === true, 10_000);
+    await world.waitFor(() => world.get("orders")?.status?.internal?.observeOnly === true, 10_000);
     world.cluster.edit("default", "orders", { managementPolicy: "Full" });
     const startedAt = world.clock.monotonic();
     await world.waitFor(
@@ -353,8 +353,8 @@ for (const managementPolicy of ["Full", "ObserveOnly"] as const) {
       const id = startWithNamedDatabase(world, true);
       world.cluster.create("default", "orders", { providerId: "legacy", managementPolicy });
       await world.reaches("orders", "Ready", "True/Available");
-      const { providerId, resolvedProviderId } = world.get("orders")!.status!;
-      assertEquals([providerId, resolvedProviderId], [id, { name: "legacy", id }]);
+      const { providerId, internal } = world.get("orders")!.status!;
+      assertEquals([providerId, internal?.resolvedProviderId], [id, { name: "legacy", id }]);
       await assertQuiet(world, 2 * POLL_INTERVAL);
     }));
 

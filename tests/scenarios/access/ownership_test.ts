@@ -500,15 +500,15 @@ Deno.test("a resource with no ID records the original, reports an older copy and
     await world.run(1_000);
     const original = world.cloud.insert({ tags, clientToken: `${uid}-1` });
     world.start();
-    await world.waitFor(() => world.get("orders")?.status?.copies?.length === 1, 20_000);
+    await world.waitFor(() => world.get("orders")?.status?.observed?.related?.length === 1, 20_000);
     assertEquals(world.get("orders")?.status?.providerId, original.id);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
-    assertEquals(world.get("orders")?.status?.copies, [copy.id]);
+    assertEquals(world.get("orders")?.status?.observed?.related, [copy.id]);
     assertEquals(world.condition("orders", "Synced"), "True/Available");
     await world.run(1_500_000);
     assertEquals(world.cloud.ledger.mutatingCalls(), []);
     world.cloud.remove(copy.id);
-    await world.waitFor(() => !world.get("orders")?.status?.copies?.length, 400_000);
+    await world.waitFor(() => !world.get("orders")?.status?.observed?.related?.length, 400_000);
     assertWithin(world, { writes: 6, calls: 60, mutations: 0 });
   }));
 
@@ -525,7 +525,7 @@ Deno.test("an older database with the same UID tag does not replace the recorded
         [TAG.managedBy]: "externaldatabase-operator",
       },
     });
-    await world.waitFor(() => world.get("orders")?.status?.copies?.length === 1, 400_000);
+    await world.waitFor(() => world.get("orders")?.status?.observed?.related?.length === 1, 400_000);
     assertEquals(world.get("orders")?.status?.providerId, status?.providerId);
     assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
   }));

@@ -176,7 +176,7 @@ Deno.test("the confirmation annotation releases one resource at a time from a ma
     await world.gone(names[1]!);
     assertEquals(world.cloud.ledger.createEffects().length, 11, "only the confirmed database is recreated");
     for (const name of names.slice(2)) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
-    assertEquals(world.get(names[0]!)?.status?.lastHandledConfirmation, "yes");
+    assertEquals(world.get(names[0]!)?.status?.internal?.lastHandledConfirmation, "yes");
     for (const name of names.slice(2)) {
       world.cluster.annotate("default", name, { [ANNOTATION.confirmAbsence]: "yes" });
     }

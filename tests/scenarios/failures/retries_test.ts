@@ -39,7 +39,8 @@ Deno.test("a reconcile request ends the delay after repeated losses", () =>
     world.start({ missingGraceMs: 10_000 });
     await provision(world, "orders", { pollInterval: "10s" });
     const losses = { recreateCount: 5, lastRecreateTime: new Date(world.clock.now()).toISOString() };
-    world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, ...losses });
+    const status = world.get("orders")!.status!;
+    world.cluster.setStatus("default", "orders", { ...status, internal: { ...status.internal, ...losses } });
     world.cloud.remove(databaseOf(world, "orders").id);
     await world.run(3 * MINUTE);
     assertEquals(world.cloud.databases(), []);

@@ -157,7 +157,11 @@ for (const lost of [false, true]) {
 async function replacedJustNow(world: World): Promise<{ first: string; then: ExternalDatabaseStatus }> {
   world.cloud.settings.provisionFailures = 1;
   world.cluster.create("default", "orders");
-  await world.waitFor(() => world.get("orders")?.status?.deletingProviderId !== undefined, 60_000, 10);
+  await world.waitFor(
+    () => world.get("orders")?.status?.internal?.deletingProviderId !== undefined,
+    60_000,
+    10,
+  );
   world.cloud.settings.provisionFailures = 0;
   const first = world.get("orders")!.status!.providerId!;
   await world.waitFor(
@@ -248,20 +252,20 @@ Deno.test("Retain does not tag a database other than the recorded one", () =>
   }));
 
 /**
- * Makes the API server prune `status.deletingProviderId`, as an older CRD would. Counts requests other than
+ * Makes the API server prune `status.internal.deletingProviderId`, as an older CRD would. Counts requests other than
  * watches.
  */
 function pruneDeletingProviderId(world: World): { requests: number } {
   const { cluster } = world;
   const patch = cluster.patchStatus.bind(cluster);
   cluster.patchStatus = (key, operations, options) =>
-    patch(key, operations.filter(({ path }) => path !== "/status/deletingProviderId"), options);
+    patch(key, operations.filter(({ path }) => path !== "/status/internal/deletingProviderId"), options);
   const seen = { requests: 0 };
   cluster.fault = ({ verb, phase }) => void (phase === "before" && verb !== "watch" && seen.requests++);
   return seen;
 }
 
-Deno.test("deletion finishes if the API server prunes status.deletingProviderId", () =>
+Deno.test("deletion finishes if the API server prunes status.internal.deletingProviderId", () =>
   inWorld({}, async (world) => {
     const seen = pruneDeletingProviderId(world);
     world.start();
@@ -272,7 +276,7 @@ Deno.test("deletion finishes if the API server prunes status.deletingProviderId"
     assert(seen.requests < 40, `${seen.requests} requests`);
   }));
 
-Deno.test("failed provisioning does not loop if the API server prunes status.deletingProviderId", () =>
+Deno.test("failed provisioning does not loop if the API server prunes status.internal.deletingProviderId", () =>
   inWorld({}, async (world) => {
     const seen = pruneDeletingProviderId(world);
     world.cloud.configure({ provisionFailures: 1 });

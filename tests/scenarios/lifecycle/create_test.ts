@@ -348,7 +348,7 @@ Deno.test("failed provisioning is attempted three times with backoff and then re
     world.cluster.create("default", "orders");
     await world.waitFor(() =>
       world.condition("orders", "Ready") === "False/ProvisioningFailed" &&
-      world.get("orders")?.status?.provisioningFailures === 2 &&
+      world.get("orders")?.status?.internal?.provisioningFailures === 2 &&
       world.cloud.ledger.createEffects().length === 3, 600_000);
     await world.run(3_600_000);
     assertEquals(world.cloud.ledger.createEffects().length, 3);

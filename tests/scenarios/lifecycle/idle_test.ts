@@ -205,7 +205,8 @@ const WAKE_TRIGGERS: Readonly<
   "a copy of its database": [
     (w) => void w.copy(databaseOf(w, "orders").id),
     (w) =>
-      w.get("orders")?.status?.copies?.length === 1 && w.condition("orders", "Synced") === "True/Available",
+      w.get("orders")?.status?.observed?.related?.length === 1 &&
+      w.condition("orders", "Synced") === "True/Available",
     1.2 * POLL_INTERVAL,
   ],
 };

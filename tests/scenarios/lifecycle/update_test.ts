@@ -52,7 +52,7 @@ Deno.test("an ineffective update stops after three attempts and is retried every
     const stopped = () => world.condition("orders", "Synced") === "False/DriftNotRepairable";
     await world.waitFor(stopped);
     assertEquals(updates(world).length, 3);
-    assertEquals(world.get("orders")?.status?.updateAttempts?.[0]?.attempts, 3);
+    assertEquals(world.get("orders")?.status?.internal?.updateAttempts?.[0]?.attempts, 3);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
     await assertQuiet(world, 3 * 3_600_000);
     await world.run(2 * 3_600_000);
@@ -83,7 +83,7 @@ Deno.test("a crash between update attempts does not reset the count", () =>
     let process = world.start();
     await provision(world);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => world.get("orders")?.status?.updateAttempts?.[0]?.attempts === 2);
+    await world.waitFor(() => world.get("orders")?.status?.internal?.updateAttempts?.[0]?.attempts === 2);
     process.crash();
     process = world.start();
     await world.reaches("orders", "Synced", "False/DriftNotRepairable");
@@ -116,10 +116,13 @@ Deno.test("a spec edit or the reconcile annotation allows another update attempt
     world.cloud.configure({ stubborn: [] });
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "2" });
     await world.available("orders");
-    assertEquals([databaseOf(world, "orders").sizeGb, world.get("orders")?.status?.updateAttempts], [
-      60,
-      undefined,
-    ]);
+    assertEquals(
+      [databaseOf(world, "orders").sizeGb, world.get("orders")?.status?.internal?.updateAttempts],
+      [
+        60,
+        undefined,
+      ],
+    );
     await assertQuiet(world, TWENTY_POLLS);
   }));
 

@@ -149,7 +149,7 @@ Deno.test("A database that keeps disappearing is recreated with growing delays, 
       );
       waits.push(sim.time - from);
       await sim.available("a");
-      assertEquals(sim.get("a").status?.recreateCount, n + 1);
+      assertEquals(sim.get("a").status?.internal?.recreateCount, n + 1);
     }
     assert((waits[0] ?? 0) < 40 * SECOND, String(waits));
     assert((waits[2] ?? 0) > 1.5 * MINUTE && (waits[4] ?? 0) > 6 * MINUTE, String(waits));

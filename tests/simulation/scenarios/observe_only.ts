@@ -35,7 +35,7 @@ each(
       await sim.available("a");
       const { status, metadata } = sim.get("a");
       assertEquals(
-        [status?.providerId, status?.endpoint, status?.observed?.sizeGb, status?.observeOnly],
+        [status?.providerId, status?.endpoint, status?.observed?.sizeGb, status?.internal?.observeOnly],
         [id, sim.cloud.get(id)?.endpoint, 20, true],
       );
       assertEquals(metadata.finalizers ?? [], []);
@@ -115,7 +115,7 @@ each(
       sim.edit("a", { managementPolicy: "Full" });
       const { uid } = sim.get("a").metadata;
       await sim.until("adopted", () => sim.cloud.get(id)?.tags[TAG.uid] === uid, 3 * MINUTE);
-      await sim.until("reported", () => sim.get("a").status?.observeOnly === undefined);
+      await sim.until("reported", () => sim.get("a").status?.internal?.observeOnly === undefined);
       assertEquals([sim.id("a"), sim.get("a").status?.adopted], [id, true]);
       assert(sim.get("a").metadata.finalizers?.includes(FINALIZER));
       await sim.advance(3 * MINUTE);

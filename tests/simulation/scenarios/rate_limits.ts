@@ -234,7 +234,14 @@ function seedFleet(sim: Simulation, count: number, state: "Available" | "Drifted
       ...c,
       message: c.message.replace(template.endpoint!, endpoint),
     }));
-    store.setStatus(key, { ...template, resourceUid: uid, state, endpoint, providerId: id, conditions });
+    store.setStatus(key, {
+      ...template,
+      internal: { ...template.internal, resourceUid: uid },
+      state,
+      endpoint,
+      providerId: id,
+      conditions,
+    });
     return name;
   });
 }

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/a
 import { z } from "zod";
 import { classResourceDefinition, customResourceDefinition, structuralSchema } from "../../../src/api/crd.ts";
 import { RULES, SPEC_RULES } from "../../../src/api/rules.ts";
+import { statusSchema } from "../../../src/api/schema.ts";
 import { CRD_FILES } from "../../../tools/crds.ts";
 import { API_VERSION, CLASS_KIND, CLASS_PLURAL, KIND, PLURAL } from "../../../src/api/constants.ts";
 import { createEmbeddedApi } from "../../../src/demo/kube_api/api.ts";
@@ -13,6 +14,10 @@ Deno.test("the generated CRD files are up to date", async () => {
   for (const { file, yaml } of CRD_FILES) {
     assertEquals(await Deno.readTextFile(file), yaml(), 'run "deno task generate"');
   }
+});
+
+Deno.test("the status has at most 20 top-level fields", () => {
+  assert(Object.keys(statusSchema.shape).length <= 20, "put bookkeeping under status.internal");
 });
 
 for (

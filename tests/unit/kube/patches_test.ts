@@ -111,6 +111,28 @@ Deno.test("a late patch does not replace the ID after deletion has started", () 
   assertEquals(apply(object({ resourceVersion: "8" }, since), same).status?.state, "Available");
 });
 
+Deno.test("a late patch keeps the internal fields that it does not name", () => {
+  const since = object({}, { internal: { resourceUid: "u", deletingProviderId: "db-1" } });
+  const change = { internal: { server: "a" } };
+  const patch = patchStatus(object({}, { internal: { resourceUid: "u" } }), change);
+  assertEquals(apply(since, patch).status?.internal, { ...since.status?.internal, server: "a" });
+  const first = patchStatus(object(), change);
+  assertEquals(apply(object(), first).status, change);
+  assertThrows(() => apply(since, first));
+});
+
+Deno.test("a late patch does not replace the ID after a delete or a switch was recorded", () => {
+  for (const internal of [undefined, { resourceUid: "u" }]) {
+    const resource = object({}, { providerId: "db-1", ...(internal && { internal }) });
+    const patch = patchStatus(resource, { providerId: "db-2" });
+    assertEquals(apply(resource, patch).status?.providerId, "db-2");
+    for (const intent of [{ deletingProviderId: "db-1" }, { repointingTo: "db-3" }]) {
+      const since = object({}, { providerId: "db-1", internal: { ...internal, ...intent } });
+      assertThrows(() => apply(since, patch));
+    }
+  }
+});
+
 Deno.test("a patch tests the resourceVersion if the API server cannot compare the ID", () => {
   for (const providerId of ["a&b", "a<b", "a>b", "a\u2028b", "a\u2029b", "a\tb"]) {
     const resource = object({}, { providerId, incarnation: 2, state: "Creating" });

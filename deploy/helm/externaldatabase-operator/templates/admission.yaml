@@ -150,7 +150,7 @@ spec:
     - name: started
       expression: >-
         (oldObject.?status.?providerId.hasValue() || oldObject.?status.?className.hasValue()) &&
-        !oldObject.?status.?observeOnly.orValue(false)
+        !oldObject.?status.?internal.?observeOnly.orValue(false)
     - name: pinnedClass
       expression: oldObject.metadata.?annotations[?'db.my.domain/class'].orValue('')
     - name: exempt

@@ -128,6 +128,8 @@ export interface DatabaseDetail {
   readonly generation: number;
   readonly observedGeneration?: number | undefined;
   readonly deletionRequestedAt?: string | undefined;
+  /** One sentence that says what deleting the resource does to its database. */
+  readonly deletion: string;
   readonly policies: Readonly<Record<string, string>>;
   /** IDs of other databases whose tags also name this resource as their owner, such as restored copies. */
   readonly copies?: readonly string[] | undefined;

@@ -17,7 +17,7 @@ import {
 } from "../../../statechart/model/drift.ts";
 import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
 import { oneLine } from "../../../statechart/conditions/condition.ts";
-import { policiesOf } from "../../../statechart/model/policies.ts";
+import { deletionEffect } from "../../../api/deletion_effect.ts";
 import { bindingOf, loginOf, usersOf } from "../../../statechart/model/users.ts";
 import { desiredSpec, specOf, specProblem } from "../../../statechart/model/spec.ts";
 import { mayBeShown, presentDatabase } from "../../../statechart/queries/observation.ts";
@@ -38,8 +38,9 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
     generation: object.metadata.generation,
     observedGeneration: object.status?.observedGeneration || undefined,
     deletionRequestedAt: object.metadata.deletionTimestamp,
+    deletion: deletionEffect(object),
     policies: effectivePolicies(runner),
-    copies: Array.isArray(object.status?.copies) ? object.status.copies : undefined,
+    copies: Array.isArray(object.status?.observed?.related) ? object.status.observed?.related : undefined,
     nextTryAt: nextTryAt(runner, clock),
     failures: stores.failures.map((f) => ({
       operation: f.operation,
@@ -97,12 +98,9 @@ function conditionOf(runner: RunnerView, type: ConditionType): ConditionView[] {
 
 function effectivePolicies({ object }: RunnerView): Record<string, string> {
   const spec = specOf(object);
-  const { deletion, drift, missing } = policiesOf(object);
   const poll: unknown = spec.pollInterval;
   return {
-    deletionPolicy: deletion,
-    driftPolicy: drift,
-    onMissing: missing,
+    ...texts({ ...object.status?.policies }),
     managementPolicy: spec.managementPolicy === "ObserveOnly" ? "ObserveOnly" : "Full",
     ...(spec.paused === true ? { paused: "true" } : {}),
     ...(spec.deletionProtection === undefined ? {} : { deletionProtection: String(spec.deletionProtection) }),

@@ -80,7 +80,7 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
 /** Returns the ID of the last lost database and the time it was replaced, from the resource's status. */
 export function replacementOf({ object: { status } }: Pick<RunnerView, "object">): FleetRow["replaced"] {
   const providerId = optionalText(status?.lostProviderId);
-  const at = optionalText(status?.lastRecreateTime);
+  const at = optionalText(status?.internal?.lastRecreateTime);
   return providerId && at ? { providerId, at } : undefined;
 }
 

@@ -90,6 +90,7 @@ export function Properties({ detail }: { readonly detail: DatabaseDetail }): JSX
   return (
     <section class="panel properties" aria-labelledby="facts-heading">
       <h2 id="facts-heading">Details</h2>
+      <p>{displayText(detail.deletion)}</p>
       <dl>
         {properties.map(([name, value]) =>
           value !== undefined && (

@@ -295,7 +295,9 @@ function liveProblem(
   if (spec.providerId !== undefined && spec.providerId !== status.providerId) {
     return adoptionProblem(world, safety, object, spec.providerId);
   }
-  if (status.repointingTo !== undefined) return `is still repointing: ${condition(object, "Synced")}`;
+  if (status.internal?.repointingTo !== undefined) {
+    return `is still repointing: ${condition(object, "Synced")}`;
+  }
   const record = world.cloud.get(status.providerId);
   if (record === undefined || record.account !== ACCOUNT) {
     return policiesOf(object).missing === "Report" || taggedWith(world, metadata.uid).length > 0
@@ -312,7 +314,7 @@ function observedProblem(
   object: ExternalDatabase,
 ): string | undefined {
   const { spec, status } = object;
-  const id = status?.observeOnly ? spec.providerId : status?.providerId ?? spec.providerId;
+  const id = status?.internal?.observeOnly ? spec.providerId : status?.providerId ?? spec.providerId;
   const record = world.cloud.get(id ?? "");
   if (record?.account !== ACCOUNT) return expectReason(object, "ExternalMissing");
   if (isRefused(world, safety, object, record)) return undefined;
@@ -358,7 +360,7 @@ function databaseProblem(
     // writes the owner tag, and the cloud rejects tag changes on such a database.
     const adopts = record.state === "Failed" && (spec.providerId === record.id || spec.ifExists === "Adopt");
     // The resource is switching from observing the database to adopting it.
-    if (status?.observeOnly && spec.providerId === record.id) {
+    if (status?.internal?.observeOnly && spec.providerId === record.id) {
       return adoptionProblem(world, safety, object, record.id);
     }
     return expectReason(object, "Conflict", ...(adopts ? ["CreateFailed"] : []));
@@ -471,7 +473,7 @@ function isRefused(
     metadata.uid !== object.metadata.uid &&
     (status?.providerId === undefined
       ? metadata.uid === tags[TAG.uid]
-      : status.providerId === id && !status.observeOnly || status.repointingTo === id)
+      : status.providerId === id && !status.internal?.observeOnly || status.internal?.repointingTo === id)
   );
   if (owned || !safety.provenance.isEntitled(object, id)) return true;
   // The namespace may adopt the database. Even so, the operator may refuse if the database could be a copy

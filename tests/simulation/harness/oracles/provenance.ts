@@ -116,7 +116,7 @@ export class Provenance {
     if (by === "user") return;
 
     const id = status?.providerId;
-    if (id !== undefined && id !== before?.status?.providerId && !status?.observeOnly) {
+    if (id !== undefined && id !== before?.status?.providerId && !status?.internal?.observeOnly) {
       const { owners, sourceOwners } = this.#history(id);
       // Allow one case without an administrator's permission: the status has no database ID yet, and
       // `spec.providerId` names a copy of a database that this same resource owned.

@@ -177,7 +177,8 @@ function fits({ spec }: ExternalDatabase, { engine, version }: CloudRecord): boo
 }
 
 function records(object: ExternalDatabase, { id }: CloudRecord): boolean {
-  return !isReleased(object) && (object.status?.providerId === id || object.status?.repointingTo === id);
+  return !isReleased(object) &&
+    (object.status?.providerId === id || object.status?.internal?.repointingTo === id);
 }
 
 function waitsFor(object: ExternalDatabase, record: CloudRecord): boolean {
@@ -189,5 +190,5 @@ function waitsFor(object: ExternalDatabase, record: CloudRecord): boolean {
 
 /** Summarizes the fields that decide which database a resource depends on. */
 function claimOf({ spec, status }: ExternalDatabase): string {
-  return [status?.providerId, status?.repointingTo, spec?.providerId, spec?.ifExists].join();
+  return [status?.providerId, status?.internal?.repointingTo, spec?.providerId, spec?.ifExists].join();
 }

@@ -263,7 +263,7 @@ export class SafetyOracle {
     const own = owner === uid || (itsOwn && this.#owners.wasTakenRecently(id ?? "")) ||
       this.#owners.wasLostRecently(id ?? "", uid) ||
       (owner === undefined && (known.has(id ?? "") || this.#owners.wasEverTagged(id ?? "", uid)));
-    const observed = after.status?.observeOnly === true;
+    const observed = after.status?.internal?.observeOnly === true;
     if (recorded !== undefined && !own && !observed && !this.ledger.wasTouched(recorded.id)) {
       this.fail("S3", `${by} recorded ${id}, which ${name} does not own`);
     }
@@ -279,7 +279,7 @@ export class SafetyOracle {
       this.ledger.disowned.delete(id);
       this.#lastRecorded.set(uid, id);
     }
-    if (before.status?.observeOnly) return; // The resource never owned the previous database.
+    if (before.status?.internal?.observeOnly) return; // The resource never owned the previous database.
     const left = this.world.database(lost);
     if (left === undefined || left.state === "Deleting" || this.ledger.wasTouched(left.id)) return;
     if (this.ledger.isExempt("S6", uid, "looksNew", "restored")) return;
@@ -289,7 +289,7 @@ export class SafetyOracle {
     // A resource may switch to another database after tagging the old one as retained. The tag is not
     // required if the old database has no owner tag, or has failed and rejects tag changes.
     const kept = left.tags[TAG.retained] === uid || newOwner === undefined || left.state === "Failed";
-    if (kept && id !== undefined && id === before.status?.repointingTo) {
+    if (kept && id !== undefined && id === before.status?.internal?.repointingTo) {
       if (left.state === "Failed") this.ledger.disowned.add(left.id);
       return;
     }

@@ -235,7 +235,7 @@ Deno.test("a replacement stays visible in the metrics and the fleet until it is 
     const { operator } = world.start();
     await world.run(600_000);
 
-    const at = world.get("orders")!.status!.lastRecreateTime!;
+    const at = world.get("orders")!.status!.internal?.lastRecreateTime!;
     assertEquals(fleetRows(operator, world.clock)[0]?.replaced, { providerId, at });
     const metrics = createMetrics({});
     metrics.attach(() => readOperator(operator, "working", world.clock));

@@ -90,6 +90,8 @@ export function sampleDetail(
     ],
     generation: 3,
     observedGeneration: 2,
+    deletion:
+      "Deleting this resource locks the database, which can be recovered for 7d before it is dropped.",
     policies: {
       deletionPolicy: "Delete",
       driftPolicy: "Repair",

@@ -92,7 +92,7 @@ Deno.test("a blocked resource is still new unless provisioning started", () => {
       withoutFinalizer({ status: { ...withReason("ClassMissing"), className: "gold" } }),
       withoutFinalizer({ status: { ...withReason("ClassMissing"), providerId: "db-1" } }),
       withoutFinalizer({ status: { ...withReason("ClassMissing"), incarnation: 2 } }),
-      withoutFinalizer({ status: { ...withReason("Paused"), resourceUid: RESOURCE_UID } }),
+      withoutFinalizer({ status: { ...withReason("Paused"), internal: { resourceUid: RESOURCE_UID } } }),
     ]
   ) assertEquals(isNew(object), false);
 });

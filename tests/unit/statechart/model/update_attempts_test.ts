@@ -26,7 +26,10 @@ const size = (attempts: number, lastMs = -1_000, wanted = "50"): UpdateAttempt =
 
 function contextWith(updateAttempts: UpdateAttempt[], overrides: ResourceOverrides = {}) {
   return buildContext(
-    buildResource({ ...overrides, status: availableStatus({ ...overrides.status, updateAttempts }) }),
+    buildResource({
+      ...overrides,
+      status: availableStatus({ ...overrides.status, internal: { updateAttempts } }),
+    }),
   );
 }
 

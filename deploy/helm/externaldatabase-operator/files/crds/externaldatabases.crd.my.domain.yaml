@@ -345,70 +345,41 @@ spec:
                   description: ID of the database at the provider.
                   type: string
                   maxLength: 253
-                resourceUid:
-                  description: UID of the resource that recorded providerId. Set as soon as provisioning starts, after which the class cannot change. It differs from metadata.uid after a restore from a backup.
-                  type: string
-                  maxLength: 253
                 identifier:
                   description: Name of the database at the provider, such as the RDS DB instance identifier. If a blue/green switchover gives this name to another database, the resource switches to that database.
                   type: string
                   maxLength: 253
-                previousIdentifier:
-                  description: The identifier before the database was last renamed.
-                  type: string
-                  maxLength: 253
-                resolvedProviderId:
-                  description: The database ID that spec.providerId resolved to, if that field holds a name or ARN. The name is looked up only once, because another database could take the same name later. Under ObserveOnly, it is looked up again if the database is retired by a blue/green switchover or deleted.
-                  type: object
-                  properties:
-                    name:
-                      type: string
-                      maxLength: 253
-                      description: The value of spec.providerId.
-                    id:
-                      type: string
-                      maxLength: 253
-                      description: ID of the database that had this name.
-                  required:
-                    - name
-                    - id
-                supersededProviderId:
-                  description: Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.
-                  type: string
-                  maxLength: 253
                 policies:
-                  description: Policies that the operator remembers, so that editing the class cannot weaken the protection of an existing database.
+                  description: The policies in effect, from the spec, the class and the origin of the database. Unset while the operator cannot determine them.
                   type: object
                   properties:
                     deletionPolicy:
-                      description: The safest default for spec.deletionPolicy that the class has had. Does not apply to an adopted database.
                       type: string
                       enum:
-                        - Snapshot
+                        - Delete
                         - Retain
+                        - Snapshot
+                      description: What deleting this resource does to the database.
+                    recoveryWindow:
+                      description: How long a deletion can be undone. Set only if deletionPolicy is Delete and the provider can lock a database.
+                      type: string
+                      maxLength: 32
                     onMissing:
-                      description: Set if the default for spec.onMissing has ever been Report.
                       type: string
                       enum:
+                        - Recreate
                         - Report
+                      description: What happens if the database is deleted outside the operator.
                     driftPolicy:
-                      description: The default for spec.driftPolicy of an adopted database. Set if an earlier resource with this namespace and name created the database.
                       type: string
                       enum:
                         - Repair
                         - Report
-                    recoveryWindow:
-                      description: The recovery window in effect. It is the longest that the class has allowed since spec.recoveryWindow last changed.
-                      type: string
-                      maxLength: 32
-                    requestedRecoveryWindow:
-                      description: The value of spec.recoveryWindow from which recoveryWindow was computed.
-                      type: string
-                      maxLength: 32
-                repointingTo:
-                  description: ID of the database that the resource is switching to after a change to spec.providerId.
-                  type: string
-                  maxLength: 253
+                      description: What happens if the database differs from the spec.
+                  required:
+                    - deletionPolicy
+                    - onMissing
+                    - driftPolicy
                 copy:
                   description: The source and progress of the copy in spec.restoreFrom.database.
                   type: object
@@ -481,15 +452,8 @@ spec:
                         maxLength: 1024
                   required:
                     - source
-                copies:
-                  description: IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.
-                  maxItems: 10
-                  type: array
-                  items:
-                    type: string
-                    maxLength: 253
                 lostProviderId:
-                  description: ID of the last database that went missing and was replaced by a new one. See lastRecreateTime.
+                  description: ID of the last database that went missing and was replaced by a new one.
                   type: string
                   maxLength: 253
                 providerState:
@@ -500,10 +464,6 @@ spec:
                   description: ID of the provider account that holds the database.
                   type: string
                   maxLength: 1024
-                server:
-                  description: Identity of the SQL server that was sent the create request. Set only until providerId is.
-                  type: string
-                  maxLength: 64
                 className:
                   description: The ExternalDatabaseClass that manages the database. Unset for the account configured by the operator's flags.
                   type: string
@@ -516,31 +476,10 @@ spec:
                 adopted:
                   description: True when the database was adopted rather than created.
                   type: boolean
-                observeOnly:
-                  description: True if this resource has only observed the database and has never modified or tagged it.
-                  type: boolean
                 finalSnapshot:
                   description: Name of the final snapshot taken before the database is deleted.
                   type: string
                   maxLength: 63
-                deletingProviderId:
-                  description: ID of the database being deleted. Recorded before the delete request is sent.
-                  type: string
-                  maxLength: 253
-                provisioningFailures:
-                  description: Number of consecutive databases that failed before becoming available.
-                  type: integer
-                  minimum: 0
-                  format: int32
-                recreateCount:
-                  description: Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.
-                  type: integer
-                  minimum: 0
-                  format: int32
-                lastRecreateTime:
-                  description: When the operator last started to recreate a missing database.
-                  type: string
-                  format: date-time
                 observedGeneration:
                   description: The metadata.generation that the operator last reconciled, or 0 for a new resource.
                   type: integer
@@ -574,42 +513,13 @@ spec:
                       description: Used storage as a quantity, such as 11Mi. It is rounded up, and updated when it changes by a tenth or crosses sizeGb. Set only for providers that do not enforce sizeGb.
                       type: string
                       maxLength: 32
-                updateAttempts:
-                  description: Updates that were sent to the provider and have not taken effect yet.
-                  maxItems: 32
-                  type: array
-                  items:
-                    type: object
-                    properties:
-                      field:
+                    related:
+                      description: IDs of up to 10 other databases that carry this resource's tags, such as replicas and restored snapshots. The operator never modifies or deletes them.
+                      maxItems: 10
+                      type: array
+                      items:
                         type: string
-                        maxLength: 63
-                        description: The field being updated.
-                      attempts:
-                        type: integer
-                        minimum: 0
-                        format: int32
-                        description: Number of updates sent for the desired value.
-                      desired:
-                        type: string
-                        maxLength: 63
-                        description: The value that the updates request, or its checksum if it is long. When this value changes, the attempts count is reset.
-                      lastAttemptTime:
-                        type: string
-                        format: date-time
-                        description: When the last update was sent.
-                      failure:
-                        description: What the provider logged about a disruptive update that it accepted but did not apply.
-                        type: string
-                        maxLength: 512
-                    required:
-                      - field
-                      - attempts
-                      - desired
-                      - lastAttemptTime
-                  x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys:
-                    - field
+                        maxLength: 253
                 binding:
                   description: Reference to the connection Secret, following the Service Binding specification (servicebinding.io).
                   type: object
@@ -682,10 +592,6 @@ spec:
                   description: Last handled value of the db.my.domain/reconcile annotation.
                   type: string
                   maxLength: 262144
-                lastHandledConfirmation:
-                  description: Last handled value of the db.my.domain/confirm-absence annotation.
-                  type: string
-                  maxLength: 262144
                 conditions:
                   description: Current conditions of the database. The dashboard explains each reason at /reasons. To wait for the database, use kubectl wait --for=condition=Ready.
                   maxItems: 16
@@ -732,6 +638,135 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
+                internal:
+                  description: The operator's bookkeeping. These fields are unstable and can change in any release. Do not edit them or depend on them.
+                  type: object
+                  properties:
+                    resourceUid:
+                      description: UID of the resource that recorded providerId. Set as soon as provisioning starts, after which the class cannot change. It differs from metadata.uid after a restore from a backup.
+                      type: string
+                      maxLength: 253
+                    previousIdentifier:
+                      description: The identifier before the database was last renamed.
+                      type: string
+                      maxLength: 253
+                    resolvedProviderId:
+                      description: The database ID that spec.providerId resolved to, if that field holds a name or ARN. The name is looked up only once, because another database could take the same name later. Under ObserveOnly, it is looked up again if the database is retired by a blue/green switchover or deleted.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 253
+                          description: The value of spec.providerId.
+                        id:
+                          type: string
+                          maxLength: 253
+                          description: ID of the database that had this name.
+                      required:
+                        - name
+                        - id
+                    supersededProviderId:
+                      description: Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.
+                      type: string
+                      maxLength: 253
+                    repointingTo:
+                      description: ID of the database that the resource is switching to after a change to spec.providerId.
+                      type: string
+                      maxLength: 253
+                    server:
+                      description: Identity of the SQL server that was sent the create request. Set only until providerId is.
+                      type: string
+                      maxLength: 64
+                    observeOnly:
+                      description: True if this resource has only observed the database and has never modified or tagged it.
+                      type: boolean
+                    deletingProviderId:
+                      description: ID of the database being deleted. Recorded before the delete request is sent.
+                      type: string
+                      maxLength: 253
+                    provisioningFailures:
+                      description: Number of consecutive databases that failed before becoming available.
+                      type: integer
+                      minimum: 0
+                      format: int32
+                    recreateCount:
+                      description: Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.
+                      type: integer
+                      minimum: 0
+                      format: int32
+                    lastRecreateTime:
+                      description: When the operator last started to recreate a missing database.
+                      type: string
+                      format: date-time
+                    updateAttempts:
+                      description: Updates that were sent to the provider and have not taken effect yet.
+                      maxItems: 32
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          field:
+                            type: string
+                            maxLength: 63
+                            description: The field being updated.
+                          attempts:
+                            type: integer
+                            minimum: 0
+                            format: int32
+                            description: Number of updates sent for the desired value.
+                          desired:
+                            type: string
+                            maxLength: 63
+                            description: The value that the updates request, or its checksum if it is long. When this value changes, the attempts count is reset.
+                          lastAttemptTime:
+                            type: string
+                            format: date-time
+                            description: When the last update was sent.
+                          failure:
+                            description: What the provider logged about a disruptive update that it accepted but did not apply.
+                            type: string
+                            maxLength: 512
+                        required:
+                          - field
+                          - attempts
+                          - desired
+                          - lastAttemptTime
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - field
+                    lastHandledConfirmation:
+                      description: Last handled value of the db.my.domain/confirm-absence annotation.
+                      type: string
+                      maxLength: 262144
+                    rememberedPolicies:
+                      description: Policies that the operator remembers, so that editing the class cannot weaken the protection of an existing database.
+                      type: object
+                      properties:
+                        deletionPolicy:
+                          description: The safest default for spec.deletionPolicy that the class has had. Does not apply to an adopted database.
+                          type: string
+                          enum:
+                            - Snapshot
+                            - Retain
+                        onMissing:
+                          description: Set if the default for spec.onMissing has ever been Report.
+                          type: string
+                          enum:
+                            - Report
+                        driftPolicy:
+                          description: The default for spec.driftPolicy of an adopted database. Set if an earlier resource with this namespace and name created the database.
+                          type: string
+                          enum:
+                            - Repair
+                            - Report
+                        recoveryWindow:
+                          description: The recovery window in effect. It is the longest that the class has allowed since spec.recoveryWindow last changed.
+                          type: string
+                          maxLength: 32
+                        requestedRecoveryWindow:
+                          description: The value of spec.recoveryWindow from which recoveryWindow was computed.
+                          type: string
+                          maxLength: 32
               description: Observed state of the database. Set by the operator.
               default:
                 observedGeneration: 0
