@@ -14,12 +14,6 @@ export const POLL_MS = 10_000;
 /** The default of `--concurrency`. */
 export const CONCURRENCY = 64;
 
-/** Flags for a slow and unreliable cloud. */
-const CLOUD = [
-  ...["--latency=250ms", "--provision-time=2s", "--modify-time=1s", "--delete-time=1s", "--read-lag=2s"],
-  ...["--effect-bound=5s", "--lose-answers=0.05", "--late-effects=0.01", "--fail-before=0.02"],
-  "--fail-after=0.01",
-];
 /** Pod names, which prefix the Lease holder identities. */
 const OPERATORS = ["operator", "standby"] as const;
 const LEASE = { namespace: "default", name: "soak" } as const;
@@ -88,7 +82,6 @@ export interface Rig {
 
 export interface RigOptions {
   readonly seed: number;
-  readonly clientTokens: boolean;
   /** Runs two operators with leader election instead of one. */
   readonly leaderElect: boolean;
 }
@@ -107,8 +100,6 @@ export function makeRig(kube: Kube, options: RigOptions): Rig {
     args: (starts) => [
       ...["cloud", `--listen=127.0.0.1:${cloudPort}`, `--state=${dir}/cloud.state`],
       ...[`--seed=${(options.seed + starts * 7_919) % 2 ** 32}`],
-      `--client-tokens=${options.clientTokens ? "yes" : "no"}`,
-      ...CLOUD,
     ],
     permissions: ["--allow-env", "--allow-read", `--allow-write=${dir}`, "--allow-net=127.0.0.1"],
     ready: () => responds(`${cloudUrl}/admin/settings`),

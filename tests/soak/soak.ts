@@ -59,6 +59,19 @@ const MONITOR_MS = 400;
 const FOREIGN = 20;
 const SHOWN = 20;
 
+/** Settings for a slow and unreliable cloud. Its state file keeps them across restarts. */
+const UNRELIABLE_CLOUD = {
+  latencyMs: 250,
+  provisionMs: 2_000,
+  modifyMs: 1_000,
+  deleteMs: 1_000,
+  readLagMs: 2_000,
+  effectBoundMs: 5_000,
+  loseAnswers: 0.05,
+  lateEffects: 0.01,
+  failBefore: 0.02,
+  failAfter: 0.01,
+};
 const NO_FAULTS = { loseAnswers: 0, lateEffects: 0, failBefore: 0, failAfter: 0 };
 
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
@@ -114,6 +127,7 @@ class Soak {
       violation: this.#violation,
     });
     await this.#rig.cloud.start();
+    await monitor.configure({ ...UNRELIABLE_CLOUD, clientTokens: this.options.clientTokens });
     await monitor.addForeign(FOREIGN);
     for (const operator of this.#rig.operators) await operator.start();
     const chaos = new Chaos(

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { cloudFlags } from "../../src/cli/flags/cloud.ts";
+import { CLOUD_FLAGS } from "../../src/cli/flags/cloud.ts";
 import { envName, type Flag } from "../../src/cli/flags/flag.ts";
 import { EXIT_USAGE, parseCommandLine } from "../../src/cli/flags/parse.ts";
 import { DEMO_FLAGS, START_FLAGS } from "../../src/cli/flags/start.ts";
@@ -15,7 +15,7 @@ const COMMAND_FLAGS: Readonly<Record<string, readonly Flag[]>> = {
   start: START_FLAGS,
   demo: DEMO_FLAGS,
   statechart: STATECHART_FLAGS,
-  cloud: cloudFlags,
+  cloud: CLOUD_FLAGS,
 };
 
 /** Returns the `--help` output of a command. */

@@ -32,14 +32,15 @@ export interface CloudEnvironment {
  */
 export async function runCloud(options: CloudOptions, environment: CloudEnvironment): Promise<void> {
   const { log, signal, clock, onListen } = environment;
-  const { tokenFile } = options;
+  const { tokenFile, provisionMs } = options;
   if (tokenFile !== undefined) readTokens(tokenFile); // Report an unreadable file at startup.
   const tokens = tokenFile === undefined ? undefined : () => readTokens(tokenFile);
   const onError = (error: unknown) =>
     log.log("error", messageOf(error), { code: "CloudRequestFailed", ...causeOf(error) });
   const random = options.seed === undefined ? environment.random : seededRandom(options.seed);
-  const cloud = new SimulatedCloud({ clock, random, ...options.settings });
+  const cloud = new SimulatedCloud({ clock, random });
   if (options.state !== undefined) await loadFile(cloud, options.state);
+  if (provisionMs !== undefined) cloud.configure({ provisionMs });
   const file = options.state === undefined ? undefined : new StateFile(cloud, options.state, clock);
   const server = await listenOn(options.listen, "listen", () =>
     serveCloud(cloud, {

@@ -6,7 +6,7 @@
 import { Command, CommanderError } from "commander";
 import { messageOf } from "../../util/text.ts";
 import { maskUrls } from "../../telemetry/mask.ts";
-import { cloudFlags, type CloudOptions, toCloudOptions } from "./cloud.ts";
+import { CLOUD_FLAGS, type CloudOptions, toCloudOptions } from "./cloud.ts";
 import type { Flag, FlagValues } from "./flag.ts";
 import { addFlags, readFlags } from "./flag.ts";
 import type { DemoOptions, StartOptions } from "./start.ts";
@@ -113,7 +113,7 @@ export async function parseCommandLine(
     }),
   ).addHelpText("after", DEMO_TOOLS_HELP);
 
-  define("cloud", "serve a mock cloud API for --provider http", cloudFlags, (values) => ({
+  define("cloud", "serve a mock cloud API for --provider http", CLOUD_FLAGS, (values) => ({
     command: "cloud",
     options: toCloudOptions(values),
   }));

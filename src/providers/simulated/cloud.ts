@@ -18,7 +18,7 @@ import { API_ERRORS, type Fault, type FaultContext, Faults } from "./faults.ts";
 import { type CallEntry, Ledger } from "./ledger.ts";
 import { type Applied, CloudModel } from "./model.ts";
 import { apiVerb, type SimulatedCall } from "./recovery.ts";
-import { checkSetting, type CloudSettings, DEFAULT_SETTINGS } from "./settings.ts";
+import { type CloudSettings, parseSettings } from "./settings.ts";
 import { dumpState, loadState } from "./state.ts";
 import { view } from "./store.ts";
 import { Timeline } from "./timeline.ts";
@@ -27,7 +27,7 @@ import { acceptsPassword, applyPendingPassword, type CloudRecord } from "./types
 /** How long a stalled call hangs before its connection is dropped. */
 const STALL_MS = 600_000;
 
-/** Options for {@linkcode SimulatedCloud}. Settings default to {@linkcode DEFAULT_SETTINGS}. */
+/** Options for {@linkcode SimulatedCloud}. Omitted settings get their defaults. */
 export interface SimulatedCloudOptions extends Partial<CloudSettings> {
   readonly clock: Clock;
   readonly random: Random;
@@ -55,8 +55,7 @@ export class SimulatedCloud {
   readonly #bucket: TokenBucket;
 
   constructor({ clock, random, ...settings }: SimulatedCloudOptions) {
-    this.settings = { ...structuredClone(DEFAULT_SETTINGS) };
-    this.configure(settings);
+    this.settings = parseSettings(settings);
     this.#clock = clock;
     this.#random = random;
     this.faults = new Faults(random, this.settings, () => clock.monotonic());
@@ -76,13 +75,10 @@ export class SimulatedCloud {
     return this.#ledger;
   }
 
-  /** Changes settings. Throws if a name or value is invalid. */
+  /** Changes settings. If a name or value is invalid, throws and changes none. */
   configure(settings: Partial<CloudSettings>): void {
-    for (const [key, value] of Object.entries(settings)) {
-      if (value === undefined) continue;
-      checkSetting(key, value);
-      Object.assign(this.settings, { [key]: value });
-    }
+    Object.assign(this.settings, parseSettings({ ...this.settings, ...settings }));
+    this.#model.revision++;
   }
 
   /**
@@ -335,10 +331,10 @@ export class SimulatedCloud {
     return this.#model.revision;
   }
 
-  /** Returns the cloud's databases, client tokens, snapshots and scheduled jobs as JSON. */
+  /** Returns the cloud's settings, databases, client tokens, snapshots and scheduled jobs as JSON. */
   dump(): string {
     this.advance();
-    return dumpState(this.#model, this.#timeline, this.#clock);
+    return dumpState(this.settings, this.#model, this.#timeline, this.#clock);
   }
 
   /**
@@ -346,7 +342,7 @@ export class SimulatedCloud {
    * invalid.
    */
   load(text: string): void {
-    loadState(text, this.#model, this.#timeline, this.#clock);
+    this.configure(loadState(text, this.#model, this.#timeline, this.#clock));
     this.advance();
   }
 }

@@ -6,6 +6,7 @@
 import { z } from "zod";
 import type { Clock } from "../../util/clock.ts";
 import type { CloudModel } from "./model.ts";
+import { type CloudSettings, parseSettings } from "./settings.ts";
 import type { Job, NewJob, Timeline } from "./timeline.ts";
 import type { TokenRecord } from "./tokens.ts";
 import type { CloudRecord, SnapshotRecord } from "./types.ts";
@@ -16,6 +17,7 @@ const schema = z.object({
   format: z.literal(FORMAT),
   savedAt: z.number(),
   monotonic: z.number(),
+  settings: z.unknown().transform(parseSettings),
   seq: z.int(),
   records: z.array(z.looseObject({ id: z.string(), seq: z.int(), account: z.string() })),
   tokens: z.array(z.looseObject({ account: z.string(), token: z.string(), id: z.string() })),
@@ -24,12 +26,18 @@ const schema = z.object({
 });
 
 /** Serializes the simulated cloud's state, including its scheduled jobs, as JSON. */
-export function dumpState(model: CloudModel, timeline: Timeline, clock: Clock): string {
+export function dumpState(
+  settings: CloudSettings,
+  model: CloudModel,
+  timeline: Timeline,
+  clock: Clock,
+): string {
   const jobs = [...timeline.jobs()].sort((a, b) => a.at - b.at || a.order - b.order);
   return JSON.stringify({
     format: FORMAT,
     savedAt: clock.now(),
     monotonic: clock.monotonic(),
+    settings,
     seq: model.seq,
     records: [...model.store.all()],
     tokens: model.tokens.all(),
@@ -40,9 +48,9 @@ export function dumpState(model: CloudModel, timeline: Timeline, clock: Clock): 
 
 /**
  * Loads the result of {@linkcode dumpState} into an empty cloud, converting monotonic times to this process's
- * clock.
+ * clock. Returns the saved settings.
  */
-export function loadState(text: string, model: CloudModel, timeline: Timeline, clock: Clock): void {
+export function loadState(text: string, model: CloudModel, timeline: Timeline, clock: Clock): CloudSettings {
   let state: z.infer<typeof schema>;
   try {
     state = schema.parse(JSON.parse(text));
@@ -68,4 +76,5 @@ export function loadState(text: string, model: CloudModel, timeline: Timeline, c
     // The call log is not saved, so a call that was still queued has no log entry. -1 matches no entry.
     timeline.push(moved.kind === "call" ? { ...moved, entry: -1 } : moved);
   }
+  return state.settings;
 }

@@ -6,7 +6,7 @@ const HEADERS = { "content-type": "application/json" };
 
 /** Starts `cloud --state file` and resolves with its URL. */
 async function start(file: string): Promise<{ readonly child: Child; readonly url: string }> {
-  const args = ["cloud", "--listen=127.0.0.1:0", `--state=${file}`, "--latency=5ms", "--provision-time=50ms"];
+  const args = ["cloud", "--listen=127.0.0.1:0", `--state=${file}`, "--provision-time=50ms"];
   const child = new Child(args, PERMISSIONS);
   const line = await child.line((line) => line.includes("CloudListening"));
   return { child, url: /http:\/\/127\.0\.0\.1:\d+/.exec(line)![0] };

@@ -83,7 +83,7 @@ Deno.test("Help and statechart output go to stdout with exit code 0", async () =
   for (
     const [line, expected] of [
       ["--help", /^Usage:/],
-      ["cloud --help", /--latency/],
+      ["cloud --help", /--provision-time/],
       ["--version", /^\d+\.\d+/],
       ["statechart --format mermaid", /^stateDiagram-v2\n/],
       ["statechart --state Deleting", /--> resolving/],

@@ -1,7 +1,6 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { runCloud } from "../../../src/cli/commands/cloud.ts";
-import { cloudFlags, toCloudOptions } from "../../../src/cli/flags/cloud.ts";
 import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
@@ -123,8 +122,22 @@ Deno.test("the admin API exposes the ledger, faults, databases and settings", as
       "Available",
     );
     assertEquals((await send(`${admin}/settings`, "PATCH", { loseAnswers: 0.5 }))[1]["loseAnswers"], 0.5);
-    for (const bad of [{ loseAnswers: 2 }, { loseAnswers: "1" }, { nothing: 1 }, { latencyMs: -1 }]) {
-      assertEquals((await send(`${admin}/settings`, "PATCH", bad))[0], 400, JSON.stringify(bad));
+    for (
+      const bad of [
+        { loseAnswers: 2 },
+        { loseAnswers: "1" },
+        { nothing: 1 },
+        { latencyMs: -1 },
+        { jitter: 2 },
+        { burst: 0 },
+        { account: "" },
+        { passwords: "x" },
+        { engines: 1 },
+      ]
+    ) {
+      const [status, body] = await send(`${admin}/settings`, "PATCH", { failAfter: 0.1, ...bad });
+      assertEquals([status, cloud.settings.failAfter], [400, 0], JSON.stringify(bad));
+      assertStringIncludes(JSON.stringify(body), Object.keys(bad)[0]!);
     }
     assertEquals((await send(`${admin}/faults`, "POST", { fault: { answer: "never" } }))[0], 400);
     assertEquals((await send(`${admin}/databases/none`, "DELETE"))[0], 400);
@@ -165,16 +178,11 @@ Deno.test("a call is applied even if its client disconnects", async () => {
   });
 });
 
-Deno.test("the cloud command keeps its state across a restart and rejects a corrupt state file", async () => {
+Deno.test("the cloud command keeps its databases and settings across a restart and rejects a corrupt state file", async () => {
   const directory = await Deno.makeTempDir();
   try {
     const state = `${directory}/cloud.json`;
-    const values = Object.fromEntries(cloudFlags.map((f) => {
-      const text = f.name === "listen" ? "127.0.0.1:0" : f.default;
-      if (text === undefined) return [f.name, undefined];
-      return [f.name, f.parse?.(text) ?? (f.value === undefined ? text === "true" : text)];
-    }));
-    const options = { ...toCloudOptions(values), state };
+    const options = { listen: { hostname: "127.0.0.1", port: 0 }, admin: true, state };
     const session = async (use: (url: string) => Promise<void>) => {
       const abort = new AbortController();
       const random = seededRandom(1);
@@ -199,11 +207,13 @@ Deno.test("the cloud command keeps its state across a restart and rejects a corr
     let id = "";
     await session(async (url) => {
       id = (await createHttpProvider({ url, clock: systemClock }).create(request, CALL)).id;
+      await send(`${url}/admin/settings`, "PATCH", { readLagMs: 7_000 });
     });
     await session(async (url) => {
       const provider = createHttpProvider({ url, clock: systemClock });
       assertEquals((await provider.get(id, CALL)).tags, { a: "1" });
       assertEquals((await provider.create(request, CALL)).id, id);
+      assertEquals((await provider.info(CALL)).readLagSeconds, 7);
     });
     await Deno.writeTextFile(state, '{"half');
     await assertRejects(() => session(() => Promise.resolve()), Error);
@@ -216,7 +226,7 @@ Deno.test("the cloud command keeps its state across a restart and rejects a corr
 Deno.test("the cloud command rereads its token file, and refuses requests if the file is empty or missing", async () => {
   await using directory = await tempDirectory();
   const file = `${directory.path}/tokens`;
-  const args = ["cloud", "--listen=127.0.0.1:0", "--latency=0s", `--token-file=${file}`];
+  const args = ["cloud", "--listen=127.0.0.1:0", `--token-file=${file}`];
   const invocation = await parseCommandLine(args, { inPod: false, version: "0" });
   assert(invocation.command === "cloud");
   const environment = { log: silentLogger, clock: systemClock, random: seededRandom(1) };

@@ -1,9 +1,9 @@
 /** A pin fixes a setting of the simulated cloud that would otherwise be chosen at random. @module */
 import { UNKNOWN_ACCOUNT } from "../../../../src/providers/info.ts";
 import {
-  checkSetting,
   type CloudSettings,
   DEFAULT_SETTINGS,
+  parseSettings,
 } from "../../../../src/providers/simulated/settings.ts";
 import type { Plan } from "./plan.ts";
 
@@ -37,7 +37,7 @@ export function parsePin(text: string): Pins {
   if (at < 1) throw new Error(`"${text}" must have the form name=value, such as readLagMs=20000`);
   const key = text.slice(0, at);
   const value = jsonOr(text.slice(at + 1));
-  checkSetting(key, value);
+  parseSettings({ [key]: value });
   return { [key]: value };
 }
 
