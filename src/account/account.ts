@@ -15,7 +15,6 @@ import type { Metrics } from "../telemetry/metrics.ts";
 import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Cluster } from "../kube/port.ts";
-import { reportedPasswords } from "../providers/info.ts";
 import { type Database, type DatabaseProvider, ProviderError, serverOf } from "../providers/provider.ts";
 import { isFromClass } from "../statechart/model/ownership.ts";
 import type { ServerView, View } from "../statechart/view.ts";
@@ -368,7 +367,7 @@ export class ProviderAccount {
         readLagMs: info.readLagSeconds * 1_000,
         effectBoundMs: info.effectBoundSeconds * 1_000,
         name: this.client.name,
-        passwords: reportedPasswords(info),
+        passwords: info.passwords,
         snapshots: info.snapshots,
         defaultDeletionPolicy: info.defaultDeletionPolicy,
         defaultOnMissing: info.defaultOnMissing,

@@ -11,7 +11,6 @@ import type { Logger } from "../telemetry/log.ts";
 import { jitter, type Random } from "../util/random.ts";
 import { sleep } from "../util/wait.ts";
 import { PollTrigger } from "./poll_trigger.ts";
-import { mergeInfo, reportsNothing } from "../providers/info.ts";
 import { ProviderError, type ProviderInfo, type ServerStatus } from "../providers/provider.ts";
 import type { ProviderFailure } from "../statechart/conditions/provider_failure.ts";
 import type { ProviderClient } from "./client.ts";
@@ -52,8 +51,6 @@ export class AccountIdentity {
   #failures = 0;
   /** Earliest time at which a failed request for the provider account ID can be retried. */
   #retryAt = Number.NEGATIVE_INFINITY;
-  /** Send time of the last `info` request whose response described the account, instead of being empty. */
-  #describedAt = Number.NEGATIVE_INFINITY;
   #replacedAt = Number.NEGATIVE_INFINITY;
   /**
    * The signal passed to `run`. Shared `info` requests use this signal, so that one caller cannot cancel a
@@ -218,7 +215,7 @@ export class AccountIdentity {
     const sentAt = clock.monotonic();
     try {
       const before = this.#info;
-      const info = this.#mergeWithPrevious(await client.info(signal), sentAt);
+      const info = await client.info(signal);
       this.#info = info;
       const changed = before !== undefined && before.account !== info.account;
       const receivedAt = clock.monotonic();
@@ -264,26 +261,6 @@ export class AccountIdentity {
       }
       return false;
     }
-  }
-
-  /**
-   * Returns `response` with its missing fields copied from the provider's previous response.
-   *
-   * Throws if the response is empty although an earlier one was not, because a proxy probably sent it.
-   * Accepting it would discard the provider's limits on how late a create can take effect and become visible.
-   * The operator needs those limits to avoid creating a database twice.
-   */
-  #mergeWithPrevious(response: ProviderInfo, sentAt: number): ProviderInfo {
-    const before = this.#describedAt > this.#replacedAt ? this.#info : undefined;
-    if (reportsNothing(response)) {
-      if (before === undefined) return response;
-      throw new ProviderError(
-        "retryable",
-        "The provider returned no account information, although it did before",
-      );
-    }
-    this.#describedAt = sentAt;
-    return before === undefined ? response : mergeInfo(response, before);
   }
 }
 

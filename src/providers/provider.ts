@@ -313,20 +313,7 @@ export interface ProviderInfo {
   readonly insecureServers?: readonly string[] | undefined;
   /** Settings that work but are probably unintended, as complete sentences for the class's status. */
   readonly warnings?: readonly string[] | undefined;
-  /** The fields of this object that the provider did not report, and that hold default values instead. */
-  readonly unreported?: readonly InfoField[] | undefined;
-  /**
-   * Set if the request for this information (`GET /v1`) returned a 404 that may have come from a proxy
-   * instead of the cloud. The other fields then hold defaults, which may be wrong.
-   */
-  readonly unverified?: true | undefined;
 }
-
-/** The name of a {@linkcode ProviderInfo} field whose value comes from the provider. */
-export type InfoField = Exclude<
-  keyof ProviderInfo,
-  "unreported" | "unverified" | "servers" | "sharedConnections" | "insecureServers" | "warnings"
->;
 
 /** A request for a new database. */
 export interface CreateRequest {

@@ -77,10 +77,9 @@ export interface View {
     readonly name?: string | undefined;
     /**
      * `always` if every database needs a password from the operator, and `asked` if a password is set only
-     * when the spec requests a connection Secret. `unknown` if the provider did not specify, in which case
-     * existing Secrets are kept. Absent if the provider cannot set passwords.
+     * when the spec requests a connection Secret. Absent if the provider cannot set passwords.
      */
-    readonly passwords?: "always" | "asked" | "unknown" | undefined;
+    readonly passwords?: "always" | "asked" | undefined;
     /** Whether the provider supports final snapshots. */
     readonly snapshots?: boolean | undefined;
     /** Deletion policy of a created database when neither the resource nor its class sets one. */

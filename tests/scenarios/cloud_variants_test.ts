@@ -553,10 +553,7 @@ function passwords(world: World, names: readonly string[]): string[] {
 }
 
 for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
-  // Skip the restart case for responses that the cloud itself could validly send. The operator distrusts
-  // those only if it received a different response earlier, and a restart erases that memory.
-  const own = label === "the provider's 404" || /object/.test(label);
-  for (const restarted of own ? [false] : [false, true]) {
+  for (const restarted of [false, true]) {
     const when = restarted ? "at startup" : "at runtime";
     Deno.test(`${label} from GET /v1 ${when} changes no Secret or password`, () =>
       withQuirks({ settings: { passwords: "always" } }, async (world, proxy, start) => {
@@ -608,50 +605,32 @@ for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
     ));
 }
 
-Deno.test("while GET /v1 fails, existing Secrets are maintained and no default Secret is created", () =>
-  withQuirks({ settings: { passwords: "always" } }, async (world, proxy, start) => {
-    const first = start();
-    await provision(world, "old");
-    await world.run(MINUTE);
-    first.crash();
-    overrideInfo(proxy, INFO_RESPONSES["a proxy's 404 page"]);
-    start();
-    await world.run(MINUTE);
-    for (const record of world.cloud.databases()) record.endpoint = "elsewhere.example:5432";
-    await provision(world, "new");
-    await world.run(POLL_INTERVAL + MINUTE);
-    assertEquals(world.secrets.read("old-connection")?.["host"], "elsewhere.example");
-    assertEquals(world.secrets.read("new-connection"), undefined);
-    await world.available("old", "new");
-  }));
-
-for (const label of ["a proxy's 404 page", "a proxy's 404 in JSON", "the provider's 404"]) {
-  Deno.test(`the protocol defaults apply if GET /v1 always returns ${label}`, () =>
-    withQuirks({ settings: { clientTokens: false } }, async (world, proxy, start) => {
-      overrideInfo(proxy, INFO_RESPONSES[label]);
+for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
+  Deno.test(`a cloud that returns ${label} from GET /v1 is refused, and nothing changes until it is fixed`, () =>
+    withQuirks({}, async (world, proxy, start) => {
+      const first = start();
+      await provision(world, "deleted");
+      await provision(world, "edited");
+      first.crash();
+      const mutations = proxy.mutations();
+      overrideInfo(proxy, respond);
       start();
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => proxy.mutations() > 0, 20_000);
-      await world.available("orders");
-      await world.delete("orders", 2 * POLL_INTERVAL);
-      assertEquals(world.cloud.databases().length, 0);
+      world.cluster.create("default", "new");
+      world.cluster.replaceSpec("default", "edited", { ...world.get("edited")!.spec, sizeGb: 50 });
+      world.cluster.delete("default", "deleted");
+      await world.run(3 * POLL_INTERVAL);
+      assertEquals([proxy.mutations(), world.cloud.databases().length], [mutations, 2]);
+      for (const name of ["new", "edited", "deleted"]) {
+        assertEquals(world.condition(name, "Synced"), "Unknown/ProviderUnavailable", name);
+        if (label.includes("404")) assertStringIncludes(message(world, name, "Synced"), "GET /v1");
+      }
+
+      overrideInfo(proxy);
+      await world.run(POLL_INTERVAL);
+      await world.available("new", "edited");
+      assertEquals([world.get("deleted"), databaseOf(world, "edited").sizeGb], [undefined, 50]);
     }));
 }
-
-Deno.test("a Secret that is no longer requested is removed even if GET /v1 always returns 404", () =>
-  withQuirks({}, async (world, proxy, start) => {
-    overrideInfo(proxy, INFO_RESPONSES["a proxy's 404 page"]);
-    start();
-    world.cluster.create("default", "orders", { connectionSecretRef: {} });
-    await world.available("orders");
-    assertEquals(typeof world.secrets.read("orders-connection")?.["password"], "string");
-    world.cluster.replaceSpec("default", "orders", {
-      ...world.get("orders")!.spec,
-      connectionSecretRef: undefined,
-    });
-    await world.waitFor(() => world.secrets.read("orders-connection") === undefined, 4 * POLL_INTERVAL);
-    await world.available("orders");
-  }));
 
 Deno.test("a transient proxy 404 at startup is not treated as the account description", () =>
   withQuirks({ settings: { clientTokens: false } }, async (world, proxy, start) => {

@@ -91,7 +91,7 @@ Deno.test("A replay command reproduces the pins", () => {
 Deno.test("A pinned cloud stays within the provider contract", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const { cloud } = pinned(drawPlan(seed), { readLagMs: 20_000, effectBoundMs: 40_000 });
-    assertEquals([cloud.describesItself, cloud.readLagMs, cloud.effectBoundMs], [true, 20_000, 40_000]);
+    assertEquals([cloud.readLagMs, cloud.effectBoundMs], [20_000, 40_000]);
     assert(cloud.tokenMemoryMs === 0 || (cloud.tokenMemoryMs ?? 0) >= 40_000);
   }
   assertEquals(pinned(drawPlan(3), {}), drawPlan(3));

@@ -270,7 +270,6 @@ const SILENT_RESTORE: Plan = {
   pageSize: 2,
   cloud: {
     clientTokens: false,
-    describesItself: true,
     tokenMemoryMs: 0,
     readLagMs: 0,
     effectBoundMs: 10000,

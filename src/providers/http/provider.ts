@@ -18,8 +18,9 @@ import {
   parseJson,
   parsePage,
   readText,
+  type ReportedInfo,
+  withDefaults,
 } from "./response.ts";
-import { UNKNOWN_ACCOUNT } from "../info.ts";
 import type { CallOptions, DatabaseProvider } from "../provider.ts";
 import { noCredentials, ProviderError } from "../provider.ts";
 import { createTokenSource, type TokenOptions } from "./token.ts";
@@ -37,17 +38,6 @@ export interface HttpProviderOptions extends TokenOptions {
   /** Identifies this process in the cloud's logs. */
   readonly caller?: string | undefined;
 }
-
-/**
- * A 404 without an API error body (a "bare" 404) could come from a proxy instead of the cloud. After this
- * many in a row from `GET /v1`, assume that the cloud does not implement that optional endpoint.
- */
-const BARE_404S = 3;
-/**
- * For this long after `GET /v1` starts returning 404 without an API error body, the result of `info()` is
- * marked as unverified. The 404s could come from a misconfigured proxy instead of the cloud.
- */
-const UNVERIFIED_MS = 600_000;
 
 interface RawResponse {
   readonly status: number;
@@ -69,9 +59,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
   const { clock, timeoutMs = 30_000, caller } = options;
   const base = baseUrl(options.url);
   const tokens = createTokenSource(options);
-  /** Consecutive `GET /v1` responses that were 404 without an API error body. */
-  let bare404s = 0;
-  let firstBare404At = 0;
+  let reported: ReportedInfo = {};
   const transport = options.fetch === undefined
     ? createTransport()
     : { read: options.fetch, mutate: options.fetch };
@@ -87,10 +75,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     }
   }
 
-  /**
-   * Sends a request. Throws unless the response is 2xx, or a 404 from a cloud that does not implement `GET
-   * /v1`.
-   */
+  /** Sends a request. Throws unless the response is 2xx. */
   async function send(apiRequest: ApiRequest, { signal, beforeSend }: CallOptions): Promise<RawResponse> {
     const { verb, method, path, body } = apiRequest;
     const token = await currentToken(signal);
@@ -127,19 +112,15 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     // password in two, and the remaining part would not be recognized. Skip short passwords, because
     // replacing them could corrupt ordinary text in the response.
     const text = secret !== undefined && secret.length >= 12 ? redact(received.text, secret) : received.text;
-    if (status >= 200 && status < 300) {
-      if (verb === "info") bare404s = 0;
-      return { status, text };
-    }
+    if (status >= 200 && status < 300) return { status, text };
     if (status === 401) tokens.invalidate(token);
-    const { code: rawCode, message } = parseError(text);
-    if (verb === "info") {
-      bare404s = status === 404 && rawCode === undefined ? bare404s + 1 : 0;
-      if (bare404s === 1) firstBare404At = clock.monotonic();
-      // A cloud that does not implement `GET /v1` returns 404, which is not an error. A 404 without an API
-      // error code may come from a proxy instead, so it is an error until several arrive in a row.
-      if (status === 404 && (rawCode !== undefined || bare404s >= BARE_404S)) return { status, text };
+    if (verb === "info" && status === 404) {
+      throw new ProviderError(
+        "retryable",
+        "The provider responded to GET /v1 with HTTP status 404. Its URL is wrong, or it does not implement this required request",
+      );
     }
+    const { code: rawCode, message } = parseError(text);
     const code = rawCode === undefined ? undefined : redact(rawCode, secret);
     const withoutToken = message === undefined || token === undefined
       ? message
@@ -169,7 +150,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
   ): Promise<T> {
     const { status, text } = await send(apiRequest, call);
     try {
-      return read(status === 404 ? undefined : parseJson(text));
+      return read(parseJson(text));
     } catch (cause) {
       if (!(cause instanceof InvalidResponseError)) throw cause;
       const { verb, secret } = apiRequest;
@@ -188,11 +169,9 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
   return {
     name: "http",
     async info(call) {
-      return await sendAndParse({ verb: "info", method: "GET", path: "" }, call, (json) => {
-        if (json !== undefined) return parseInfo(json);
-        const unverified = bare404s > 0 && clock.monotonic() - firstBare404At < UNVERIFIED_MS;
-        return { ...UNKNOWN_ACCOUNT, ...(unverified ? { unverified } : {}) };
-      });
+      const apiRequest: ApiRequest = { verb: "info", method: "GET", path: "" };
+      reported = await sendAndParse(apiRequest, call, (json) => parseInfo(json, reported));
+      return withDefaults(reported);
     },
     async get(id, call) {
       return await sendAndParse(

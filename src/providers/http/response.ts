@@ -8,7 +8,6 @@ import { clientTokenOf } from "../../api/constants.ts";
 import { GIB } from "../../api/quantity.ts";
 import { accessOf } from "../access.ts";
 import { printable } from "../classify.ts";
-import { INFO_FIELDS, UNKNOWN_ACCOUNT } from "../info.ts";
 import type { Database, DatabasePage, ProviderInfo, UnreadableDatabase } from "../provider.ts";
 import { toState } from "../states.ts";
 
@@ -212,25 +211,30 @@ const infoBody = z.object({
   snapshots: lenient(z.boolean()),
 });
 
+/** The valid fields of a `GET /v1` response. */
+export type ReportedInfo = z.infer<typeof infoBody>;
+
 /**
- * Parses the `GET /v1` response. A missing or invalid field gets its default from
- * {@linkcode UNKNOWN_ACCOUNT}, and its name is listed in `unreported`.
+ * Parses the `GET /v1` response. A field that is missing or invalid keeps its value in `previous`, unless the
+ * account has changed. Otherwise, a partial response could shorten the bounds of a create that is in flight.
+ *
+ * @throws {InvalidResponseError} If no field is valid, as in the response of a proxy or another service.
  */
-export function parseInfo(value: unknown): ProviderInfo {
-  const result = infoBody.safeParse(value);
-  if (!result.success) throw new InvalidResponseError("the response is not a JSON object");
-  const { data } = result;
-  const { passwords = UNKNOWN_ACCOUNT.passwords } = data;
-  const unreported = INFO_FIELDS.filter((field) => data[field] === undefined);
-  return {
-    account: data.account,
-    clientTokens: data.clientTokens ?? UNKNOWN_ACCOUNT.clientTokens,
-    readLagSeconds: data.readLagSeconds ?? UNKNOWN_ACCOUNT.readLagSeconds,
-    effectBoundSeconds: data.effectBoundSeconds ?? UNKNOWN_ACCOUNT.effectBoundSeconds,
-    passwords: passwords === "never" ? undefined : passwords,
-    snapshots: data.snapshots ?? UNKNOWN_ACCOUNT.snapshots,
-    ...(unreported.length === 0 ? {} : { unreported }),
-  };
+export function parseInfo(value: unknown, previous: ReportedInfo): ReportedInfo {
+  const { data = {} } = infoBody.safeParse(value);
+  const valid = Object.entries(data).filter(([, field]) => field !== undefined);
+  if (valid.length === 0) {
+    throw new InvalidResponseError("the response to GET /v1 does not describe an account");
+  }
+  return { ...(data.account === previous.account && previous), ...Object.fromEntries(valid) };
+}
+
+/** Fills in the defaults of docs/cloud-api.md. */
+export function withDefaults(reported: ReportedInfo): ProviderInfo {
+  const { account, clientTokens = false, readLagSeconds = 15, effectBoundSeconds = 30, snapshots = true } =
+    reported;
+  const passwords = reported.passwords === "never" ? undefined : reported.passwords ?? "asked";
+  return { account, clientTokens, readLagSeconds, effectBoundSeconds, passwords, snapshots };
 }
 
 function firstIssue(error: z.ZodError): string {

@@ -126,7 +126,6 @@ export class CloudModel {
 
   #info(account: string): InfoView & Pick<ProviderInfo, "fields"> {
     const s = this.parts.settings;
-    if (!s.describesItself) throw new CloudApiError({ status: 404, code: "NotFound", message: "Not found" });
     return {
       account,
       clientTokens: s.clientTokens,

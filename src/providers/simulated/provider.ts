@@ -10,7 +10,6 @@ import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { accessOf, MASTER_USERNAME } from "../access.ts";
 import { type CallVerb, httpError, lostResponseClass } from "../classify.ts";
 import { ConnectionLostError, type DatabaseView, type InfoView, type PageView } from "../http/protocol.ts";
-import { UNKNOWN_ACCOUNT } from "../info.ts";
 import {
   type CallOptions,
   type Database,
@@ -63,13 +62,8 @@ export function createSimulatedProvider(
   return {
     name: "simulated",
     async info(call): Promise<ProviderInfo> {
-      try {
-        const { passwords, ...rest } = await send<InfoView>({ verb: "info" }, call);
-        return { ...rest, passwords: passwords === "never" ? undefined : passwords };
-      } catch (error) {
-        if (error instanceof ProviderError && error.code === "NotFound") return UNKNOWN_ACCOUNT;
-        throw error;
-      }
+      const { passwords, ...rest } = await send<InfoView>({ verb: "info" }, call);
+      return { ...rest, passwords: passwords === "never" ? undefined : passwords };
     },
     async get(id, call) {
       return toDatabase(await send<DatabaseView>({ verb: "get", id }, call));

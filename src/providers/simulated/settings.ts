@@ -11,8 +11,6 @@ const fraction = z.number().min(0).max(1);
 const schema = z.strictObject({
   /** The cloud account that API calls act on. Changing it simulates credentials for a different account. */
   account: z.string().min(1).default("simulated"),
-  /** Whether `GET /v1` is implemented. If false, it returns 404. */
-  describesItself: z.boolean().default(true),
   /** Whether a repeated create with the same client token (idempotency key) returns the existing database. */
   clientTokens: z.boolean().default(true),
   /**

@@ -63,8 +63,7 @@ export function needsSecret(ctx: Context): boolean | undefined {
   if (ctx.view.provider === undefined) return undefined;
   const passwords = passwordSupport(ctx);
   if (passwords === undefined && binding !== undefined && !database?.managedPassword) return undefined;
-  if (passwords !== "unknown") return passwords === "always";
-  return watchedSecrets(ctx.view, user).some((s) => s.pending || s.name === secretName(object)) || undefined;
+  return passwords === "always";
 }
 
 /** Returns the user's first or alternate login, if the provider reports it as enabled. */

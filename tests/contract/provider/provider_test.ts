@@ -76,8 +76,8 @@ onSimulatedCloud("http over a socket", ({ cloud, cleanup, http }) => {
   return http((url, init) => transport[init.method === "GET" ? "read" : "mutate"](url, init), server.url);
 });
 
-onSimulatedCloud("http without client tokens or GET /v1", ({ cloud, http }) => {
-  cloud.configure({ clientTokens: false, describesItself: false, shiftingPages: true });
+onSimulatedCloud("http without client tokens", ({ cloud, http }) => {
+  cloud.configure({ clientTokens: false, shiftingPages: true });
   return http(createCloudFetch(createCloudHandler(cloud)));
 });
 

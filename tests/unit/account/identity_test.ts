@@ -1,5 +1,4 @@
 import { assert, assertEquals } from "@std/assert";
-import { UNKNOWN_ACCOUNT } from "../../../src/providers/info.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 
 import { withFixture } from "./support.ts";
@@ -206,41 +205,6 @@ Deno.test("waiting callers do not shorten the backoff", () =>
     await fixture.clock.advance(30_000);
     assert(fixture.infos.length - before <= 23, `${fixture.infos.length - before} in five minutes`);
     assertEquals(left, 300, "every caller resumes after a failed check");
-  }));
-
-Deno.test("an empty response does not erase known capabilities until the provider is replaced", () =>
-  withFixture("account", async (fixture) => {
-    const { account, clock } = fixture;
-    const { signal } = new AbortController();
-    const check = async () => {
-      await clock.advance(1_000);
-      return await account.refresh(signal);
-    };
-    fixture.info = () => UNKNOWN_ACCOUNT;
-    assertEquals([await check(), account.info?.effectBoundSeconds], [true, 30], "defaults apply at first");
-    const reported = { account: "acct", clientTokens: true, readLagSeconds: 60, effectBoundSeconds: 600 };
-    fixture.info = () => reported;
-    assertEquals([await check(), account.info], [true, reported]);
-    const at = account.infoAt;
-    fixture.info = () => UNKNOWN_ACCOUNT;
-    assertEquals([await check(), account.info, account.infoAt], [false, reported, at]);
-    fixture.info = () => ({
-      ...UNKNOWN_ACCOUNT,
-      account: "acct",
-      unreported: UNKNOWN_ACCOUNT.unreported?.slice(1),
-    });
-    assertEquals(await check(), true);
-    assertEquals([account.info?.effectBoundSeconds, account.info?.readLagSeconds], [600, 60]);
-    fixture.info = () => ({ ...reported, effectBoundSeconds: 5 });
-    assertEquals(
-      [await check(), account.info?.effectBoundSeconds],
-      [true, 5],
-      "an explicit value replaces the old one",
-    );
-    fixture.info = () => UNKNOWN_ACCOUNT;
-    await clock.advance(1_000);
-    account.replaced();
-    assertEquals([await check(), account.info], [true, UNKNOWN_ACCOUNT]);
   }));
 
 Deno.test("concurrent identity checks share one request, which survives the first caller's cancellation", () =>

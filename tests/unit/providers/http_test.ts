@@ -7,7 +7,6 @@ import {
   assertThrows,
 } from "@std/assert";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
-import { INFO_FIELDS } from "../../../src/providers/info.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { CALL } from "../../support/provider_calls.ts";
@@ -143,7 +142,7 @@ Deno.test("reading the token file times out", async () => {
   assertStringIncludes(error.message, "/net/t");
 });
 
-Deno.test("invalid account fields are reported as such and get safe defaults", async () => {
+Deno.test("invalid account fields get safe defaults, and a response without a valid field is refused", async () => {
   const info = async (body: unknown) => {
     const { account, clientTokens, readLagSeconds, effectBoundSeconds } = await setUp(() =>
       Response.json(body)
@@ -156,35 +155,35 @@ Deno.test("invalid account fields are reported as such and get safe defaults", a
     1.5,
     0,
   ]);
-  assertEquals(await info({}), [undefined, false, 15, 30]);
+  assertEquals(await info({ snapshots: true }), [undefined, false, 15, 30]);
   assertEquals(
     (await info({ account: 123456789012 }))[0],
     "123456789012",
     "numeric account ids are accepted",
   );
   const wrong = { account: "", clientTokens: "yes", readLagSeconds: -1, effectBoundSeconds: "10" };
-  assertEquals(await info(wrong), [undefined, false, 15, 30]);
-  const unreported = async (body: unknown) =>
-    (await setUp(() => Response.json(body)).provider.info(CALL)).unreported;
-  assertEquals(await unreported(wrong), [...INFO_FIELDS]);
-  const some = {
-    account: "a",
-    clientTokens: false,
-    effectBoundSeconds: 0,
-    passwords: "never",
-    snapshots: false,
-  };
-  assertEquals([await unreported(some), await unreported({ ...some, readLagSeconds: 0 })], [
-    ["readLagSeconds"],
-    undefined,
-  ]);
-  for (const body of [null, [], "x"]) {
+  assertEquals(await info({ ...wrong, snapshots: true }), [undefined, false, 15, 30]);
+  for (const body of [null, [], "x", {}, wrong]) {
     const error = await assertRejects(
       () => setUp(() => Response.json(body)).provider.info(CALL),
       ProviderError,
     );
     assertEquals(error.errorClass, "retryable", JSON.stringify(body));
   }
+});
+
+Deno.test("an omitted account field keeps its value until the account changes", async () => {
+  let body = {};
+  const { provider } = setUp(() => Response.json(body));
+  const bounds = async (next: object) => {
+    body = next;
+    const { readLagSeconds, effectBoundSeconds } = await provider.info(CALL);
+    return [readLagSeconds, effectBoundSeconds];
+  };
+  assertEquals(await bounds({ account: "a", readLagSeconds: 60, effectBoundSeconds: 600 }), [60, 600]);
+  assertEquals(await bounds({ account: "a", readLagSeconds: "x" }), [60, 600]);
+  assertEquals(await bounds({ account: "a", effectBoundSeconds: 5 }), [60, 5]);
+  assertEquals(await bounds({ account: "b" }), [15, 30]);
 });
 
 Deno.test("a throttled call reports Retry-After", async () => {
@@ -321,7 +320,7 @@ Deno.test("password support, snapshot support and connection details have defaul
     const { passwords, snapshots } = await setUp(() => Response.json(body)).provider.info(CALL);
     return [passwords, snapshots];
   };
-  assertEquals(await info({}), ["asked", true]);
+  assertEquals(await info({ account: "a" }), ["asked", true]);
   assertEquals(await info({ passwords: "always", snapshots: false }), ["always", false]);
   assertEquals(await info({ passwords: "never", snapshots: "yes" }), [undefined, true]);
   const access = async (engine: string, given?: unknown) => {

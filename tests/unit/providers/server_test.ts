@@ -85,8 +85,6 @@ Deno.test("the server returns the documented statuses, bodies and error codes", 
       assertEquals((await send(`${db}?${query}`))[0], 400, query);
     }
     assertEquals((await send(`${base}/v2`))[0], 404);
-    cloud.configure({ describesItself: false });
-    assertEquals((await send(`${base}/v1`))[0], 404);
   });
 });
 

@@ -188,7 +188,7 @@ Deno.test("accounts are isolated", async () => {
 Deno.test("a 404 for a list or create is retryable, not absent", async () => {
   const { clock, cloud, provider, create } = setUp();
   const end = cloud.faults.outage(API_ERRORS.notFound);
-  assertEquals((await clock.resolve(provider.info(CALL))).account, undefined);
+  assertEquals(await classOf(clock.resolve(provider.info(CALL))), "retryable NotFound");
   assertEquals(await classOf(clock.resolve(provider.list({ ...CALL, tags: {} }))), "retryable NotFound");
   assertEquals(await classOf(create("u1")), "retryable NotFound");
   assertEquals(await classOf(clock.resolve(provider.get("db-1", CALL))), "absent NotFound");

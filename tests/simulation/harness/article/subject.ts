@@ -77,7 +77,6 @@ export function articlePlan(plan: Plan): Plan {
     adoption: "none",
     cloud: {
       ...plan.cloud,
-      describesItself: true,
       provisionFailures: 0,
       autogrowAfterMs: 0,
       minorUpgradeAfterMs: 0,

@@ -30,7 +30,7 @@ export function requestsSecret(world: Observed, object: ExternalDatabase): boole
   const cloud = world.cloudOf(providerId);
   const managed = !isAdopted(object) || binding?.id !== undefined ||
     cloud.get(providerId)?.tags[TAG.provisioned] !== undefined;
-  return managed && cloud.settings.describesItself && cloud.settings.passwords === "always";
+  return managed && cloud.settings.passwords === "always";
 }
 
 /** Returns why the resource's connection Secret does not work, if it does not. */

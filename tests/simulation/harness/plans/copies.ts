@@ -43,7 +43,6 @@ export function drawCopies(plan: Plan): Plan {
   return {
     ...plan,
     copies: true,
-    cloud: { ...plan.cloud, describesItself: true },
     actions: [...plan.actions, ...actions].sort((a, b) => a.at - b.at),
   };
 }

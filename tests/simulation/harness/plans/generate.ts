@@ -67,12 +67,11 @@ export function drawPlanWithoutRecovery(seed: number): Plan {
 function drawCloud(rng: Rng): Partial<CloudSettings> {
   const some = (p: number, max: number) => rng.chance(p) ? rng.between(0.01, max) : 0;
   const bound = rng.pick([2_000, 10_000, 30_000]);
+  const clientTokens = rng.chance(0.5);
+  rng.next(); // Skipping this number keeps the plans of the seeds that tests refer to.
   return {
-    clientTokens: rng.chance(0.5),
-    describesItself: rng.chance(0.95),
+    clientTokens,
     tokenMemoryMs: rng.chance(0.5) ? 0 : bound,
-    // Read lag is the delay before a new database appears in lists. Keep it within 15 s, which is what the
-    // operator assumes if the cloud does not report a value.
     readLagMs: rng.pick([0, 1_000, 5_000, 15_000]),
     effectBoundMs: bound,
     latencyMs: rng.pick([5, 50, 500, 2_000]),

@@ -1,5 +1,4 @@
 /** A pin fixes a setting of the simulated cloud that would otherwise be chosen at random. @module */
-import { UNKNOWN_ACCOUNT } from "../../../../src/providers/info.ts";
 import {
   type CloudSettings,
   DEFAULT_SETTINGS,
@@ -11,19 +10,16 @@ export type Pins = Partial<CloudSettings>;
 
 /**
  * Overrides the plan's cloud settings with `pins`. Related settings are adjusted so that the cloud still
- * follows docs/cloud-api.md. For example, a cloud with unusually long delays must report them.
+ * follows docs/cloud-api.md. For example, it keeps client tokens for at least its effect bound.
  */
 export function pinned(plan: Plan, pins: Pins): Plan {
   if (Object.keys(pins).length === 0) return plan;
   const cloud = { ...DEFAULT_SETTINGS, ...plan.cloud, ...pins };
-  const beyond = cloud.readLagMs > UNKNOWN_ACCOUNT.readLagSeconds * 1_000 ||
-    cloud.effectBoundMs > UNKNOWN_ACCOUNT.effectBoundSeconds * 1_000;
   return {
     ...plan,
     cloud: {
       ...plan.cloud,
       ...pins,
-      ...(beyond ? { describesItself: true } : {}),
       ...(cloud.tokenMemoryMs > 0
         ? { tokenMemoryMs: Math.max(cloud.tokenMemoryMs, cloud.effectBoundMs) }
         : {}),

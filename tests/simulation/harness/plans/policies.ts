@@ -30,9 +30,7 @@ export function drawPolicies(plan: Plan, names: readonly string[]): Plan {
     cloud: {
       ...plan.cloud,
       protectable: rng.chance(0.5),
-      // Disable snapshots only in a cloud that reports its capabilities. If the operator cannot find out that
-      // snapshots are unsupported, it retries the final snapshot forever.
-      snapshots: rng.chance(0.85) || plan.cloud.describesItself === false,
+      snapshots: rng.chance(0.85),
       snapshotFailures: rng.chance(0.4) ? rng.between(0.05, 0.6) : 0,
     },
     actions: [...plan.actions, ...actions].sort((a, b) => a.at - b.at),

@@ -37,7 +37,7 @@ export function drawRecovery(plan: Plan): Plan {
     ...plan,
     chaosMs,
     // Like a SQL server, the provider reports its capabilities and takes no snapshots.
-    cloud: { ...plan.cloud, recovery: true, describesItself: true, snapshots: false },
+    cloud: { ...plan.cloud, recovery: true, snapshots: false },
     actions: actions.sort((a, b) => a.at - b.at),
   };
 }

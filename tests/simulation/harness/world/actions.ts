@@ -178,9 +178,6 @@ function act(world: PlannedWorld, action: Action): void {
       cloud.faults.add(outage(action));
       return;
     case "switchAccount":
-      // The operator can detect a switch to another cloud account only if the cloud reports its account ID.
-      // Otherwise, skip this fault.
-      if (!cloud.settings.describesItself) return;
       cloud.configure({ account: OTHER_ACCOUNT });
       clock.setTimeout(() => {
         if (cloud.settings.account === ACCOUNT) return;
