@@ -6,6 +6,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
+import { createOperator } from "../../src/controller/manager.ts";
 import { type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
 import { inWorld } from "../support/world.ts";
 import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
@@ -14,7 +15,6 @@ import { CONVERGENCE_LIMIT_MS } from "./harness/oracles/final_phases.ts";
 import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts";
 import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
 import type { Mutation } from "./harness/world/gates.ts";
-import { operatorSubject } from "./harness/world/subject.ts";
 import type { PlannedWorld } from "./harness/world/planned_world.ts";
 
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
@@ -564,8 +564,8 @@ Deno.test("An error in the harness fails its seed, and the next seed still runs"
 
 Deno.test("The operator-bug oracle detects an operator that exits with an error", async () => {
   const { violation } = await runPlan(quiet(), {
-    subject: (deps) =>
-      Object.assign(operatorSubject(deps), { run: () => Promise.reject(new Error("planted")) }),
+    makeOperator: (deps) =>
+      Object.assign(createOperator(deps), { run: () => Promise.reject(new Error("planted")) }),
   });
   assertEquals(violation?.oracle, "operator-bug");
 });

@@ -48,8 +48,7 @@ function detects(
     assertEquals((await runPlan(plan)).violation, undefined);
     const { violation } = await runPlan(plan, {
       ...fault,
-      oracles: new Set([oracle]),
-      checkConvergence: () => [],
+      only: oracle,
     });
     assertEquals(violation?.oracle, oracle);
   });
@@ -75,7 +74,7 @@ for (const oracle of ["ownership", "credentials"]) {
     { at: 15_000, do: "recreateNamespace", namespace: "victim" },
     { at: 20_000, do: "create", name: "victim/a", spec: { ...spec, ifExists: "Adopt" } },
   ], {
-    subject: (deps) =>
+    makeOperator: (deps) =>
       createOperator({
         ...deps,
         cluster: { ...deps.cluster, namespace: (name) => Promise.resolve({ uid: name, labels: {} }) },

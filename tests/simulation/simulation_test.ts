@@ -1,16 +1,9 @@
 /** Runs the operator on a sample of seeds and crash points, and checks that runs are reproducible. @module */
-import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { DatabaseProvider, ProviderInfo } from "../../src/providers/provider.ts";
 import { TOP_STATES } from "../../src/statechart/vocabulary.ts";
 import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
 import { LONG } from "../support/long.ts";
-import {
-  ARTICLE_INVARIANTS,
-  articlePlan,
-  checkArticleConvergence,
-  createArticle,
-} from "./harness/article/subject.ts";
-import { runArticle, tallyArticle } from "./harness/article/tally.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { groups, runGroup } from "./harness/exhaustive.ts";
 import { drawPlan, drawPlanWithoutRecovery } from "./harness/plans/generate.ts";
@@ -140,60 +133,6 @@ Deno.test("The globals are restored after both a passing and a failing simulatio
   const after = [setTimeout, setInterval, Date, Date.now, Math.random, performance.now, crypto.randomUUID];
   assertEquals(after.map((f, n) => f === before[n]), before.map(() => true));
   assertEquals(Object.getOwnPropertyNames(crypto), owned);
-});
-
-const ARTICLE_SEEDS = LONG ? 100 : 6;
-
-Deno.test("The oracles find the article's duplicates, orphans and stuck resources, and the operator passes the same plans", async () => {
-  const violated = (await tallyArticle(1, ARTICLE_SEEDS)).map(({ oracle }) => oracle);
-  for (const oracle of ["S1", "S2", "L1"]) assert(violated.includes(oracle), `no seed violated ${oracle}`);
-  const operator: string[] = [];
-  for (let seed = 1; seed <= ARTICLE_SEEDS; seed++) {
-    const { violation } = await runPlan(articlePlan(drawPlanWithoutRecovery(seed)));
-    if (violation !== undefined) operator.push(`${seed}: ${violation.oracle}: ${violation.what}`);
-  }
-  assertEquals(operator, []);
-});
-
-const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
-
-/** Creates two resources and deletes one, with no faults. */
-const FAULT_FREE: Plan = {
-  ...EMPTY_PLAN,
-  cloud: { latencyMs: 40, provisionMs: 5_000, deleteMs: 0 },
-  chaosMs: 400_000,
-  actions: [
-    { at: 0, do: "create", name: "a", spec: SPEC },
-    { at: 1_000, do: "create", name: "b", spec: SPEC },
-    { at: 20_000, do: "delete", name: "b" },
-  ],
-};
-
-function runArticlePlan(plan: Plan) {
-  return runPlan(plan, {
-    subject: createArticle,
-    checkConvergence: checkArticleConvergence,
-    oracles: ARTICLE_INVARIANTS,
-  });
-}
-
-Deno.test("The article's reconciler leaves a resource in Provisioning forever, even without faults", async () => {
-  const { violations } = await runArticlePlan({ ...FAULT_FREE, chaosMs: 60_000 });
-  assertEquals(violations.map((v) => v.oracle), ["L1"]);
-  assertMatch(violations[0]!.what, /Provisioning.*Available/);
-});
-
-Deno.test("The article's reconciler converges without faults if a resource is touched after its cache expires", async () => {
-  const { violations } = await runArticlePlan({
-    ...FAULT_FREE,
-    actions: [...FAULT_FREE.actions, { at: 350_000, do: "label", name: "a", value: "look" }],
-  });
-  assertEquals(violations, []);
-});
-
-Deno.test("The article's reconciler gives the same trace for the same seed", async () => {
-  const first = await runArticle(4);
-  assertEquals((await runArticle(4)).digest, first.digest);
 });
 
 /** Seeds for which an invariant check once reported correct behavior as a violation. */

@@ -150,7 +150,7 @@ export class World implements Observed {
       observers: [{ stopped: () => timers = this.clock.pending }],
     });
     return {
-      operator: process.operator as Operator,
+      operator: process.operator,
       get calls() {
         return process.calls.map((call) => call.split(" ", 2).join("."));
       },

@@ -17,7 +17,6 @@ export interface Flags {
   readonly strict?: boolean;
   readonly digests?: boolean;
   readonly pins: Pins;
-  readonly subject: "operator" | "article";
 }
 
 /** Converts errors from `parse` into flag errors. */
@@ -49,13 +48,6 @@ export function parseFlags(args: readonly string[]): Flags {
       "override a setting of the simulated cloud (repeatable)",
       (text: string, pins: Pins) => ({ ...pins, ...parsed(parsePin)(text) }),
       {},
-    )
-    .addOption(
-      new Option(
-        "--subject <operator|article>",
-        "controller to simulate; article is a reconciler with known bugs",
-      )
-        .choices(["operator", "article"]).default("operator"),
     )
     .option("--workers <n>", "how many threads run seeds", integerAtLeast(1), navigator.hardwareConcurrency)
     .option("--shrink", "with --seed: find and print a smaller plan with the same violation")

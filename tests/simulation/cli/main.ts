@@ -15,7 +15,6 @@ import { pinFlags, pinned } from "../harness/plans/pins.ts";
 import type { Plan } from "../harness/plans/plan.ts";
 import { runAndCompare } from "../harness/run.ts";
 import { shrink } from "../harness/shrink.ts";
-import { article } from "./article.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import type { Job } from "./job.ts";
 import { runJobs } from "./pool.ts";
@@ -33,7 +32,6 @@ async function main(args: readonly string[]): Promise<number> {
   } catch (error) {
     return exitCodeOf(error);
   }
-  if (flags.subject === "article") return await article(flags);
   const { plan, seed, pins } = flags;
   if (plan !== undefined) return await replay(pinned(JSON.parse(await readPlan(plan)), pins), flags);
   if (seed !== undefined) return await replay(pinned(drawPlan(seed), pins), flags);

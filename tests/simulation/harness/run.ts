@@ -1,7 +1,7 @@
 /** Runs one plan under the oracles, which are the checks of the operator's invariants. @module */
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { Coverage } from "./coverage.ts";
-import { checkOperatorConvergence, type ConvergenceCheck, FinalPhases } from "./oracles/final_phases.ts";
+import { checkOperatorConvergence, FinalPhases } from "./oracles/final_phases.ts";
 import { comparable, differences, type Outcome, Outcomes, withoutFaults } from "./oracles/outcomes.ts";
 import { RetryTracker } from "./oracles/retries.ts";
 import type { Plan } from "./plans/plan.ts";
@@ -20,11 +20,6 @@ export interface Violation {
 
 export interface RunResult {
   readonly violation: Violation | undefined;
-  /**
-   * The first violation of each invariant. A run ends as soon as any invariant is violated, unless
-   * `RunOptions.oracles` is set.
-   */
-  readonly violations: readonly Violation[];
   readonly trace: readonly string[];
   /** A hash of the trace. */
   readonly digest: string;
@@ -52,10 +47,8 @@ export interface RunOptions extends WorldOptions {
   readonly fast?: boolean;
   /** Called before the first step, so that a test can script the run and report violations. */
   readonly onWorld?: (world: PlannedWorld, fail: (oracle: string, what: string) => void) => void;
-  /** Names of the only invariants to check. If set, the run continues after a violation instead of ending. */
-  readonly oracles?: ReadonlySet<string> | undefined;
-  /** Replaces the default convergence check. */
-  readonly checkConvergence?: ConvergenceCheck | undefined;
+  /** The only oracle whose violations count. The run then does not wait for the resources to converge. */
+  readonly only?: string | undefined;
 }
 
 /** A run that exceeds this number of steps fails, because the operator must be in a hot loop. */
@@ -63,13 +56,10 @@ const MAX_STEPS = 400_000;
 
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const trace = new Trace(options.trace ?? false, options.digest ?? true);
-  const violations: Violation[] = [];
-  const { oracles } = options;
+  let violation: Violation | undefined;
+  const { only } = options;
   const fail = (oracle: string, what: string) => {
-    const counts = oracles === undefined ? violations.length === 0 : oracles.has(oracle);
-    if (counts && !violations.some((v) => v.oracle === oracle)) {
-      violations.push({ oracle, what, at: Math.round(world.time) });
-    }
+    if (only === undefined || only === oracle) violation ??= { oracle, what, at: Math.round(world.time) };
     trace.add(world.time, "ORACLE", `${oracle}: ${what}`);
   };
   const coverage = new Coverage();
@@ -125,7 +115,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
     world.oracles.safety,
     retries,
     fail,
-    options.checkConvergence ?? checkOperatorConvergence,
+    only === undefined ? checkOperatorConvergence : () => [],
   );
   let steps = 0;
   const onRejection = (event: PromiseRejectionEvent) => {
@@ -139,15 +129,14 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
       fail("S5", `more than ${MAX_STEPS} steps`);
       return false;
     }
-    if ((oracles === undefined && violations.length > 0) || end.over) return false;
+    if (violation !== undefined || end.over) return false;
     if (!world.clock.fireNext(world.origin + end.until)) end.next();
     return true;
   }, options).finally(() => globalThis.removeEventListener("unhandledrejection", onRejection));
   const finalOutcomes = outcomes.of(world);
   world.end();
   return {
-    violation: violations[0],
-    violations,
+    violation,
     trace: trace.lines,
     digest: trace.digest,
     steps,
@@ -179,8 +168,7 @@ export async function runAndCompare(plan: Plan, options: RunOptions = {}): Promi
   const result = await runPlan(plan, options);
   const script = result.violation === undefined ? withoutFaults(plan) : undefined;
   if (script === undefined) return result;
-  const { oracles: _, trace: _trace, ...rest } = options;
-  const baseline = await runPlan(script, { ...rest, digest: false });
+  const baseline = await runPlan(script, { ...options, trace: false, digest: false });
   const count = (word: string) => {
     result.coverage.compared[word] = (result.coverage.compared[word] ?? 0) + 1;
   };
@@ -203,6 +191,5 @@ export async function runAndCompare(plan: Plan, options: RunOptions = {}): Promi
 }
 
 function withViolation(result: RunResult, oracle: string, what: string): RunResult {
-  const violation: Violation = { oracle, what, at: result.ms };
-  return { ...result, violation, violations: [violation] };
+  return { ...result, violation: { oracle, what, at: result.ms } };
 }

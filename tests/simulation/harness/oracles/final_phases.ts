@@ -19,7 +19,7 @@ export interface Problem {
   readonly what: string;
 }
 
-export type ConvergenceCheck = (world: PlannedWorld, safety: SafetyOracle) => readonly Problem[];
+type ConvergenceCheck = (world: PlannedWorld, safety: SafetyOracle) => readonly Problem[];
 
 const MINUTE = 60_000;
 /**

@@ -7,6 +7,7 @@ import { isPending, ownerUid } from "../../../../src/actor/connection_secret/sec
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { isOlderVersion } from "../../../../src/api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
+import type { Operator } from "../../../../src/controller/manager.ts";
 import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
 import {
@@ -18,7 +19,6 @@ import { isNew } from "../../../../src/statechart/model/resource.ts";
 import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
 import { isManaged } from "../../../support/kube/secrets.ts";
 import { keyOf } from "../plans/plan.ts";
-import type { Subject } from "../world/subject.ts";
 import { ACCOUNT, OTHER_ACCOUNT } from "./observed.ts";
 import type { PlannedWorld } from "../world/planned_world.ts";
 import type { SafetyOracle } from "./safety.ts";
@@ -149,14 +149,12 @@ function mustBeCleanedUp(
 
 /** Lists the ways in which the operator's caches lag behind the cluster and the cloud. */
 function cacheProblems(world: PlannedWorld): string[] {
-  const reflector = world.working?.operator.reflector;
-  if (reflector === undefined) return ["no process is reconciling"];
+  if (world.working === undefined) return ["no process is reconciling"];
+  const { clock, operator: { reflector, poller, supervisor, secretInformer } } = world.working;
   const all = world.store.all();
   // The operator's view of the cloud is current only if it has listed the databases since fault injection
   // ended. If the cloud throttled the operator earlier, that list can be minutes late.
-  const listedAt = world.working?.operator.poller?.listedAt;
-  const agoMs = (world.working?.clock.monotonic() ?? 0) - (listedAt ?? 0);
-  if (listedAt !== undefined && agoMs > world.time - world.plan.chaosMs) {
+  if (clock.monotonic() - poller.listedAt > world.time - world.plan.chaosMs) {
     return ["no poll has completed since the faults ended"];
   }
   const old = all.filter((o) =>
@@ -168,7 +166,7 @@ function cacheProblems(world: PlannedWorld): string[] {
   // A cluster restore can leave the operator with a cached version of a resource that is newer than the
   // cluster's. The cache is corrected only when the operator next lists all resources.
   for (const { metadata } of all) {
-    const held = world.working?.operator.supervisor.latest?.(metadata.uid);
+    const held = supervisor.latest(metadata.uid);
     if (held !== undefined && isOlderVersion(metadata.resourceVersion, held.metadata.resourceVersion)) {
       problems.push(
         `${metadata.name}: cached version ${held.metadata.resourceVersion} no longer exists`,
@@ -178,8 +176,7 @@ function cacheProblems(world: PlannedWorld): string[] {
   // Expect one actor per resource. An extra actor may still be cleaning up after a resource that is gone.
   const actors = countActors(world);
   if (actors !== all.length) problems.push(`${actors} actors for ${all.length} resources`);
-  const { secretInformer: bindings } = world.working?.operator ?? {};
-  if (bindings?.listed) problems.push(...secretCacheProblems(world, bindings));
+  if (secretInformer.listed) problems.push(...secretCacheProblems(world, secretInformer));
   if (reflector.size !== all.length) {
     problems.push(`${reflector.size} resources are cached, not ${all.length}`);
   }
@@ -189,7 +186,7 @@ function cacheProblems(world: PlannedWorld): string[] {
 /** Lists the resources whose cached connection Secrets are out of date. */
 function secretCacheProblems(
   { store, kube }: PlannedWorld,
-  bindings: NonNullable<Subject["secretInformer"]>,
+  bindings: Operator["secretInformer"],
 ): string[] {
   const versions = (owner: SecretOwner) =>
     bindings.of(owner).map((s) => s.kind === "ours" ? `${s.name} ${s.uid} ${s.resourceVersion}` : s.kind);
@@ -435,7 +432,7 @@ function bindingProblem(
   const left = world.kube.secrets.all().find((s) => ownerUid(s) === uid && isManaged(s));
   // Tolerate a leftover Secret if the operator may be unaware of it: either the operator has not listed
   // Secrets, or a user or a cluster restore reset the status that named the Secret.
-  return left === undefined || world.working?.operator.secretInformer?.listed === false ||
+  return left === undefined || world.working?.operator.secretInformer.listed === false ||
       safety.ledger.isTainted(uid, "restored", "looksNew")
     ? undefined
     : `the Secret ${left.metadata.name} was not deleted`;

@@ -1,5 +1,5 @@
 /** A world that follows a plan: it injects seeded faults and restarts the processes that exit. @module */
-import type { OperatorDeps } from "../../../../src/controller/manager.ts";
+import type { Operator, OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { DatabaseProvider } from "../../../../src/providers/provider.ts";
 import { DEFAULT_SETTINGS } from "../../../../src/providers/simulated/settings.ts";
 import { sleep } from "../../../../src/util/wait.ts";
@@ -14,7 +14,6 @@ import { ACCOUNT } from "../oracles/observed.ts";
 import type { Action, Plan, TimedAction } from "../plans/plan.ts";
 import { Rng } from "../random.ts";
 import type { ProcessObserver, SimulatedProcess } from "./process.ts";
-import type { SubjectFactory } from "./subject.ts";
 
 export interface WorldObserver extends ProcessObserver, Pick<WorldParts, "fail" | "coverage"> {
   /** Adds a line to the trace. */
@@ -27,8 +26,8 @@ export interface WorldObserver extends ProcessObserver, Pick<WorldParts, "fail" 
 
 export interface WorldOptions {
   readonly deps?: Partial<OperatorDeps> | undefined;
-  /** The controller to run. @default the operator */
-  readonly subject?: SubjectFactory | undefined;
+  /** Replaces `createOperator`, so that a test can plant a bug. */
+  readonly makeOperator?: ((deps: OperatorDeps) => Operator) | undefined;
   /** Wraps the provider, so that a test can inject faults. */
   readonly wrapProvider?: ((provider: DatabaseProvider) => DatabaseProvider) | undefined;
 }
@@ -158,7 +157,7 @@ export class PlannedWorld extends World {
           reflector: { pageSize: this.plan.pageSize },
           ...this.options.deps,
         },
-        subject: this.options.subject,
+        makeOperator: this.options.makeOperator,
         wrapProvider: (provider) => {
           const wrapped = this.options.wrapProvider?.(provider) ?? provider;
           return this.copying?.wrap(wrapped) ?? wrapped;

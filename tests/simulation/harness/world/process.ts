@@ -6,7 +6,7 @@
  */
 import type { Transition } from "../../../../src/actor/runner.ts";
 import { LeaderRunner, LeaseLostError } from "../../../../src/controller/leader_runner.ts";
-import type { OperatorDeps } from "../../../../src/controller/manager.ts";
+import { createOperator, type Operator, type OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { ClassesPort } from "../../../../src/kube/class_port.ts";
 import type { LeasePort } from "../../../../src/kube/client/lease.ts";
 import type { EventRecord } from "../../../../src/kube/port.ts";
@@ -29,7 +29,6 @@ import {
 } from "./gates.ts";
 import { ProcessClock } from "./process_clock.ts";
 import { ProcessView } from "./process_view.ts";
-import { operatorSubject, type Subject, type SubjectFactory } from "./subject.ts";
 
 export interface ProcessObserver {
   call?(process: SimulatedProcess, what: string): void;
@@ -58,8 +57,8 @@ export interface ProcessOptions {
   readonly clockOrigin?: number;
   readonly skewMs?: number | undefined;
   readonly deps: Partial<OperatorDeps> & Pick<OperatorDeps, "cluster" | "random">;
-  /** The controller to run. @default the operator */
-  readonly subject?: SubjectFactory | undefined;
+  /** Replaces `createOperator`, so that a test can plant a bug. */
+  readonly makeOperator?: ((deps: OperatorDeps) => Operator) | undefined;
   /** Wraps the provider, so that a test can inject faults. */
   readonly wrapProvider?: ((provider: DatabaseProvider) => DatabaseProvider) | undefined;
   readonly observers: readonly ProcessObserver[];
@@ -80,13 +79,13 @@ export class SimulatedProcess {
   readonly calls: string[] = [];
   readonly name: string;
   readonly clock: ProcessClock;
-  readonly operator: Subject;
+  readonly operator: Operator;
   readonly view: ProcessView;
   /** When the process started, in epoch milliseconds by the true clock. */
   readonly startedAt: number;
   readonly #o: ProcessOptions;
   readonly #abort = new AbortController();
-  readonly #runner: LeaderRunner<Subject>;
+  readonly #runner: LeaderRunner<Operator>;
   #leaseCalls = 0;
   readonly #cloudCalls: string[] = [];
   #dead = false;
@@ -98,7 +97,7 @@ export class SimulatedProcess {
     this.startedAt = options.clock.now();
     this.clock = new ProcessClock(options.clock, options.clockOrigin);
     this.clock.skewMs = options.skewMs ?? 0;
-    const { lease, deps, observers, wrapProvider = (p) => p, subject = operatorSubject } = options;
+    const { lease, deps, observers, wrapProvider = (p) => p, makeOperator = createOperator } = options;
     const shared = {
       clock: this.clock,
       random: deps.random,
@@ -119,7 +118,7 @@ export class SimulatedProcess {
       (options.classes &&
         { port: options.classes, createProvider: () => wrapProvider(provider), ownNamespace: "operator" });
     const make = (fence: (() => void) | undefined) =>
-      subject({
+      makeOperator({
         recorder: { record: (event) => this.#notify((o) => o.event?.(this, event)) },
         ...shared,
         metrics: noMetrics,

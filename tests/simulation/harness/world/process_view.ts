@@ -6,6 +6,7 @@
  */
 import { newerOf } from "../../../../src/api/resource_version.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../../../src/api/schema.ts";
+import type { Operator } from "../../../../src/controller/manager.ts";
 import {
   type Cluster,
   type JsonPatchOperation,
@@ -14,7 +15,6 @@ import {
 } from "../../../../src/kube/port.ts";
 import type { ManualClock } from "../../../support/manual_clock.ts";
 import { type Gate, gatedWatch, summarizePatch } from "./gates.ts";
-import type { Subject } from "./subject.ts";
 
 /** A resource that the operator read, and the monotonic time at which it sent the request. */
 export interface Read {
@@ -40,7 +40,7 @@ export class ProcessView {
 
   constructor(
     private readonly clock: ManualClock,
-    private readonly supervisor: () => Subject["supervisor"],
+    private readonly supervisor: () => Operator["supervisor"],
     /** The cloud calls that the process has in flight. */
     private readonly cloudCalls: readonly string[],
   ) {}
@@ -52,7 +52,7 @@ export class ProcessView {
 
   /** Returns the newest version of a resource that its actor has cached or that the watch has delivered. */
   heldByActor(uid: string): ExternalDatabase | undefined {
-    return newerOf(this.supervisor().latest?.(uid), this.#watched(uid));
+    return newerOf(this.supervisor().latest(uid), this.#watched(uid));
   }
 
   /** Returns the monotonic time at which the process last began to list just this namespace. */
