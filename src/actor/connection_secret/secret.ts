@@ -61,18 +61,14 @@ export function isPending({ type }: Pick<StoredSecret, "type">): boolean {
  */
 export const ARCHIVED = "archived";
 
-/**
- * Returns the resource that owns a Secret, from its label and annotation. Earlier releases used an owner
- * reference.
- */
+/** Returns the resource that owns a Secret, from its label and annotation. */
 export function ownerOf(
   { metadata }: Pick<StoredSecret, "metadata">,
 ): { readonly name?: string | undefined; readonly uid?: string | undefined } {
   const controller = controllerOf(metadata);
   if (controller !== undefined && !isResource(controller)) return {};
   const [name, annotated] = metadata.annotations?.[SECRET_ANNOTATION.resource]?.split("/") ?? [];
-  const uid = metadata.labels?.[SECRET_OWNER_LABEL] ?? annotated;
-  return uid === undefined ? controller ?? metadata.ownerReferences?.find(isResource) ?? {} : { name, uid };
+  return { name, uid: metadata.labels?.[SECRET_OWNER_LABEL] ?? annotated };
 }
 
 /** Returns the UID of the resource that owns a Secret. */
@@ -273,7 +269,8 @@ export function secretPatch(
 
 /**
  * Returns a patch that updates the operator's labels and annotations, and leaves the data unchanged. It
- * removes an owner reference, so that garbage collection keeps the Secret.
+ * removes any owner reference to an ExternalDatabase that someone added, so that garbage collection keeps the
+ * Secret.
  */
 export function markOwner(
   secret: StoredSecret,

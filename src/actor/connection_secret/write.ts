@@ -21,7 +21,6 @@ import {
 } from "../../statechart/model/users.ts";
 import {
   desiredDetails,
-  isForDatabase,
   isPublishable,
   isReusable,
   needsSecret,
@@ -236,13 +235,7 @@ async function mayUse(
   const { object } = ctx;
   const { name, uid } = ownerOf(secret);
   if (uid === object.metadata.uid) return true;
-  if (uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
-  if (!name) {
-    // Earlier operator releases identified the owner only by an owner reference, which a restore from backup
-    // can drop. Use such a Secret if it holds the password of this database.
-    return !secret.metadata.ownerReferences?.length && passwordOf(secret) !== undefined &&
-      isForDatabase(ctx, summarizeSecret(secret));
-  }
+  if (!name || uid === ARCHIVED || !secret.type?.startsWith("servicebinding.io/")) return false;
   if (name === object.metadata.name) return true;
   // Check for the owner by name rather than UID, because a resource restored from a backup has a new UID.
   const key = { namespace: object.metadata.namespace, name };

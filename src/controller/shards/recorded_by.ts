@@ -22,8 +22,7 @@ export async function listByProviderId(
   const fieldSelector = `status.providerId=${id.replaceAll(/[\\,=]/g, "\\$&")}`;
   const lists = (namespaces.length > 0 ? namespaces : [undefined]).map((namespace) =>
     list({ namespace, fieldSelector, signal }).catch((error: unknown) => {
-      // List without the field selector if it is unsupported, as on Kubernetes 1.30 or with an older version
-      // of the CRD.
+      // List without the field selector if it is unsupported, as on Kubernetes 1.30.
       if (error instanceof KubeError && error.kind === "badRequest") return list({ namespace, signal });
       throw error;
     })

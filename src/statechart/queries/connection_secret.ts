@@ -100,7 +100,7 @@ export function desiredDetails(ctx: Context, { alternate }: RotationRecord = {})
  * match. The details count because a blue/green switchover replaces the database with one that has a new ID
  * but the same address and credentials.
  */
-export function isForDatabase(ctx: Context, secret: OwnSecret): boolean {
+function isForDatabase(ctx: Context, secret: OwnSecret): boolean {
   const id = ctx.object.status?.providerId;
   if (id === undefined || secret.providerId === id) return id !== undefined;
   const facts = desiredDetails(ctx, secret);

@@ -91,25 +91,15 @@ Deno.test("default Helm installation", async (t) => {
       }
     });
 
-    await t.step("the operator restores a removed marker and migrates an owner reference", async () => {
-      const { apiVersion, kind, metadata: { name, uid } } = (await read(kube, "team-a", "orders"))!;
-      const labels = { "db.my.domain/uid": null };
-      const legacy = {
-        labels,
-        annotations: { "db.my.domain/resource": null },
-        ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
-      };
-      for (const metadata of [{ labels }, legacy]) {
-        await admin.ok(
-          `patch secret orders-connection -n team-a --type=merge -p ${JSON.stringify({ metadata })}`,
-        );
-        await eventually(
-          "the marker is back",
-          async () => await admin.ok(`get secrets -n team-a -l db.my.domain/uid=${uid} -o name`) !== "",
-          30_000,
-          250,
-        );
-      }
+    await t.step("the operator restores a removed marker", async () => {
+      const { uid } = (await read(kube, "team-a", "orders"))!.metadata;
+      await admin.ok("label secret orders-connection -n team-a db.my.domain/uid-");
+      await eventually(
+        "the marker is back",
+        async () => await admin.ok(`get secrets -n team-a -l db.my.domain/uid=${uid} -o name`) !== "",
+        30_000,
+        250,
+      );
     });
 
     await t.step("the operator rotates and deletes a connection Secret", async () => {

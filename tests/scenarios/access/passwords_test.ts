@@ -148,7 +148,7 @@ test("a resize that was reverted while the watch lags is not sent", async (world
 });
 
 test(
-  "an owner reference from an earlier release is replaced by the marker",
+  "an added owner reference is removed, and a removed label is restored",
   async (world, { password, process }) => {
     process.crash();
     const { apiVersion, kind, metadata: { name, uid } } = world.get("orders")!;
@@ -159,8 +159,6 @@ test(
         value: [{ apiVersion, kind, name, uid, controller: true }],
       },
       { op: "remove", path: "/metadata/labels/db.my.domain~1uid" },
-      { op: "remove", path: "/metadata/annotations/db.my.domain~1resource" },
-      { op: "remove", path: "/metadata/annotations/db.my.domain~1provider-id" },
     ], "user");
     world.start();
     await world.run(3 * MINUTE);

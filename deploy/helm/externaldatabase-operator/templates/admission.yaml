@@ -27,13 +27,11 @@ spec:
         'db.my.domain/uid' in object.metadata.?labels.orValue({})
       reason: Forbidden
       message: The operator can write only Secrets that have a servicebinding.io/ type and the db.my.domain/uid label.
-    # The annotation lets the operator restore a removed label. Earlier versions used an owner reference as the marker.
+    # The annotation lets the operator restore a removed label.
     - expression: >-
         oldObject == null || oldObject.type.startsWith('servicebinding.io/') && (
         'db.my.domain/uid' in oldObject.metadata.?labels.orValue({}) ||
-        'db.my.domain/resource' in oldObject.metadata.?annotations.orValue({}) ||
-        oldObject.metadata.?ownerReferences.orValue([]).exists(owner,
-        owner.kind == 'ExternalDatabase' && owner.apiVersion.startsWith('crd.my.domain/')))
+        'db.my.domain/resource' in oldObject.metadata.?annotations.orValue({}))
       reason: Forbidden
       message: The operator can modify or delete only its own connection Secrets.
 ---

@@ -180,18 +180,15 @@ Deno.test("a conflict message names the Secret's owner reference or managed-by l
   assertEquals(ownerUid({ metadata: { ...bare, ownerReferences: [owner] } }), undefined);
 });
 
-Deno.test("a Secret belongs to its controller, or else to the first ExternalDatabase owner", () => {
-  const { labels: _, annotations: __, ...metadata } = stored().metadata;
+Deno.test("an owner reference does not make a Secret a resource's, but another controller takes it away", () => {
+  const { metadata } = stored();
+  const { labels: _, annotations: __, ...bare } = metadata;
   const { apiVersion, kind, metadata: { name, uid } } = buildResource();
-  const ours = { apiVersion, kind, name, uid, controller: true };
-  const other = { ...ours, name: "other", uid: "other", controller: false };
-  const loose = { ...ours, controller: false };
-  const web = { apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "u" };
-  const of = (...ownerReferences: OwnerReference[]) =>
-    ownerUid({ metadata: { ...metadata, ownerReferences } });
-  assertEquals([of(other, ours), of(ours, other), of(web, other, ours)], [ours.uid, ours.uid, ours.uid]);
-  assertEquals([of(loose, other), of(other, loose), of(web, loose)], [ours.uid, "other", ours.uid]);
-  assertEquals(of(loose, { ...web, controller: true }), undefined, "the Deployment controls the Secret");
+  const ours: OwnerReference = { apiVersion, kind, name, uid, controller: true };
+  const web = { apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "u", controller: true };
+  assertEquals(ownerUid({ metadata: { ...bare, ownerReferences: [ours] } }), undefined);
+  assertEquals(ownerUid({ metadata: { ...metadata, ownerReferences: [ours] } }), uid);
+  assertEquals(ownerUid({ metadata: { ...metadata, ownerReferences: [web] } }), undefined);
 });
 
 Deno.test("passwords and revisions are unique alphanumeric strings of 32 and 12 characters", () => {
