@@ -105,8 +105,8 @@ export interface OperationEnv extends AccountEnv {
    * configures.
    */
   readonly classOf: (object: ExternalDatabase) => string;
-  /** Runs `start` once the resource's class has its finalizer. Omit to leave classes unchanged. */
-  readonly holdClass?: (
+  /** Runs `start` once the resource's class has its finalizer. */
+  readonly holdClass: (
     object: ExternalDatabase,
     start: () => Promise<void>,
     signal: AbortSignal,

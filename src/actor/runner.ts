@@ -69,8 +69,8 @@ type WakeEvent = "resync" | "read.due" | "resource.specChanged";
 
 /** The dependencies that all runners share. */
 export interface RunnerEnv {
-  /** Limits how many resources are reconciled at once. Omit for no limit. */
-  readonly slots?: Slots;
+  /** Limits how many resources are reconciled at once. */
+  readonly slots: Slots;
   /** Returns the current time and the state of the resource's provider account and class. */
   readonly view: (object: ExternalDatabase) => View;
   /** Returns the dependencies of the resource's operations. */
@@ -89,7 +89,7 @@ export interface RunnerEnv {
    * Returns the object that tracks which actors are waiting to read a database in the resource's provider
    * account. When many are waiting, one request that lists all databases replaces their individual reads.
    */
-  readonly pollDemand?: (object: ExternalDatabase) => PollDemand;
+  readonly pollDemand: (object: ExternalDatabase) => PollDemand;
   /** Called when an actor reaches its final state. */
   readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
   /** Called when an actor has nothing left to do for now. */
@@ -203,7 +203,7 @@ export class ActorRunner implements Host {
     const error = await runOperation(operation, run, this.env.random);
     if (signal.aborted) return;
     this.operation = undefined;
-    if (error?.cause instanceof KubeError && error.cause.kind === "throttled") this.env.slots?.slowDown();
+    if (error?.cause instanceof KubeError && error.cause.kind === "throttled") this.env.slots.slowDown();
     if (error instanceof OperationError && error.errorClass === "bug") this.#crashed(error);
     else if (this.stores.resource.discontinuity) this.#startActor();
     else if (operation === "writeStatus") this.resync();
@@ -257,7 +257,7 @@ export class ActorRunner implements Host {
 
   #wake(type: WakeEvent): void {
     this.#queuedEvent = this.queued ? "resync" : type;
-    if (this.env.slots?.acquire(this) ?? true) this.resume();
+    if (this.env.slots.acquire(this)) this.resume();
   }
 
   /** Starts or wakes the actor. Call this only once the runner holds a slot in the reconcile queue. */
@@ -408,7 +408,7 @@ export class ActorRunner implements Host {
 
   #releaseSlot(): void {
     this.#queuedEvent = undefined;
-    this.env.slots?.release(this);
+    this.env.slots.release(this);
   }
 
   #setTimer(ms: number, event?: "resync" | "read.due"): void {
@@ -438,7 +438,7 @@ export class ActorRunner implements Host {
   }
 
   #setPollNeed(need: PollNeed | undefined): void {
-    const demand = need && this.env.pollDemand?.(this.object);
+    const demand = need && this.env.pollDemand(this.object);
     if (demand !== this.#demand) this.#demand?.set(this, undefined);
     this.#demand = demand;
     demand?.set(this, need);

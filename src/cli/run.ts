@@ -16,7 +16,7 @@ import type { LogOptions } from "./flags/start.ts";
 import { INTERACTIVE_SIGNALS, untilSignal } from "./signals.ts";
 
 /** Exit code of a command that failed. */
-export const EXIT_FAILED = 1;
+const EXIT_FAILED = 1;
 
 /** Where a command writes its output. */
 export interface Output {
@@ -49,7 +49,8 @@ export async function run(
       await stderr(invocation.text);
       return EXIT_USAGE;
     }
-    return await dispatch(invocation, stdout) ?? 0;
+    await dispatch(invocation, stdout);
+    return 0;
   } catch (error) {
     await stderr(`error: ${describeFailure(error)}\n`);
     return EXIT_FAILED;
@@ -60,7 +61,7 @@ export async function run(
 async function dispatch(
   invocation: Exclude<Invocation, { command: "usage" }>,
   print: Output["stdout"],
-): Promise<number | void> {
+): Promise<void> {
   switch (invocation.command) {
     case "help":
       return await print(invocation.text);

@@ -109,13 +109,3 @@ export const REASONS = {
 } as const satisfies Record<string, readonly ConditionType[]>;
 /** A condition reason. */
 export type Reason = keyof typeof REASONS;
-
-/** The reasons that mean normal progress. */
-export const PROGRESS_REASONS: readonly Reason[] = [
-  "Pending",
-  "Creating",
-  "CopyQueued",
-  "Copying",
-  "Updating",
-  "Deleting",
-];

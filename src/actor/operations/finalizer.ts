@@ -41,7 +41,7 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
     precondition(env.classOf(resource.object) === checked);
     return patchFinalizer(run);
   };
-  await (env.holdClass?.(resource.object, start, signal) ?? start());
+  await env.holdClass(resource.object, start, signal);
 }
 
 async function patchFinalizer(run: OperationRun): Promise<void> {

@@ -11,7 +11,7 @@ import type { Context } from "../../statechart/context.ts";
 import { wasAdopted } from "../../statechart/model/policies.ts";
 import { isObserveOnly } from "../../statechart/model/spec.ts";
 import { presentDatabase } from "../../statechart/queries/observation.ts";
-import { PROGRESS_REASONS } from "../../statechart/vocabulary.ts";
+import type { Reason } from "../../statechart/vocabulary.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { OperationEnv } from "../env.ts";
 
@@ -152,7 +152,14 @@ function emitQuotaEvent(env: OperationEnv, before: ExternalDatabase, after: Exte
 }
 
 /** Condition reasons that mean normal progress and therefore cause no Warning Event. */
-const QUIET: ReadonlySet<string> = new Set(PROGRESS_REASONS);
+const QUIET: ReadonlySet<string> = new Set<Reason>([
+  "Pending",
+  "Creating",
+  "CopyQueued",
+  "Copying",
+  "Updating",
+  "Deleting",
+]);
 
 const RELEASED: Record<
   ReleaseCause,

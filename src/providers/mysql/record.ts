@@ -142,7 +142,7 @@ export function isCreated({ name, derived }: DatabaseId): boolean {
 }
 
 /** Returns a random 20-digit ID for a server. */
-export function newIdentity(): string {
+function newIdentity(): string {
   return randomBytes(8).readBigUInt64BE().toString().padStart(20, "0");
 }
 
