@@ -16,6 +16,7 @@ import { startBackground, stopBackground } from "../tests/e2e/support/process.ts
 import { usageOf } from "../tests/soak/process_usage.ts";
 import { eventually } from "../tests/support/eventually.ts";
 import { buildBundle, imageCommand } from "../tools/release/bundle.ts";
+import { applyDefaultClass } from "./postgres/default_class.ts";
 
 const LOCKED_DATABASES = 24;
 const COMMENT_BYTES = 200_000_000;
@@ -31,7 +32,7 @@ const kube = stack.use(await startKube());
 await installCrd(kube);
 const server = stack.use(await newServer(16));
 const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
-await Deno.writeTextFile(`${dir}/servers`, server.urlOf(OPERATOR));
+await applyDefaultClass(kube, server.urlOf(OPERATOR));
 await buildBundle(`${dir}/app`);
 const image = imageCommand(`${dir}/app`, { read: [dir, kube.dir], net: ["127.0.0.1"] });
 stack.defer(() => stopBackground(kube.dir, "operator"));
@@ -40,10 +41,7 @@ const pid = await startBackground({
   dir: kube.dir,
   command: Deno.execPath(),
   env: image.env,
-  args: [
-    ...[...image.args, "start", "--provider=postgres", `--postgres-url-file=${dir}/servers`],
-    ...[`--kubeconfig=${kube.kubeconfig}`, "--listen=127.0.0.1:0"],
-  ],
+  args: [...image.args, "start", `--kubeconfig=${kube.kubeconfig}`, "--listen=127.0.0.1:0"],
 });
 
 const [hostile, other] = [await Namespace.create(kube), await Namespace.create(kube)];

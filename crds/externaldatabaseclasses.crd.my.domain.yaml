@@ -36,8 +36,7 @@ spec:
           jsonPath: .status.conditions[?(@.type=="Ready")].status
         - name: Reason
           type: string
-          jsonPath: .status.conditions[?(@.status!="True")].reason
-          description: Reason of the first condition that is not True. Empty if all is well
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -48,9 +47,9 @@ spec:
           description: ID of the provider account
         - name: Message
           type: string
-          jsonPath: .status.conditions[?(@.status!="True")].message
+          jsonPath: .status.conditions[?(@.type=="Ready")].message
           priority: 1
-          description: Message of that condition
+          description: Message of the Ready condition
       schema:
         openAPIV3Schema:
           type: object

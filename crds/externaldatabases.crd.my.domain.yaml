@@ -209,7 +209,7 @@ spec:
                   type: string
                   maxLength: 32
                 className:
-                  description: Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used. If there is no default class, the provider account configured by the operator's flags is used.
+                  description: Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used.
                   type: string
                   maxLength: 253
                   pattern: ^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$
@@ -400,13 +400,14 @@ spec:
                           maxLength: 253
                           description: ID of the source database.
                         className:
-                          description: Class of the source resource.
                           type: string
                           maxLength: 253
+                          description: Class of the source resource.
                       required:
                         - name
                         - uid
                         - providerId
+                        - className
                       description: The source at the first attempt. Later attempts copy no other database.
                     phase:
                       description: Phase of the current attempt. Succeeded and Failed last until its Job and logins are removed. Unset before and between attempts, and on RDS.
@@ -465,7 +466,7 @@ spec:
                   type: string
                   maxLength: 1024
                 className:
-                  description: The ExternalDatabaseClass that manages the database. Unset for the account configured by the operator's flags.
+                  description: The ExternalDatabaseClass that manages the database. Set once provisioning starts.
                   type: string
                   maxLength: 253
                 incarnation:

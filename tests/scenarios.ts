@@ -13,6 +13,7 @@ import "./scenarios/access/restore_test.ts";
 import "./scenarios/access/rotation_test.ts";
 import "./scenarios/access/secret_contents_test.ts";
 import "./scenarios/access/shards_test.ts";
+import "./scenarios/access/shorthand_class_test.ts";
 import "./scenarios/access/users_test.ts";
 import "./scenarios/cloud_variants_test.ts";
 import "./scenarios/failures/account_change_test.ts";

@@ -61,7 +61,8 @@ async function startOperator() {
   });
   running.catch(started.reject);
   const operator = await started.promise.finally(() => Deno.remove(kubeconfig));
-  const { supervisor, poller } = operator;
+  const { supervisor } = operator;
+  const { poller } = operator.shorthand!;
   return {
     /** Waits until the operator has exactly `count` resources, which are all idle. */
     idle: (count: number) =>

@@ -17,6 +17,7 @@ import { eventually } from "../../tests/support/eventually.ts";
 import { Api } from "../api.ts";
 import { type Build, startCommand } from "../operator.ts";
 import { BareSql } from "./bare_sql.ts";
+import { applyDefaultClass } from "./default_class.ts";
 
 const MAJOR = 16;
 /** How long any one wait may take, in milliseconds. */
@@ -74,15 +75,10 @@ export class PostgresRig {
   async startOperator({ flags = [] as string[], port = this.server.port } = {}): Promise<Replica> {
     const { dir, kubeconfig } = this.kube;
     const name = `operator-${this.#replicas++}`;
-    await Deno.writeTextFile(`${dir}/${name}.url`, this.server.urlOf({ ...OPERATOR, port }));
+    await applyDefaultClass(this.kube, this.server.urlOf({ ...OPERATOR, port }));
     await Deno.writeTextFile(`${dir}/${name}.log`, "");
-    const args = [...this.command.args, `--kubeconfig=${kubeconfig}`, "--provider=postgres", ...flags];
-    await startBackground({
-      ...this.command,
-      name,
-      dir,
-      args: [...args, `--postgres-url-file=${dir}/${name}.url`],
-    });
+    const args = [...this.command.args, `--kubeconfig=${kubeconfig}`, ...flags];
+    await startBackground({ ...this.command, name, dir, args });
     const text = () => Deno.readTextFileSync(`${dir}/${name}.log`);
     const log = () => text().match(/^\{.*\}(?=\n)/gm)?.map((line) => JSON.parse(line)) ?? [];
     const logged = async (code: LogCode) => {

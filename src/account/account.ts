@@ -67,10 +67,7 @@ export interface AccountSettings {
 
 /** Options for a {@linkcode ProviderAccount}. */
 export interface ProviderAccountOptions extends AccountSettings {
-  /**
-   * Name of the ExternalDatabaseClass that configures this provider account, or `""` if command-line flags
-   * configure it.
-   */
+  /** Name of the class that configures this provider account. */
   readonly name: string;
   readonly provider: DatabaseProvider;
   readonly cluster: Cluster;
@@ -101,12 +98,12 @@ export interface ProviderAccountOptions extends AccountSettings {
 /** The part of a {@linkcode View} that comes from the account. */
 export type AccountView = Omit<
   View,
-  "now" | "wallNow" | "leaderSince" | "clusterId" | "cacheTtlMs" | "missingGraceMs" | "predecessors"
+  "now" | "wallNow" | "leaderSince" | "clusterId" | "cacheTtlMs" | "missingGraceMs" | "predecessors" | "class"
 >;
 
 /** The runtime state of one provider account. */
 export class ProviderAccount {
-  /** Name of the class that configures this provider account, or `""` if command-line flags configure it. */
+  /** Name of the class that configures this provider account. */
   readonly name: string;
   readonly limiter: RateLimiter;
   readonly client: ProviderClient;
@@ -168,7 +165,7 @@ export class ProviderAccount {
       // The request for the account ID also probes the SQL servers, and the class's status shows its error.
       onFailure: ({ errorClass }) => {
         const suspect = this.#servers === undefined
-          ? errorClass === "unauthorized" && options.name !== ""
+          ? errorClass === "unauthorized"
           : ["unauthorized", "retryable", "unknown"].includes(errorClass);
         if (suspect) this.identity.requestRefresh();
       },
@@ -396,8 +393,7 @@ export class ProviderAccount {
   }
 }
 
-/** Returns a logger that adds the class name, if any, to each line. */
+/** Returns a logger that adds the class name to each line. */
 function withClassName(log: Logger, name: string): Logger {
-  if (name === "") return log;
   return { log: (level, message, fields) => log.log(level, message, { databaseClass: name, ...fields }) };
 }

@@ -69,8 +69,8 @@ export class NotSentError extends Error {
 /** Options for a {@linkcode ProviderClient}. */
 export interface ProviderClientOptions {
   readonly provider: DatabaseProvider;
-  /** Name of the class, or `""` for the account configured by flags. @default "" */
-  readonly databaseClass?: string | undefined;
+  /** Name of the class. */
+  readonly databaseClass: string;
   readonly limiter: RateLimiter;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -181,9 +181,9 @@ export class ProviderClient {
     return this.#provider.copier !== undefined;
   }
 
-  /** Name of the class, or `""` for the account configured by flags. */
+  /** Name of the class. */
   get databaseClass(): string {
-    return this.#o.databaseClass ?? "";
+    return this.#o.databaseClass;
   }
 
   /** Number of mutations in flight. The leader must not release its lease until this is zero. */

@@ -67,7 +67,7 @@ export interface ClassAccount {
   readonly client: ProviderClient;
   /** The account ID that the provider last reported. */
   readonly id: string | undefined;
-  /** Returns the class's current spec, or `undefined` for the account that `--provider` configures. */
+  /** Returns the class's current spec, or `undefined` if it is invalid or is the shorthand class. */
   readonly spec: () => ClassSpec | undefined;
 }
 
@@ -83,8 +83,8 @@ export interface OperationEnv extends AccountEnv {
   /** The Job client, if the operator has a namespace for copies. */
   readonly jobs?: Jobs | undefined;
   /**
-   * Returns the account of a class, or for "" the one that `--provider` configures. Returns `undefined` if this
-   * process does not serve that class, and rejects until the classes have been listed.
+   * Returns the account of a class, or `undefined` if this process does not serve that class. Rejects until the
+   * classes have been listed.
    */
   readonly accountNamed: (className: string) => Promise<ClassAccount | undefined>;
   /** The source of randomness for passwords. */
@@ -100,10 +100,7 @@ export interface OperationEnv extends AccountEnv {
   readonly requestRelist: () => void;
   /** Omit to disable history recording. */
   readonly history?: Pick<History, "begin"> | undefined;
-  /**
-   * Returns the name of the resource's class, or "" if it uses the provider account that `--provider`
-   * configures.
-   */
+  /** Returns the name of the resource's class. */
   readonly classOf: (object: ExternalDatabase) => string;
   /** Runs `start` once the resource's class has its finalizer. */
   readonly holdClass: (

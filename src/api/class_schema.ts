@@ -142,7 +142,7 @@ const classSpecSchema = z.object({
 
 /** What the class API needs to know about a provider. */
 export interface ProviderSummary {
-  /** The name in `spec.provider`, `--provider`, logs and metrics. */
+  /** The name in `spec.provider`, logs and metrics. */
   readonly name: string;
   /** Describes the keys that the provider reads from the class's credentials Secret. */
   readonly secretKeys?: string;

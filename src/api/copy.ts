@@ -58,7 +58,7 @@ export const copyStatusSchema = z.object({
     name: z.string().max(317).describe("The source resource, as namespace/name."),
     uid: z.string().max(253).describe("UID of the source resource."),
     providerId: z.string().max(253).describe("ID of the source database."),
-    className: z.string().max(253).optional().describe("Class of the source resource."),
+    className: z.string().max(253).describe("Class of the source resource."),
   }).describe("The source at the first attempt. Later attempts copy no other database."),
   phase: z.enum(["Starting", "Running", "Succeeded", "Failed", "Complete"]).optional().describe(
     "Phase of the current attempt. Succeeded and Failed last until its Job and logins are removed. Unset before and between attempts, and on RDS.",

@@ -198,10 +198,11 @@ export function classResourceDefinition(providers: readonly ProviderSummary[]): 
       column("Default", ".metadata.annotations.db\\.my\\.domain/is-default-class"),
       column("Accepted", condition("Accepted", "status")),
       column("Ready", condition("Ready", "status")),
-      REASON,
+      // A ready class can have conditions that only warn. They must not look like a fault.
+      column("Reason", condition("Ready", "reason")),
       column("Age", ".metadata.creationTimestamp", "date"),
       column("Account", ".status.account", "string", wide("ID of the provider account")),
-      MESSAGE,
+      column("Message", condition("Ready", "message"), "string", wide("Message of the Ready condition")),
     ],
     description:
       `ExternalDatabaseClass defines a provider account, its credentials, and the limits and defaults for its databases. Resources without spec.className use the class annotated with db.my.domain/is-default-class: "true".`,

@@ -133,7 +133,7 @@ export const specSchema = z.object({
     ),
   className: z.string().max(253).regex(/^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$/).optional()
     .describe(
-      "Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used. If there is no default class, the provider account configured by the operator's flags is used.",
+      "Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used.",
     ),
   providerId: z.string().min(1).max(253).optional()
     .describe(
@@ -313,7 +313,7 @@ export const statusSchema = z.object({
     "ID of the provider account that holds the database.",
   ),
   className: z.string().max(253).optional().describe(
-    "The ExternalDatabaseClass that manages the database. Unset for the account configured by the operator's flags.",
+    "The ExternalDatabaseClass that manages the database. Set once provisioning starts.",
   ),
   incarnation: z.int32().min(1).optional().describe(
     "Sequence number of the current database, which increases each time it is recreated. Unset means 1.",

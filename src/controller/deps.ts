@@ -24,17 +24,15 @@ export interface OperatorDeps {
   readonly cluster: Cluster;
   /** How long a database must be missing before the operator treats it as lost. @default 300_000 */
   readonly missingGraceMs?: number | undefined;
-  /** Lets every namespace adopt any ownerless database that `provider` can access. @default false */
-  readonly allowAdoption?: boolean | undefined;
-  readonly provider: DatabaseProvider;
+  /** The provider of the shorthand class, which is named after it. The operator never closes it. */
+  readonly provider?: DatabaseProvider | undefined;
   /** The Secrets client. Without it, resources that request a connection Secret report an error. */
   readonly secrets?: Secrets | undefined;
   /** Runs the Jobs that copy PostgreSQL databases. Without it, resources that request a copy report an error. */
   readonly jobs?: Jobs | undefined;
   /** Source of random bytes for passwords. @default the platform's cryptographic source */
   readonly entropy?: Entropy | undefined;
-  /** If omitted, classes are disabled. */
-  readonly classes?: ClassesDeps | undefined;
+  readonly classes: ClassesDeps;
   /** Sharding settings. If omitted, the operator serves all classes and holds no Leases for them. */
   readonly shard?: ShardDeps | undefined;
   readonly recorder: EventRecorder;

@@ -11,7 +11,6 @@ import { aborted } from "../util/wait.ts";
 import type { ReflectorTimes } from "../kube/reflector/options.ts";
 import type { Cluster } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
-import { NO_PROVIDER } from "../providers/none.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
 import { API_VERSION, CLASS_KIND } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
@@ -54,8 +53,8 @@ export class Operator {
   readonly supervisor: Supervisor;
   /** Watches the connection Secrets. */
   readonly secretInformer: SecretInformer;
-  /** The provider account that `--provider` configures. Resources without a class use it. */
-  readonly flagAccount: ProviderAccount;
+  /** The provider account of the shorthand class, if `--provider` defines one. */
+  readonly shorthand: ProviderAccount | undefined;
   readonly classes: ClassRegistry;
   /** Decides which classes this process serves. Undefined without sharding, when it serves all classes. */
   readonly shard: Shard | undefined;
@@ -95,6 +94,7 @@ export class Operator {
       log,
       fence: deps.fence,
       classes: () => this.classes.list(),
+      shorthand: deps.provider?.name,
       accountOf: (name) => this.classes.accountNamed(name),
       onReassigned: () => this.#reassign(),
       onStanding: (account) => this.supervisor.onAccountChanged(account, true),
@@ -121,11 +121,11 @@ export class Operator {
         },
         tracing: deps.tracing,
       });
-    this.flagAccount = createAccount("", deps.provider);
+    this.shorthand = deps.provider && createAccount(deps.provider.name, deps.provider);
     this.classes = new ClassRegistry({
       classes: deps.classes,
       shard,
-      flagAccount: this.flagAccount,
+      shorthand: this.shorthand,
       createAccount,
       settings,
       callTimeoutMs,
@@ -160,7 +160,7 @@ export class Operator {
       clusterId: () => this.clusterId,
       requestRelist: () => this.reflector.relist(),
       history,
-      classOf: (object) => this.classes.view(object)?.name ?? "",
+      classOf: (object) => this.classes.nameOf(object),
       holdClass: (object, start, signal) => this.classes.hold(object, start, signal),
     };
     const envs = new WeakMap<ProviderAccount, OperationEnv>();
@@ -242,30 +242,9 @@ export class Operator {
     });
   }
 
-  /** Tracks which provider account the credentials for `--provider` belong to. */
-  get identity(): ProviderAccount["identity"] {
-    return this.flagAccount.identity;
-  }
-
-  /** The circuit breaker of the provider account that `--provider` configures. */
-  get breaker(): ProviderAccount["breaker"] {
-    return this.flagAccount.breaker;
-  }
-
-  /** The poller of the provider account that `--provider` configures. */
-  get poller(): ProviderAccount["poller"] {
-    return this.flagAccount.poller;
-  }
-
-  /** The rate limiter of the provider account that `--provider` configures. */
-  get limiter(): ProviderAccount["limiter"] {
-    return this.flagAccount.limiter;
-  }
-
-  /** Yields the provider account that `--provider` configures, then the provider account of each class. */
-  *accounts(): Iterable<ProviderAccount> {
-    yield this.flagAccount;
-    yield* this.classes.accounts();
+  /** Yields the provider account of each class. */
+  accounts(): Iterable<ProviderAccount> {
+    return this.classes.accounts();
   }
 
   /** The orphaned databases of all provider accounts. */
@@ -308,8 +287,7 @@ export class Operator {
   }
 
   #viewOf(uid: string, object: ExternalDatabase | undefined, account: ProviderAccount): View {
-    const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = MISSING_GRACE_MS, allowAdoption } = this.#deps;
-    const of = object && this.classes.view(object);
+    const { clock, cacheTtlMs = 5 * MINUTES, missingGraceMs = MISSING_GRACE_MS } = this.#deps;
     const standing = this.shard?.standing(account);
     // When a shard starts serving another class, it lists the resources again, and then their Secrets. Until
     // both lists finish, a Secret that is not in the cache may still exist.
@@ -323,13 +301,12 @@ export class Operator {
       clusterId: this.clusterId,
       cacheTtlMs,
       missingGraceMs,
-      allowAdoption,
       predecessors: object !== undefined && account.listed
         ? account.inventory.predecessors(object.metadata)
         : undefined,
       secrets: object === undefined ? [] : this.secretInformer.of(object.metadata),
       secretsListed: this.secretInformer.listed && !reassigning,
-      ...(of === undefined ? {} : { class: of }),
+      class: object === undefined ? { name: account.name } : this.classes.view(object),
       activeCopies: object && awaitsAttempt(object) ? this.#activeCopies(uid) : undefined,
     };
   }
@@ -347,7 +324,7 @@ export class Operator {
     if (this.classes.list() === undefined) {
       return Promise.reject(new OperationError("busy", "The classes have not been listed yet"));
     }
-    if (name !== "" && this.classes.get(name) === undefined) return Promise.resolve(undefined);
+    if (!this.classes.has(name)) return Promise.resolve(undefined);
     const { client, identity } = this.classes.accountNamed(name);
     return Promise.resolve({ client, id: identity.info?.account, spec: () => this.classes.specOf(name) });
   }
@@ -434,13 +411,11 @@ export class Operator {
     this.#cleanHandover = cleanHandover && this.shard === undefined;
     const running = AbortSignal.any([signal, this.#stop.signal]);
     if (!(await this.#identity.read(running))) return;
-    const hasAccount = this.flagAccount.client.name !== NO_PROVIDER && (this.#deps.shard?.isDefault ?? true);
     const parts = [
-      ...(hasAccount ? [this.flagAccount.identity.run(running)] : []),
+      ...(this.shorthand && (this.#deps.shard?.isDefault ?? true) ? [this.shorthand.run(running)] : []),
       this.reflector.run(running),
       this.secretInformer.run(running),
-      ...(hasAccount ? [this.flagAccount.poller.run(running), this.flagAccount.purger.run(running)] : []),
-      ...(this.#deps.classes === undefined ? [] : [this.classes.run(running)]),
+      this.classes.run(running),
       ...(this.shard === undefined ? [] : [this.shard.run(running, this.#stop.signal)]),
       this.supervisor.sweep(running),
     ];
@@ -463,6 +438,7 @@ export class Operator {
     this.#settled = complete && !inherited && !runners.some(isInDoubt);
     this.#stop.abort(new Error("The operator is stopping"));
     await this.#background;
+    await this.classes.close();
   }
 
   #fence(): void {

@@ -21,7 +21,7 @@ export interface DemoCloudOptions {
 /** The services that host the demo's databases. */
 export interface DemoCloud {
   readonly simulated: SimulatedCloud;
-  /** The server of the default class. Without it, resources without a class use the simulated cloud. */
+  /** The server of the default class. Without it, the default class uses the simulated cloud. */
   readonly postgres?: PostgresServer | undefined;
   /** Why the server could not be started. */
   readonly fallbackReason?: string | undefined;

@@ -28,8 +28,8 @@ export async function installCrds(api: DemoClient): Promise<void> {
 }
 
 /**
- * Creates the class `simulated` and, if PostgreSQL runs, the default class `demo`. The Secrets that list the server
- * have the names that examples/postgres.yaml and examples/quickstart/class.yaml refer to.
+ * Creates the class `simulated` and, if PostgreSQL runs, the class `demo`. The last one is the default. The Secrets
+ * that list the server have the names that examples/postgres.yaml and examples/quickstart/class.yaml refer to.
  */
 export async function createClasses(api: DemoClient, { postgres }: DemoCloud): Promise<void> {
   const createClass = (metadata: object, spec: object) =>
@@ -39,7 +39,10 @@ export async function createClasses(api: DemoClient, { postgres }: DemoCloud): P
       metadata,
       spec,
     });
-  await createClass({ name: "simulated" }, { provider: "simulated" });
+  const asDefault = { annotations: { [IS_DEFAULT_CLASS]: "true" } };
+  await createClass({ name: "simulated", ...(postgres === undefined && asDefault) }, {
+    provider: "simulated",
+  });
   if (postgres === undefined) return;
   const system = "externaldatabase-system";
   await api.request("POST", "/api/v1/namespaces", {
@@ -55,7 +58,7 @@ export async function createClasses(api: DemoClient, { postgres }: DemoCloud): P
       data: { servers: btoa(postgres.url) },
     });
   }
-  await createClass({ name: "demo", annotations: { [IS_DEFAULT_CLASS]: "true" } }, {
+  await createClass({ name: "demo", ...asDefault }, {
     provider: "postgres",
     credentialsSecretRef: { name: "postgres-servers" },
   });

@@ -83,7 +83,7 @@ export function addFinalizer(object: Resource, finalizer = FINALIZER): JsonPatch
   ];
 }
 
-/** Sets an annotation, or removes it if `value` is empty. The patch fails if that annotation has changed. */
+/** Sets an annotation. The patch fails if that annotation has changed. */
 export function annotate(
   { annotations, resourceVersion }: Pick<ExternalDatabase["metadata"], "annotations" | "resourceVersion">,
   key: string,
@@ -92,15 +92,14 @@ export function annotate(
   const parent = "/metadata/annotations";
   if (annotations === undefined) {
     const test = { op: "test", path: parent, value: null } as const;
-    return value === "" ? [test] : [test, { op: "add", path: parent, value: { [key]: value } }];
+    return [test, { op: "add", path: parent, value: { [key]: value } }];
   }
   const path = `${parent}/${escapePointer(key)}`;
   const present = annotations[key] ?? null;
   const test = isTestable(present)
     ? { op: "test", path, value: present } as const
     : testVersion(resourceVersion);
-  if (value !== "") return [test, { op: "add", path, value }];
-  return present === null ? [test] : [test, { op: "remove", path }];
+  return [test, { op: "add", path, value }];
 }
 
 /**

@@ -45,7 +45,7 @@ function summary({ metadata, spec, status = {} }: ExternalDatabase): string[][] 
   return [
     ...rows,
     ["Engine:", `${observed.engine ?? spec.engine} ${observed.version ?? spec.version}`],
-    ["Class:", status.className ?? spec.className ?? (status.providerId ? "<none>" : "<default>")],
+    ["Class:", status.className ?? spec.className ?? "<default>"],
     ["Endpoint:", status.endpoint ?? "<none>"],
     observed.used === undefined ? ["Size:", size] : ["Usage:", `${observed.used} of ${size}`],
   ];

@@ -1,5 +1,5 @@
 /**
- * What a provider declares about itself. The CRD, class validation, flags and reference pages follow from it.
+ * What a provider declares about itself. The CRD, class validation and reference pages follow from it.
  *
  * @module
  */
@@ -11,14 +11,12 @@ import { printable } from "./classify.ts";
 import type { DatabaseProvider, ProviderInfo } from "./provider.ts";
 import type { Fetch } from "./transport.ts";
 
-/** The provider configuration of a class, or of the in-memory class that `--provider` and its flags form. */
+/** The provider configuration of a class. */
 export interface ClassRequest<P = Readonly<Record<string, unknown>>> {
   readonly provider: string;
   readonly parameters: P;
   /** Returns the current data of the class's credentials Secret. Rejects if the Secret is missing. */
   readonly credentials?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
-  /** The file that a flag names in place of the Secret. The provider reloads it when it changes. */
-  readonly credentialsFile?: string | undefined;
 }
 
 /** Options that the operator passes to every provider. */
@@ -33,29 +31,12 @@ export interface ProviderOptions {
   readonly caller?: string | undefined;
 }
 
-/** A flag of `start` that configures the provider that `--provider` selects. */
-export interface ProviderFlag {
-  /** The long name, without dashes. */
-  readonly name: string;
-  /** The name that `--help` shows for the value. A `url` must be an HTTP URL without credentials. */
-  readonly value: string;
-  readonly description: string;
-  readonly required?: true;
-  /** A `parametersFile` holds a JSON object, whose entries a flag for a single parameter overrides. */
-  readonly sets: "credentialsFile" | "parametersFile" | { readonly parameter: string };
-}
-
 /** A provider. Its module is always loaded, so it imports any SDK only in `open`. */
 export interface ProviderDefinition<P = unknown> extends ProviderSummary {
-  /** Parses class parameters, which are strings, or JSON values from a parameters file. */
+  /** Parses class parameters, which are strings. */
   readonly parameters: z.ZodType<P>;
   /** See {@linkcode ProviderInfo.engines}. */
   readonly engines?: ProviderInfo["engines"];
-  readonly flags?: readonly ProviderFlag[];
-  /** Rejects if the file is unusable. `start` then exits, instead of reporting what looks like an outage. */
-  checkCredentialsFile?(path: string, clock: Clock): Promise<unknown>;
-  /** Throws if `start` cannot work with the parameters from its flags. */
-  checkFlags?(parameters: P): void;
   /** Creates the provider, without I/O. Throws a {@linkcode ClassError} if the class is invalid. */
   open(request: ClassRequest<P>, options: ProviderOptions): DatabaseProvider;
 }
@@ -83,7 +64,7 @@ export function parseParameters<P>(schema: z.ZodType<P>, parameters: ClassReques
     if (issue.path.length === 0) return `parameters: ${issue.message}`;
     const name = String(issue.path[0]);
     if (parameters[name] === undefined) return `parameters.${name} is missing`;
-    return `parameters.${name}: ${issue.code === "invalid_union" ? "has the wrong type" : issue.message}`;
+    return `parameters.${name}: ${issue.message}`;
   });
   throw new ClassError(printable(problems.join("; "), 480));
 }

@@ -1,5 +1,5 @@
 /**
- * File helpers shared by providers.
+ * Reads the files that hold tokens and CA bundles.
  *
  * @module
  */
@@ -31,13 +31,4 @@ export async function readConfigFile(
       cause,
     });
   }
-}
-
-/** Replaces a file atomically and flushes it to disk. Only the current user can read it. */
-export async function replaceFile(path: string, text: string): Promise<void> {
-  const temporary = `${path}.new`;
-  await Deno.writeTextFile(temporary, text, { mode: 0o600 });
-  using file = await Deno.open(temporary, { write: true });
-  await file.syncData();
-  await Deno.rename(temporary, path);
 }

@@ -17,7 +17,7 @@ import { postgres } from "./postgres/definition.ts";
 import type { DatabaseProvider } from "./provider.ts";
 import { simulated } from "./simulated/definition.ts";
 
-/** The providers, in the order in which the CRD and `--help` list them. */
+/** The providers, in the order in which the CRD lists them. */
 export const PROVIDERS: readonly ProviderDefinition[] = [simulated, http, postgres, mysql, awsRds];
 
 /** Creates the provider for a class, without I/O. Throws a {@linkcode ClassError} if the class is invalid. */

@@ -485,7 +485,7 @@ export interface DatabasePage {
  * `beforeSend`.
  */
 export interface DatabaseProvider {
-  /** The name used in flags, logs and metrics. */
+  /** The name used in classes, logs and metrics. */
   readonly name: string;
   /**
    * Returns the provider account's identity and capabilities. Called again whenever credentials may have

@@ -12,7 +12,6 @@ import type { ProviderFailure } from "./conditions/provider_failure.ts";
 
 /** The current settings of a resource's class. */
 export interface ClassView {
-  /** The class name, or "" for the account configured by flags. */
   readonly name: string;
   /**
    * Why the class cannot be used: it is missing or invalid, or it conflicts with another shard (an operator
@@ -31,8 +30,8 @@ export interface ClassView {
   /** When the class's spec last changed, in monotonic milliseconds. */
   readonly changedAt?: number | undefined;
   /**
-   * Set if the resource has no class and no database, although a default class exists. Such a resource may
-   * not create a database, because that would bypass the default class's limits.
+   * Set if the class is the shorthand class, and a default class was there before the resource got a database.
+   * Such a resource may not create one, because that would bypass the limits of the stored classes.
    */
   readonly closed?: boolean | undefined;
   /** When the class's credentials last changed, in monotonic milliseconds. */
@@ -123,10 +122,6 @@ export interface View {
   /** How long a database must be missing before it counts as gone. */
   readonly missingGraceMs: number;
   /**
-   * Whether every namespace may adopt databases in the provider account that the operator's flags configure.
-   */
-  readonly allowAdoption?: boolean | undefined;
-  /**
    * The databases tagged with this resource's namespace and name but another UID. Undefined until the
    * provider's databases have been listed.
    */
@@ -156,8 +151,7 @@ export interface View {
   readonly activeCopies?: readonly ExternalDatabase[] | undefined;
   /** When the last complete poll started, or -Infinity if there was none. */
   readonly polledAt: number;
-  /** The resource's class. If absent, the operator's flags apply. */
-  readonly class?: ClassView | undefined;
+  readonly class: ClassView;
 }
 
 /** The default of `--poll-interval`. */

@@ -8,7 +8,7 @@
  */
 import { cpuUsage } from "node:process";
 import { getHeapStatistics } from "node:v8";
-import { accountLabel, finite, type Instruments } from "./instruments.ts";
+import { finite, type Instruments } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
 import type { AccountSample, ActorSample, OperatorSample } from "./samples.ts";
 
@@ -54,7 +54,7 @@ export function createGaugeUpdater(
     streams.set(finite(sample.streamClients ?? 0));
     served.reset();
     for (const [name, isServed] of sample.servedClasses ?? []) {
-      served.set({ database_class: accountLabel(name) }, isServed ? 1 : 0);
+      served.set({ database_class: name }, isServed ? 1 : 0);
     }
     fleet(sample.actors);
     accounts(sample.accounts);
@@ -116,7 +116,7 @@ function resourceGauges(
     for (const gauge of [attention, used, overQuota]) gauge.reset();
     for (const actor of all) {
       if (actor.usage !== undefined) {
-        const labels = { database_class: capped("database_class", accountLabel(actor.usage.databaseClass)) };
+        const labels = { database_class: capped("database_class", actor.usage.databaseClass) };
         used.inc(labels, actor.usage.bytes);
         overQuota.inc(labels, actor.usage.overQuota ? 1 : 0);
       }
@@ -213,7 +213,7 @@ function accountGauges(
     for (const metric of all) metric.reset();
     let waiting = 0;
     for (const account of accounts) {
-      const labels = { database_class: capped("database_class", accountLabel(account.databaseClass)) };
+      const labels = { database_class: capped("database_class", account.databaseClass) };
       for (const [lane, length] of Object.entries(account.queue)) {
         queue.inc({ ...labels, lane: capped("lane", lane) }, finite(length));
         waiting += finite(length);

@@ -16,17 +16,6 @@ export interface MetricDescription {
 /** Maximum number of distinct values per label. Further values are reported as `other`. */
 export const MAX_LABEL_VALUES = 64;
 
-/**
- * Label value for the account configured by command-line flags. It is not a valid class name, so it cannot
- * collide with a class. An empty value would not work, because Prometheus drops empty labels.
- */
-const FLAGS_ACCOUNT = "(flags)";
-
-/** Returns the `database_class` label for a class name, where `""` means the account configured by flags. */
-export function accountLabel(databaseClass: string): string {
-  return databaseClass === "" ? FLAGS_ACCOUNT : databaseClass;
-}
-
 /** Creates metrics in one registry and records their descriptions for the reference documentation. */
 export class Instruments {
   readonly #descriptions: MetricDescription[] = [];

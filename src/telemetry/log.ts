@@ -34,7 +34,6 @@ export type LogCode =
   | "DatabaseUnreadable"
   | "DefaultClassChanged"
   | "UnrecordedDatabaseDeleted"
-  | "ClassesOnly"
   | "DemoApiRequestFailed"
   | "DemoCleanupFailed"
   | "DispatchFailed"

@@ -16,7 +16,6 @@ export type AccessOutcome = "allowed" | "denied" | "unauthenticated" | "limited"
 export interface AccountLabels {
   /** Name of the provider. */
   readonly provider: string;
-  /** Class name, or `""` for the account configured by command-line flags. */
   readonly databaseClass: string;
 }
 

@@ -9,7 +9,7 @@
 import { Registry } from "prom-client";
 import type { AccessOutcome, Metrics } from "./metrics.ts";
 import { addProcessGauges, createGaugeUpdater } from "./gauges.ts";
-import { accountLabel, finite, Instruments, labelCap, type MetricDescription } from "./instruments.ts";
+import { finite, Instruments, labelCap, type MetricDescription } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
 import type { OperatorSample } from "./samples.ts";
 
@@ -186,7 +186,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   expiry.remove();
   const capped = labelCap();
-  const classLabel = (databaseClass: string) => capped("database_class", accountLabel(databaseClass));
+  const classLabel = (databaseClass: string) => capped("database_class", databaseClass);
   const refresh = createGaugeUpdater(instruments, CONTROLLER, capped);
   addProcessGauges(instruments, options);
 

@@ -27,7 +27,6 @@ export interface ActorSample {
 
 /** The state of one provider account. Timestamps are Unix milliseconds. */
 export interface AccountSample {
-  /** Class name, or `""` for the account configured by command-line flags. */
   readonly databaseClass: string;
   readonly provider: string;
   /** Number of queued calls, by priority. */
@@ -60,7 +59,7 @@ export interface OperatorSample {
   /** The provider accounts that this process polls. Empty unless it is the leader. */
   readonly accounts: readonly AccountSample[];
   /**
-   * Whether this shard serves each class, by class name. `""` stands for the resources without a class. Set
+   * Whether this shard serves each class, by class name. `(default)` stands for the default shard. Set
    * only if the operator is sharded and this process is its shard's leader.
    */
   readonly servedClasses?: ReadonlyMap<string, boolean> | undefined;

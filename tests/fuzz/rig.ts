@@ -22,6 +22,7 @@ import { createLogger } from "../../src/telemetry/logger.ts";
 import { viewOf } from "../support/fleet_view.ts";
 import { serveView } from "../support/operator_server.ts";
 import { loopbackConfig } from "../unit/kube/support.ts";
+import { NO_CLASS_CRD } from "../support/kube/classes.ts";
 
 /** A running operator and its environment. */
 export interface FuzzRig {
@@ -130,6 +131,7 @@ export async function startFuzzRig(api: FuzzApi, engines: Engines): Promise<Fuzz
     rate: 10_000,
   });
   const operator = createOperator({
+    classes: NO_CLASS_CRD,
     cluster: createCluster(api.transport),
     secrets: createSecrets(api.transport),
     provider: createSimulatedProvider(cloud, { clock }),

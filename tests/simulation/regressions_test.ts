@@ -443,7 +443,7 @@ Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled pr
     for (const name of names) world.cluster.create("default", name);
     await world.available(...names);
     world.cloud.faults.refuse("list", throttledFor(600), 1);
-    await world.until("throttled", () => process.operator.flagAccount.limiter.pauses > 0, 2 * MINUTE);
+    await world.until("throttled", () => process.operator.shorthand!.limiter.pauses > 0, 2 * MINUTE);
     for (const name of names) world.cluster.delete("default", name);
     // The deletes now wait for the throttling to end. Each has a timer that rechecks whether the CRD exists.
     await world.run(10_000);

@@ -13,9 +13,8 @@ import {
 } from "../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
-import type { OperatorDeps } from "../../src/controller/manager.ts";
 import { FakeClasses } from "./kube/classes.ts";
-import { type Process, World } from "./world.ts";
+import { type Process, type ProcessDeps, World } from "./world.ts";
 
 /** The default namespace for class credentials. */
 export const OWN_NAMESPACE = "operator-system";
@@ -50,7 +49,7 @@ export class Accounts {
   }
 
   /** Starts the operator with classes. */
-  start(deps: Partial<OperatorDeps> = {}): Process {
+  start(deps: ProcessDeps = {}): Process {
     return this.world.start({
       ...deps,
       classes: {

@@ -153,6 +153,7 @@ function view(change: Partial<View> = {}): View {
     breakerClosedAt: Number.NEGATIVE_INFINITY,
     prefersPoll: false,
     polledAt: NOW,
+    class: { name: "simulated" },
     ...change,
   };
 }

@@ -11,7 +11,7 @@ import type { LogCode, LogFields, LogLevel } from "../../src/telemetry/log.ts";
 import { seededRandom } from "../../src/util/random.ts";
 import type { CrdState, EventRecord } from "../../src/kube/port.ts";
 import type { Transition } from "../../src/actor/runner.ts";
-import type { Operator, OperatorDeps } from "../../src/controller/manager.ts";
+import type { Operator } from "../../src/controller/manager.ts";
 import { SimulatedCloud, type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
 import type { CloudRecord } from "../../src/providers/simulated/types.ts";
 import type { ConditionType } from "../../src/statechart/vocabulary.ts";
@@ -19,14 +19,18 @@ import type { Coverage } from "../simulation/harness/coverage.ts";
 import type { Observed } from "../simulation/harness/oracles/observed.ts";
 import { Oracles } from "../simulation/harness/oracles/oracles.ts";
 import { type CrashPoint, EMPTY_PLAN } from "../simulation/harness/plans/plan.ts";
-import { type ProcessOptions, SimulatedProcess } from "../simulation/harness/world/process.ts";
+import {
+  type ProcessDeps,
+  type ProcessOptions,
+  SimulatedProcess,
+} from "../simulation/harness/world/process.ts";
 import { ManualClock, settle } from "./manual_clock.ts";
 import { FakeKube } from "./kube/api.ts";
 import { FakeClasses } from "./kube/classes.ts";
 import { KubeStore } from "./kube/store.ts";
 import { createTestCluster } from "./kube/test_cluster.ts";
 
-export type { ConditionType };
+export type { ConditionType, ProcessDeps };
 
 /** An operator process. */
 export interface Process {
@@ -71,7 +75,7 @@ export class World implements Observed {
   readonly lines: { level: LogLevel; message: string; fields: LogFields }[] = [];
   readonly transitions: Transition[] = [];
   readonly #random = seededRandom(42);
-  readonly #deps: Partial<OperatorDeps>[] = [];
+  readonly #deps: ProcessDeps[] = [];
   readonly #waived = new Set<string>();
   #violation: Error | undefined;
 
@@ -136,7 +140,7 @@ export class World implements Observed {
   }
 
   /** Starts an operator process, which is not restarted if it exits. */
-  start(deps: Partial<OperatorDeps> = {}, crashPoint?: CrashPoint): Process {
+  start(deps: ProcessDeps = {}, crashPoint?: CrashPoint): Process {
     const random = this.#random;
     const entropy = {
       bytes: (n: number) => Uint8Array.from({ length: n }, () => Math.floor(random.next() * 256)),

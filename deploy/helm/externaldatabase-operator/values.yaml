@@ -17,7 +17,8 @@ replicas: 2
 # An entry has a name and a classSelector, and can override resources. Exactly one entry sets default: true.
 shards: []
 
-# The provider for resources without a class: none (use classes only), simulated, http, postgres, mysql or aws-rds.
+# simulated or http defines an in-memory class of that name, which applies if the cluster has no default class.
+# For any other provider, leave this at none and create a class. See docs/classes.md.
 provider: none
 
 # Settings for provider: http, a service that implements docs/cloud-api.md.
@@ -26,36 +27,15 @@ http:
   # An existing Secret that holds the bearer token. Leave the name empty if the service needs no token.
   tokenSecret: { name: "", key: token }
 
-# Settings for provider: postgres, which creates databases on existing servers.
-postgres:
-  # An existing Secret that holds one postgres:// URL per line.
-  serversSecret: { name: "", key: servers }
-  # The host:port of each server.
-  hosts: []
-
-# Settings for provider: mysql, which creates databases on existing MySQL and MariaDB servers.
-mysql:
-  # An existing Secret that holds one mysql:// URL per line.
-  serversSecret: { name: "", key: servers }
-  # The host:port of each server.
-  hosts: []
-
-# Settings for provider: aws-rds.
+# The pods' AWS identity, for aws-rds classes without a credentials Secret.
 awsRds:
-  region: ""
   # The IAM role for the ServiceAccount (IRSA).
   roleArn: ""
   # Allows connections to the EKS Pod Identity agent.
   podIdentity: false
-  # An existing Secret that holds an AWS credentials file. Not needed with IRSA or Pod Identity.
-  credentialsSecret: { name: "", key: credentials }
-  # Overrides the regional endpoint.
-  endpointUrl: ""
-  # Settings for new instances, such as { instanceClass: db.t4g.micro, subnetGroup: databases }. See docs/providers/aws-rds.md.
-  parameters: {}
 
 # The host:port of every server that a class uses, such as ["rds.eu-west-1.amazonaws.com:443"].
-# The operator can connect only to these hosts, the Kubernetes API and the provider configured above.
+# The operator can connect only to these hosts, the Kubernetes API and http.url.
 allowNet: []
 # Additional paths that the operator can read, such as those in extraVolumeMounts.
 allowRead: []
@@ -86,8 +66,6 @@ operator:
   clusterId: null
   # How long a database must be missing before the operator replaces it with an empty one.
   missingGracePeriod: null
-  # Lets every namespace adopt any ownerless database in the account of `provider`. Single-tenant clusters only.
-  allowAdoption: null
   logFormat: null
   logLevel: null
 

@@ -256,7 +256,6 @@ function ownerTags(
   namespaceUid: string,
 ): Record<string, string | null> {
   return {
-    ...(TAG.className in database.tags && { [TAG.className]: null }),
     ...tagsOf(ctx.object, env.clusterId(), namespaceUid),
     [TAG.original]: originalTag(database),
     [TAG.retained]: null,

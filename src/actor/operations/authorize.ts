@@ -28,7 +28,7 @@ export async function authorizeNamespace(
 ): Promise<NamespaceInfo> {
   const { namespace, uid } = object.metadata;
   const found = await env.readNamespace(namespace, { signal });
-  const { name = "", allowed } = env.view(uid).class ?? {};
+  const { name, allowed } = env.view(uid).class;
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found;
   throw notAllowed(
     `Class ${quote(name)} does not allow namespace ${
@@ -51,7 +51,7 @@ export async function checkNamespaceSelector(
   object: ExternalDatabase,
   signal: AbortSignal,
 ): Promise<void> {
-  const selector = env.view(object.metadata.uid).class?.allowed?.namespaceSelector;
+  const selector = env.view(object.metadata.uid).class.allowed?.namespaceSelector;
   if (selector !== undefined) await authorizeNamespace(env, object, signal);
 }
 
@@ -59,7 +59,7 @@ export async function checkNamespaceSelector(
  * Checks that the resource may adopt or observe a database.
  *
  * Access is refused if another resource in this cluster owns the database. Otherwise, one of these must hold:
- * - An administrator granted the namespace access, for example in the class's `spec.adoption`.
+ * - An administrator granted the namespace access in the class's `spec.adoption`.
  * - The database is tagged with this cluster, namespace and class, and is not a copy such as a replica.
  * @returns Whether an administrator granted access.
  * @throws {OperationError} {@linkcode accessRefused}, or the error of a failed read.
@@ -103,7 +103,7 @@ export function isLocal(
 ): boolean {
   // Classes can share a provider account. Require the same class, or a user could escape a class's limits by
   // adopting the database through another class.
-  const sameClass = tags[TAG.className] === undefined || tags[TAG.className] === object.class?.name;
+  const sameClass = tags[TAG.className] === object.class?.name;
   return tags[TAG.cluster] === env.clusterId() && tags[TAG.namespaceUid] === namespaceUid && sameClass;
 }
 
@@ -117,7 +117,7 @@ export function accessRefused(id: string): OperationError {
     `Access to database ${
       quote(id)
     } is not authorized. Check that no other resource owns the database, and ask an administrator ` +
-      "to grant access in the class's spec.adoption (or with --allow-adoption if there is no class)",
+      "to grant access in the class's spec.adoption",
   );
 }
 

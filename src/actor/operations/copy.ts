@@ -200,7 +200,7 @@ async function cleanUp(run: OperationRun): Promise<void> {
   const steps = {
     // First, so that the dump stops holding locks in the source.
     [sourceLogin]: async () => {
-      const account = await env.accountNamed(source.className ?? "");
+      const account = await env.accountNamed(source.className);
       if (account === undefined) return warn(sourceLogin, "its class no longer exists");
       await close(account.client, source.providerId);
     },

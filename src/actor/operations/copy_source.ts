@@ -10,6 +10,7 @@ import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema
 import type { Jobs } from "../../kube/jobs_port.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
+import { UNRESOLVED_CLASS } from "../../statechart/model/class.ts";
 import { mayCopy } from "../../statechart/model/access.ts";
 import { isTerminating } from "../../statechart/model/resource.ts";
 import { desiredSpec, isObserveOnly } from "../../statechart/model/spec.ts";
@@ -41,8 +42,8 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const key = desiredSpec(object).restoreFrom!.database as ObjectKey;
   const name = keyText(key);
   const source = await readResource(run, key);
-  const className = source?.status?.className;
-  const account = source && await env.accountNamed(className ?? "");
+  const className = source?.status?.className ?? UNRESOLVED_CLASS;
+  const account = source && await env.accountNamed(className);
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
   const isOwner = source !== undefined && !isTerminating(source) && !isObserveOnly(source);
   if (!isOwner && key.namespace === object.metadata.namespace) {
@@ -89,7 +90,7 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
     database,
     client,
     isAuthorized,
-    record: { name, uid, providerId, ...(className && { className }) },
+    record: { name, uid, providerId, className },
   };
 }
 

@@ -168,7 +168,7 @@ export function tagsOf(
     [TAG.uid]: uid,
     [TAG.namespace]: namespace,
     [TAG.namespaceUid]: namespaceUid,
-    ...(object.class?.name ? { [TAG.className]: object.class.name } : {}),
+    ...(object.class && { [TAG.className]: object.class.name }),
     [TAG.cluster]: clusterId,
     [TAG.incarnation]: String(incarnationOf(object)),
     [TAG.managedBy]: OPERATOR_NAME,

@@ -90,7 +90,7 @@ function requireFit({ env, ctx: { object } }: OperationRun, subject: string, ori
       `${subject} holds ${engine} ${version}, which does not match spec.engine and spec.version`,
     );
   }
-  const max = env.view(object.metadata.uid).class?.allowed?.sizeGb?.max ?? Infinity;
+  const max = env.view(object.metadata.uid).class.allowed?.sizeGb?.max ?? Infinity;
   if (sizeGb > max) {
     throw notAllowed(
       `${subject} has ${sizeGb} GiB, but the class allows at most ${max}. Ask an administrator to change the class.`,

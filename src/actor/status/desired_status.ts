@@ -16,6 +16,7 @@ import { type ConditionValue, oneLine } from "../../statechart/conditions/condit
 import { progressOf } from "../../statechart/conditions/progress.ts";
 import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
 import { type Context, forSecret } from "../../statechart/context.ts";
+import { UNRESOLVED_CLASS } from "../../statechart/model/class.ts";
 import { policiesInEffect, policiesOf, rememberedPolicies } from "../../statechart/model/policies.ts";
 import { quotaCondition, usageToReport } from "../../statechart/model/quota.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
@@ -136,7 +137,7 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   // Record that provisioning has started, in case someone removes the finalizer. See `isNew`.
   if (hasFinalizer(object) && before.providerId === undefined) internal.resourceUid ??= object.metadata.uid;
   const className = before.className ?? pinnedClassName(object);
-  if (className !== undefined && className !== "") status.className = className;
+  if (className !== undefined && className !== UNRESOLVED_CLASS) status.className = className;
 
   // MassAbsence means that many databases seem to be missing at once, so this one may still exist. Clear
   // `deletingProviderId`, which marks a delete as started. Otherwise, a restarted operator would assume that

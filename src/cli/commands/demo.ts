@@ -96,7 +96,6 @@ async function serveDemo(
   let welcomed = Promise.resolve();
   await hostOperator({
     config: await loadClusterConfig({ clock, kubeconfig, env: () => undefined }),
-    provider: simulated,
     classes: {
       ownNamespace: "default",
       // Simulated classes share the cloud that `demo console` changes.
@@ -109,7 +108,6 @@ async function serveDemo(
     pollIntervalMs: options.pollIntervalMs,
     cacheTtlMs: options.pollIntervalMs,
     missingGraceMs: 3_000,
-    allowAdoption: true,
     concurrency: 64,
     rate: 0,
     callTimeoutMs: CALL_TIMEOUT_MS,

@@ -7,7 +7,7 @@ import { OPERATOR_NAME } from "../../api/constants.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { type ClusterConfig, loadClusterConfig } from "../../kube/config/load.ts";
 import { createProvider } from "../../providers/index.ts";
-import { checkProviderFlags, createFlagProvider } from "../flags/provider.ts";
+import { createShorthandProvider } from "../flags/provider.ts";
 import { type HostEnvironment, hostOperator } from "../runtime/host.ts";
 import type { StartOptions } from "../flags/start.ts";
 
@@ -15,7 +15,6 @@ import type { StartOptions } from "../flags/start.ts";
 export async function runStart(options: StartOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log } = environment;
   const config = await loadClusterConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
-  await checkProviderFlags(options, clock);
   logConfiguration(options, config, log);
 
   const identity = `${Deno.env.get("POD_NAME") || OPERATOR_NAME}_${crypto.randomUUID()}`;
@@ -27,7 +26,7 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
     ...options,
     config,
     identity,
-    provider: await createFlagProvider(options, providerOptions),
+    provider: await createShorthandProvider(options.shorthand, providerOptions),
     classes: { ownNamespace, createProvider: (request) => createProvider(request, providerOptions) },
     lease: options.leaderElect
       ? { namespace: options.leaseNamespace ?? ownNamespace, name: options.leaseName }
@@ -36,7 +35,11 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
 }
 
 /** Logs the settings whose consequences the user may not expect. */
-function logConfiguration({ provider, leaderElect }: StartOptions, config: ClusterConfig, log: Logger): void {
+function logConfiguration(
+  { shorthand, leaderElect }: StartOptions,
+  config: ClusterConfig,
+  log: Logger,
+): void {
   if (config.skipTlsVerify) {
     log.log(
       "warn",
@@ -47,12 +50,7 @@ function logConfiguration({ provider, leaderElect }: StartOptions, config: Clust
       },
     );
   }
-  if (provider === "none") {
-    log.log("info", "No --provider is configured, so every resource needs an ExternalDatabaseClass", {
-      code: "ClassesOnly",
-    });
-  }
-  if (provider === "simulated") {
+  if (shorthand.provider === "simulated") {
     log.log("warn", "Using the simulated provider. Its databases are not real and are lost on exit.", {
       code: "SimulatedProvider",
     });

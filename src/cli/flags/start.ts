@@ -27,7 +27,8 @@ export interface LogOptions {
 }
 
 /** Options of the `start` command. {@linkcode START_FLAGS} describes each one. */
-export interface StartOptions extends ProviderSelection, LogOptions, HttpOptions {
+export interface StartOptions extends LogOptions, HttpOptions {
+  readonly shorthand: ProviderSelection;
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
   /** The namespaces to watch. An empty list means all namespaces. */
@@ -37,7 +38,6 @@ export interface StartOptions extends ProviderSelection, LogOptions, HttpOptions
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
   readonly missingGraceMs: number;
-  readonly allowAdoption: boolean;
   readonly concurrency: number;
   readonly rate: number;
   readonly leaderElect: boolean;
@@ -131,11 +131,6 @@ export const START_FLAGS: readonly Flag[] = [
     description: "how long a database must be missing before it is recreated or its finalizer is removed",
   },
   {
-    name: "allow-adoption",
-    description:
-      "let every namespace adopt any ownerless database in the account of --provider (single-tenant clusters only)",
-  },
-  {
     name: "concurrency",
     value: "calls",
     default: "64",
@@ -182,7 +177,7 @@ export const START_FLAGS: readonly Flag[] = [
   },
   {
     name: "default-shard",
-    description: "also serve the resources that have no class, or whose class does not exist",
+    description: "also serve the class of --provider, and the resources whose class does not exist",
   },
   {
     name: "cluster-id",
@@ -240,7 +235,7 @@ export const DEMO_FLAGS: readonly Flag[] = [
 
 /** Converts flag values to the options of `start`. Throws if flags conflict. */
 export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions {
-  const selection = toProviderSelection(values);
+  const shorthand = toProviderSelection(values);
   const classSelector = values["class-selector"] as string | undefined;
   const isShard = classSelector !== undefined;
   const defaultShard = values["default-shard"] === true;
@@ -251,7 +246,7 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
   if (isShard && !leaderElect) throw new Error("--class-selector requires --leader-elect");
   if (defaultShard && !isShard) throw new Error("--default-shard requires --class-selector");
   return {
-    ...selection,
+    shorthand,
     kubeconfig: values["kubeconfig"] as string | undefined,
     context: values["context"] as string | undefined,
     namespaces: [...new Set((values["namespace"] ?? []) as string[])],
@@ -260,7 +255,6 @@ export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions
     pollIntervalMs: values["poll-interval"] as number,
     cacheTtlMs: values["cache-ttl"] as number,
     missingGraceMs: values["missing-grace-period"] as number,
-    allowAdoption: values["allow-adoption"] === true,
     concurrency: values["concurrency"] as number,
     rate: values["rate"] as number,
     ...toHttpOptions(values),

@@ -44,9 +44,9 @@ import { checkLiveness, checkReadiness } from "./probes.ts";
 /** Options of {@linkcode hostOperator}. */
 export interface HostOptions {
   readonly config: ClusterConfig;
-  readonly provider: DatabaseProvider;
-  /** The dependencies for ExternalDatabaseClass support. Without them, classes are disabled. */
-  readonly classes?: Omit<ClassesDeps, "port"> | undefined;
+  /** The provider of the shorthand class. It must hold nothing that needs closing. */
+  readonly provider?: DatabaseProvider | undefined;
+  readonly classes: Omit<ClassesDeps, "port">;
   /** A unique name for this process, used as the Lease holder and in Events. */
   readonly identity: string;
   readonly listen: ListenAddress;
@@ -59,11 +59,6 @@ export interface HostOptions {
   readonly cacheTtlMs: number;
   /** How long a database must be missing before the operator treats it as deleted, in milliseconds. */
   readonly missingGraceMs?: number;
-  /**
-   * Whether resources in any namespace may adopt (take over) existing databases in the provider account that
-   * `--provider` configures.
-   */
-  readonly allowAdoption?: boolean;
   readonly concurrency: number;
   readonly rate: number;
   readonly callTimeoutMs: number;
@@ -77,7 +72,7 @@ export interface HostOptions {
    * matches. Requires `lease`.
    */
   readonly classSelector?: string | undefined;
-  /** Whether this process, when `classSelector` is set, also manages the resources that have no class. */
+  /** Whether this process, when `classSelector` is set, is the default shard. */
   readonly defaultShard?: boolean;
 }
 
@@ -149,7 +144,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         secrets: createSecrets(transport),
         jobs: options.copyNamespace === undefined ? undefined : createJobs(transport, options.copyNamespace),
         provider,
-        classes: options.classes && { ...options.classes, port: createClasses(transport) },
+        classes: { ...options.classes, port: createClasses(transport) },
         shard,
         recorder,
         clock,
@@ -161,7 +156,6 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         pollIntervalMs: options.pollIntervalMs,
         cacheTtlMs: options.cacheTtlMs,
         missingGraceMs: options.missingGraceMs,
-        allowAdoption: options.allowAdoption,
         concurrency: options.concurrency,
         ratePerSecond: options.rate,
         callTimeoutMs: options.callTimeoutMs,
@@ -207,7 +201,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
       log.log("info", "The operator has started", {
         code: "OperatorStarted",
         cluster: config.source,
-        provider: provider.name,
+        provider: provider?.name,
         url: `${secure.pair === undefined ? "http" : "https"}://${hostOf(server.address)}`,
       });
       metrics.attach(() => ({
@@ -227,9 +221,6 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
     shardTransport.close();
     leaseTransport.close();
     transport.close();
-    await provider.close?.().catch((error: unknown) => {
-      log.log("warn", "Failed to close the provider", { code: "ProviderCloseFailed", error: String(error) });
-    });
     loop.stop();
   }
   log.log("info", "The operator has stopped", { code: "OperatorStopped" });

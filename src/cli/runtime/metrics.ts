@@ -77,12 +77,14 @@ function* readActors(runners: Iterable<ActorRunner>, now: number): Iterable<Acto
       status?.internal?.recreateCount === undefined &&
       metadata.deletionTimestamp === undefined && reason !== "Paused" && !needsUserAction(reason);
     const age = isProvisioning ? (now - Date.parse(metadata.creationTimestamp ?? "")) / 1_000 : NaN;
+    const databaseClass = status?.className;
     const replaced = replacementOf(runner);
     yield {
       state,
       reason,
       needsAttention: needsUserAction(reason),
-      ...(bytes !== undefined && { usage: { databaseClass: status?.className ?? "", bytes, overQuota } }),
+      ...(bytes !== undefined && databaseClass !== undefined &&
+        { usage: { databaseClass, bytes, overQuota } }),
       asleep: hibernating,
       queued: runner.queued,
       ...(age > 0 ? { unreadySeconds: age } : {}),

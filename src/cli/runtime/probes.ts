@@ -16,7 +16,8 @@ export interface ProbeState {
       Operator["reflector"],
       "synced" | "reason" | "lastContact" | "lastAttempt" | "size"
     >;
-    readonly identity: Pick<Operator["identity"], "error">;
+    /** The account of the shorthand class, which has no status to report an outage in. */
+    readonly shorthand: { readonly identity: { readonly error: string | undefined } } | undefined;
     /**
      * The cluster ID. The getter throws until the operator has read the ID, which it does before watching.
      */
@@ -89,7 +90,7 @@ export function checkReadiness(
       : `Cannot read the cluster ID: ${identityError}`;
     return { ready: false, reasons: [reason] };
   }
-  const { reflector, identity: account } = operator;
+  const { reflector, shorthand } = operator;
   const sinceContact = clock.monotonic() - reflector.lastContact;
   const reasons: string[] = [];
   if (!reflector.synced) {
@@ -106,7 +107,8 @@ export function checkReadiness(
     if (reflector.reason !== undefined) reasons.push(`Reconnecting: ${reflector.reason}`);
   }
   // A provider outage does not affect readiness, because every replica would have the same problem.
-  if (account.error !== undefined) reasons.push(`The provider is unavailable: ${account.error}`);
+  const outage = shorthand?.identity.error;
+  if (outage !== undefined) reasons.push(`The provider is unavailable: ${outage}`);
   return { ready, reasons };
 }
 

@@ -97,7 +97,7 @@ export class ClassFinalizer {
 
   async #isUsed(object: ExternalDatabaseClass, finalizer: string, signal: AbortSignal): Promise<boolean> {
     const isUser = (resource: ExternalDatabase) =>
-      classNameOf(resource, undefined) === object.metadata.name && holdsClass(resource, object);
+      classNameOf(resource) === object.metadata.name && holdsClass(resource, object);
     try {
       return (await listAll(this.#o.cluster, { namespace: namespaceOf(finalizer), signal }, isUser)).length >
         0;

@@ -3,13 +3,15 @@
  * status.
  *
  * Until the classes have been listed, a resource waits if it names a class or might get the default class. If
- * the class CRD is not installed, the operator runs without classes.
+ * the class CRD is not installed, the operator runs without stored classes.
+ *
+ * `--provider` defines the shorthand class, which exists only in memory and is the default if no stored class is.
  *
  * @module
  */
-import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
+import type { ClassBounds, ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { CLASS_CRD_NAME, IS_DEFAULT_CLASS } from "../../api/constants.ts";
-import type { ExternalDatabase } from "../../api/schema.ts";
+import type { ExternalDatabase, ObjectMeta } from "../../api/schema.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import { type Clock, rfc3339 } from "../../util/clock.ts";
 import type { Logger } from "../../telemetry/log.ts";
@@ -21,18 +23,23 @@ import type { ClassesPort } from "../../kube/class_port.ts";
 import { KubeError } from "../../kube/port.ts";
 import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector.ts";
 import type { ClassRequest } from "../../providers/definition.ts";
-import { NO_PROVIDER } from "../../providers/none.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
 import type { ClassView } from "../../statechart/view.ts";
 import { fenced } from "../fenced_cluster.ts";
 import type { Shard } from "../shards/shard.ts";
 import { ClassFinalizer, type ClassUsers } from "./finalizer.ts";
-import { ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
+import { accountState, ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
 import { type ClassState, classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts";
 import { StatusBackoff } from "./status_backoff.ts";
 import { PollTrigger } from "../../account/poll_trigger.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
-import { classNameOf, isClassUnrecorded, isLateForClass } from "../../statechart/model/class.ts";
+import {
+  classNameOf,
+  isClassUnrecorded,
+  isLateForClass,
+  UNRESOLVED_CLASS,
+} from "../../statechart/model/class.ts";
+import { isNew } from "../../statechart/model/resource.ts";
 
 /** The dependencies that class support needs. */
 export interface ClassesDeps {
@@ -45,12 +52,11 @@ export interface ClassesDeps {
 
 /** Options for a {@linkcode ClassRegistry}. */
 export interface ClassRegistryOptions {
-  /** If undefined, classes are disabled and any class that a resource names is reported as missing. */
-  readonly classes: ClassesDeps | undefined;
+  readonly classes: ClassesDeps;
   /** If set, this process serves only the classes whose Lease the shard holds. */
   readonly shard: Shard | undefined;
-  /** The provider account that `--provider` configures. Resources without a class use it. */
-  readonly flagAccount: ProviderAccount;
+  /** The provider account of the shorthand class, if there is one. */
+  readonly shorthand: ProviderAccount | undefined;
   readonly createAccount: (name: string, provider: DatabaseProvider) => ProviderAccount;
   readonly settings: AccountSettings;
   readonly callTimeoutMs: number;
@@ -70,11 +76,8 @@ export interface ClassRegistryOptions {
   readonly onChange: (account: ProviderAccount) => void;
 }
 
-/** Reported when a resource has no class and the operator's flags do not configure a provider either. */
-const NO_CLASS: ClassView = {
-  name: "",
-  missing: "The resource names no class, and there is no default ExternalDatabaseClass",
-};
+/** Lifts the limits that a class has by default. */
+const NO_LIMITS: ClassBounds = { minRotationInterval: "0s", recoveryWindow: { max: "36500d" } };
 
 /** Maximum interval between checks for class statuses that need updating, in milliseconds. */
 const REPORT_MS = 5_000;
@@ -95,25 +98,25 @@ export class ClassRegistry {
   readonly #finalizers = new WeakMap<ClassRuntime, ClassFinalizer>();
   /**
    * The class name of each resource that was seen with the finalizer but without a class in its status, by
-   * UID, or `""` for no class. It applies until `status.className` is set. The class must not change in that
-   * time, because the database may already exist in its provider account.
+   * UID. It applies until `status.className` is set. The class must not change in that time, because the
+   * database may already exist in its provider account.
    */
   readonly #pinned = new Map<string, string>();
-  readonly #reflector: Reflector<ExternalDatabaseClass> | undefined;
+  readonly #reflector: Reflector<ExternalDatabaseClass>;
   readonly #trigger: PollTrigger;
   readonly #backoff = new StatusBackoff();
   #signal: AbortSignal | undefined;
   #synced = false;
   #problem: string | undefined;
-  #default: string | undefined;
+  /** The stored class that is the default. */
+  #default: ObjectMeta | undefined;
   #defaults: readonly string[] = [];
 
   constructor(options: ClassRegistryOptions) {
     this.#o = options;
     this.#trigger = new PollTrigger(options.clock, MIN_REPORT_MS);
     const { classes, clock, random, log, metrics } = options;
-    this.#synced = classes === undefined;
-    this.#reflector = classes && new Reflector<ExternalDatabaseClass>({
+    this.#reflector = new Reflector<ExternalDatabaseClass>({
       ...options.reflector,
       cluster: classes.port.classes,
       description: "ExternalDatabaseClasses",
@@ -131,12 +134,12 @@ export class ClassRegistry {
 
   /** Name of the default class, if any. */
   get defaultClass(): string | undefined {
-    return this.#default;
+    return this.#default?.name ?? this.#o.shorthand?.name;
   }
 
-  /** Returns all classes, including those of other shards, or `undefined` until they have been listed. */
+  /** Returns all stored classes, including those of other shards, or `undefined` until they have been listed. */
   list(): ExternalDatabaseClass[] | undefined {
-    return this.#synced ? [...this.#reflector?.values() ?? []] : undefined;
+    return this.#synced ? [...this.#reflector.values()] : undefined;
   }
 
   /**
@@ -144,29 +147,30 @@ export class ClassRegistry {
    * up.
    */
   reassign(): void {
-    for (const object of this.#reflector?.values() ?? []) this.#applyIfHeld(object.metadata.name, object);
+    for (const object of this.#reflector.values()) this.#applyIfHeld(object.metadata.name, object);
   }
 
   /** Yields the provider account of each class. */
   *accounts(): Iterable<ProviderAccount> {
-    for (const { account } of this.#runtimes.values()) yield account;
+    const { shorthand } = this.#o;
+    if (shorthand !== undefined) yield shorthand;
+    for (const { account, name } of this.#runtimes.values()) if (!this.#isShorthand(name)) yield account;
   }
 
   /**
-   * Returns the name of a resource's class, or `""` if it uses the provider account that `--provider`
-   * configures.
+   * Returns the name of a resource's class, or {@linkcode UNRESOLVED_CLASS}.
    *
    * The operator can send a create as soon as the finalizer is set. From then until the status stores the
    * class, the name is kept in memory. Otherwise, a user's edit could switch the class and cause a second
    * database in another account.
    */
-  nameOf(object: ExternalDatabase, defaultClass: string | undefined = this.#default): string {
+  nameOf(object: ExternalDatabase): string {
     const { metadata: { uid }, status } = object;
     const pinned = this.#pinned.get(uid);
     if (pinned !== undefined && status?.className === undefined) return pinned;
-    const name = classNameOf(object, defaultClass);
-    if (isClassUnrecorded(object)) this.#pinned.set(uid, name);
-    return name;
+    const name = classNameOf(object) ?? (this.#synced ? this.defaultClass : undefined);
+    if (name !== undefined && isClassUnrecorded(object)) this.#pinned.set(uid, name);
+    return name ?? UNRESOLVED_CLASS;
   }
 
   /** Drops the remembered class of a deleted resource. */
@@ -175,9 +179,14 @@ export class ClassRegistry {
     this.#trigger.request(); // Its class may be unused now.
   }
 
-  /** Returns a class that this process serves. */
+  /** Returns whether the class is the shorthand class, or a stored class that this process serves. */
+  has(name: string): boolean {
+    return this.#isShorthand(name) || this.get(name) !== undefined;
+  }
+
+  /** Returns a stored class that this process serves. */
   get(name: string): ExternalDatabaseClass | undefined {
-    return this.#runtimes.get(name)?.object;
+    return this.#isShorthand(name) ? undefined : this.#runtimes.get(name)?.object;
   }
 
   /** Returns the validated spec of a class that this process serves. */
@@ -185,60 +194,49 @@ export class ClassRegistry {
     return this.#runtimes.get(name)?.spec;
   }
 
-  /** Returns what the status of a class is computed from. The class must exist. */
+  /** Returns what the conditions of a class are computed from. The class must exist. */
   stateOf(name: string): ClassState {
-    const runtime = this.#runtimeOf(name);
+    return this.#isShorthand(name)
+      ? accountState(this.accountNamed(name))
+      : this.#stateOf(this.#runtimeOf(name));
+  }
+
+  #stateOf(runtime: ClassRuntime): ClassState {
+    const { name } = runtime;
     const standing = this.#o.shard?.standing(runtime.account);
     const isDefault = this.#defaults.includes(name);
-    const newerDefault = isDefault && name !== this.#default ? this.#default : undefined;
+    const newerDefault = isDefault && name !== this.defaultClass ? this.defaultClass : undefined;
     const conflict = standing?.kind === "conflict" ? standing.message : undefined;
     return { ...runtime.state({ isDefault, newerDefault }), conflict };
   }
 
-  /** Runs `start` once the resource's class, if it has one, has its finalizer. */
+  /** Runs `start` once the resource's class has its finalizer. The shorthand class needs none. */
   hold(object: ExternalDatabase, start: () => Promise<void>, signal: AbortSignal): Promise<void> {
-    const runtime = this.#runtimes.get(this.nameOf(object));
-    return runtime === undefined ? start() : this.#finalizers.get(runtime)!.hold(object, start, signal);
+    const name = this.nameOf(object);
+    if (this.#isShorthand(name)) return start();
+    return this.#finalizers.get(this.#runtimeOf(name))!.hold(object, start, signal);
   }
 
-  /**
-   * Returns the current state of a resource's class, or `undefined` if the resource uses the provider account
-   * that `--provider` configures.
-   */
-  view(object: ExternalDatabase): ClassView | undefined {
+  /** Returns the current state of a resource's class. */
+  view(object: ExternalDatabase): ClassView {
     const view = this.#view(object);
-    const standing = this.#o.shard?.standing(this.accountOf(object));
+    const standing = this.#o.shard?.standing(this.accountNamed(view.name));
     if (standing === undefined || standing.kind === "held") return view;
-    const name = this.nameOf(object);
-    if (standing.kind === "waiting") {
-      const missing = "This shard does not hold the Lease for the provider account yet";
-      return { ...view, name, loading: true, missing };
-    }
-    const subject = name === "" ? "the account configured by flags" : `ExternalDatabaseClass "${name}"`;
-    return { ...view, name, missing: `${subject} has a conflict: ${standing.message}` };
+    return standing.kind === "waiting"
+      ? { ...view, loading: true, missing: "This shard does not hold the Lease for the provider account yet" }
+      : { ...view, missing: `ExternalDatabaseClass "${view.name}" has a conflict: ${standing.message}` };
   }
 
-  #view(object: ExternalDatabase): ClassView | undefined {
-    // Once a default class exists, new resources must use it. Only a resource that already started
-    // provisioning may keep using the provider that the `--provider` flag configures. Check the status for
-    // that, because a user could add the finalizer to a new resource to bypass the default class.
-    const established = object.status?.providerId !== undefined || object.status?.incarnation !== undefined;
-    if (!this.#synced) {
-      const probe = "?"; // placeholder for the default class, which is not known yet
-      const name = this.nameOf(object, probe);
-      if (name === "" && established) return undefined;
-      return { name: name === probe ? "" : name, loading: true, missing: this.#problem };
-    }
+  #view(object: ExternalDatabase): ClassView {
     const name = this.nameOf(object);
-    if (name === "") {
-      if (this.#o.flagAccount.client.name === NO_PROVIDER) return NO_CLASS;
-      return established || this.#default === undefined ? undefined : { name, closed: true };
+    // Check the status, because a user can add the finalizer and the class annotation to a new resource.
+    const established = (object.status?.providerId ?? object.status?.incarnation) !== undefined;
+    if (this.#isShorthand(name) && (established || this.#synced)) {
+      return { name, allowed: NO_LIMITS, closed: !established && this.#followsDefault(object) };
     }
-    if (this.#o.classes === undefined) {
-      return {
-        name,
-        missing: `The resource uses class "${name}", but classes are disabled in this operator`,
-      };
+    if (!this.#synced) return { name, loading: true, missing: this.#problem };
+    if (name === UNRESOLVED_CLASS) {
+      return { name, missing: "The resource names no class, and there is no default ExternalDatabaseClass" };
     }
     const runtime = this.#runtimeOf(name);
     const { spec, missing, deletedAt } = runtime;
@@ -257,22 +255,36 @@ export class ClassRegistry {
     };
   }
 
+  /** Returns whether there is a stored default class, unless the resource is older and has started provisioning. */
+  #followsDefault(object: ExternalDatabase): boolean {
+    return this.#default !== undefined &&
+      (isNew(object) || createdAt(object.metadata) >= createdAt(this.#default));
+  }
+
+  #isShorthand(name: string): boolean {
+    return name === this.#o.shorthand?.name;
+  }
+
   /** Returns the provider account that holds, or will hold, the resource's database. */
   accountOf(object: ExternalDatabase): ProviderAccount {
     return this.accountNamed(this.nameOf(object));
   }
 
-  /** Returns the provider account of a class. For `""`, returns the account that `--provider` configures. */
+  /** Returns the provider account of a class. */
   accountNamed(name: string): ProviderAccount {
-    return name === "" || this.#o.classes === undefined ? this.#o.flagAccount : this.#runtimeOf(name).account;
+    const { shorthand } = this.#o;
+    return name === shorthand?.name ? shorthand : this.#runtimeOf(name).account;
   }
 
-  /** Watches the classes and polls their provider accounts until the signal aborts. */
+  /** Watches the stored classes and polls their provider accounts until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    if (this.#reflector === undefined) return;
     this.#signal = signal;
     for (const runtime of this.#runtimes.values()) runtime.start(signal);
-    await Promise.all([this.#watch(this.#reflector, signal), this.#syncStatuses(signal)]);
+    await Promise.all([this.#watch(signal), this.#syncStatuses(signal)]);
+  }
+
+  /** Closes the providers of the stored classes. Call once the calls in flight have had time to finish. */
+  async close(): Promise<void> {
     await Promise.all([...this.#runtimes.values()].map((runtime) => runtime.close()));
   }
 
@@ -280,9 +292,11 @@ export class ClassRegistry {
     const runtime = this.#runtimes.get(name);
     if (runtime !== undefined) return runtime;
     const { classes, settings, callTimeoutMs, clock, random, log, metrics } = this.#o;
-    if (classes === undefined) throw new Error("Classes are disabled");
     const options: ClassRuntimeOptions = {
       name,
+      refusal: this.#isShorthand(name)
+        ? `the name is taken by the operator's flag --provider ${name}; use another name, or remove the flag`
+        : undefined,
       createAccount: (provider) => this.#o.createAccount(name, provider),
       createProvider: classes.createProvider,
       port: classes.port,
@@ -310,8 +324,8 @@ export class ClassRegistry {
     return created;
   }
 
-  async #watch(reflector: Reflector<ExternalDatabaseClass>, signal: AbortSignal): Promise<void> {
-    if (await this.#probe(signal)) await reflector.run(signal);
+  async #watch(signal: AbortSignal): Promise<void> {
+    if (await this.#probe(signal)) await this.#reflector.run(signal);
   }
 
   /** Waits until the classes can be listed. Returns false if the signal aborts first. */
@@ -321,7 +335,7 @@ export class ClassRegistry {
     let forbiddenSince: number | undefined;
     for (let failures = 0; !signal.aborted;) {
       try {
-        await classes?.port.classes.list({ limit: 1, signal });
+        await classes.port.classes.list({ limit: 1, signal });
         return true;
       } catch (error) {
         if (signal.aborted) return false;
@@ -398,13 +412,12 @@ export class ClassRegistry {
 
   /** Selects the newest class that is marked as default, as Kubernetes does for StorageClasses. */
   #selectDefault(): void {
-    const marked = [...this.#reflector?.values() ?? []].flatMap(({ metadata }) =>
-      metadata.annotations?.[IS_DEFAULT_CLASS] === "true" ? [metadata] : []
+    const marked = [...this.#reflector.values()].flatMap(({ metadata }) =>
+      metadata.annotations?.[IS_DEFAULT_CLASS] === "true" && !this.#isShorthand(metadata.name)
+        ? [metadata]
+        : []
     );
-    const createdAt = (at: string | undefined) => Date.parse(at ?? "") || 0;
-    marked.sort((a, b) =>
-      createdAt(b.creationTimestamp) - createdAt(a.creationTimestamp) || (a.name < b.name ? -1 : 1)
-    );
+    marked.sort((a, b) => createdAt(b) - createdAt(a) || (a.name < b.name ? -1 : 1));
     const names = marked.map(({ name }) => name);
     if (names.length > 1 && names.join() !== this.#defaults.join()) {
       this.#o.log.log("warn", "Several classes are marked as default; using the newest", {
@@ -414,18 +427,18 @@ export class ClassRegistry {
       });
     }
     this.#defaults = names;
-    if (names[0] === this.#default) return;
-    this.#default = names[0];
+    const before = this.#default;
+    this.#default = marked[0];
+    if (this.#default?.uid === before?.uid) return;
     this.#o.log.log("info", "The default class changed", {
       code: "DefaultClassChanged",
-      databaseClass: this.#default ?? "(none)",
+      databaseClass: this.defaultClass ?? "(none)",
     });
     this.#notifyAll();
   }
 
   #notifyAll(): void {
     this.#o.shard?.requestUpdate(true);
-    this.#o.onChange(this.#o.flagAccount);
     for (const account of this.accounts()) this.#o.onChange(account);
     this.#trigger.request();
   }
@@ -488,7 +501,7 @@ export class ClassRegistry {
     const standing = shard?.standing(runtime.account);
     if (!this.#synced || standing?.kind === "waiting") return;
     const now = clock.monotonic();
-    const facts = this.stateOf(name);
+    const facts = this.#stateOf(runtime);
     const patch = classStatusPatch(object, classStatusOf(object, facts, rfc3339(clock.now())));
     if (patch === undefined) return this.#backoff.upToDate(name, now);
     const fingerprint = statusFingerprint(facts);
@@ -496,7 +509,7 @@ export class ClassRegistry {
     this.#backoff.sent(name, now);
     try {
       this.#fence(name);
-      await classes?.port.patchStatus(name, patch, { signal });
+      await classes.port.patchStatus(name, patch, { signal });
       this.#backoff.stored(object, fingerprint, now);
     } catch (error) {
       if (signal.aborted) return;
@@ -508,4 +521,8 @@ export class ClassRegistry {
       });
     }
   }
+}
+
+function createdAt({ creationTimestamp }: ObjectMeta): number {
+  return Date.parse(creationTimestamp ?? "") || 0;
 }

@@ -20,8 +20,7 @@ import type { ClassesPort } from "../../kube/class_port.ts";
 import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector.ts";
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/definition.ts";
-import { createNoProvider } from "../../providers/none.ts";
-import { type DatabaseProvider, noCredentials } from "../../providers/provider.ts";
+import { type DatabaseProvider, noCredentials, ProviderError } from "../../providers/provider.ts";
 import type { ClassState } from "./status.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
 import { PROVIDERS } from "../../providers/index.ts";
@@ -32,6 +31,8 @@ const NO_RECOVERY = "The provider has no recovery window, so a deletion cannot b
 /** Options for a {@linkcode ClassRuntime}. */
 export interface ClassRuntimeOptions {
   readonly name: string;
+  /** If set, the class is invalid for this reason, whatever its spec. */
+  readonly refusal?: string | undefined;
   readonly createAccount: (provider: DatabaseProvider) => ProviderAccount;
   /** Creates the provider. Throws an error that names the invalid field. */
   readonly createProvider: (request: ClassRequest, name: string) => DatabaseProvider;
@@ -84,9 +85,7 @@ export class ClassRuntime {
   constructor(options: ClassRuntimeOptions) {
     this.#o = options;
     this.name = options.name;
-    this.account = options.createAccount(
-      createNoProvider(`ExternalDatabaseClass "${options.name}" does not exist`),
-    );
+    this.account = options.createAccount(absentProvider(options.name));
   }
 
   /** The class object, or `undefined` if it does not exist. */
@@ -157,7 +156,12 @@ export class ClassRuntime {
     if (before !== undefined && object !== undefined && !recreated && equal(before.spec, object.spec)) return;
     this.changedAt = this.#o.clock.monotonic();
     const { spec: previous, pollMs } = this.#check;
-    this.#check = object === undefined ? {} : checkClass(object.spec, PROVIDERS);
+    const { refusal } = this.#o;
+    this.#check = object === undefined
+      ? {}
+      : refusal
+      ? { problem: refusal }
+      : checkClass(object.spec, PROVIDERS);
     const { spec, problem } = this.#check;
     if (problem !== undefined) {
       this.#o.log.log("warn", "The class is invalid", {
@@ -184,22 +188,19 @@ export class ClassRuntime {
 
   /** Returns the state from which the class's status is computed. */
   state(defaults: Pick<ClassState, "isDefault" | "newerDefault">): ClassState {
-    const { info, failure } = this.account.identity;
+    const { info } = this.account.identity;
     const { spec } = this.#check;
     const window = spec?.defaults?.recoveryWindow ?? spec?.allowed?.recoveryWindow;
     const ignored = window !== undefined && info !== undefined && !info.fields?.includes("recoveryWindow");
     return {
+      ...accountState(this.account),
       ...defaults,
       specError: this.#problem,
       clamped: this.#check.clamped,
       credentials: this.#secretProblem(),
-      servers: this.account.servers,
-      insecureServers: info?.insecureServers,
       warnings: ignored ? [NO_RECOVERY, ...info.warnings ?? []] : info?.warnings,
       unchecked:
         this.account.identity.checkedAt < Math.max(this.account.identity.replacedAt, this.#referencedAt),
-      account: info && { name: info.account },
-      error: failure,
     };
   }
 
@@ -365,4 +366,30 @@ export class ClassRuntime {
     }
     return secretTexts(data);
   }
+}
+
+/** Returns the part of a class's state that its provider account decides. */
+export function accountState({ identity: { info, failure }, servers }: ProviderAccount): ClassState {
+  return {
+    servers,
+    insecureServers: info?.insecureServers,
+    warnings: info?.warnings,
+    account: info && { name: info.account },
+    error: failure,
+  };
+}
+
+/** Returns the provider that an account has until its class is usable. It fails every call. */
+function absentProvider(className: string): DatabaseProvider {
+  const refuse = () =>
+    Promise.reject(new ProviderError("retryable", `ExternalDatabaseClass "${className}" does not exist`));
+  return {
+    name: "none",
+    info: refuse,
+    get: refuse,
+    list: refuse,
+    create: refuse,
+    modify: refuse,
+    delete: refuse,
+  };
 }

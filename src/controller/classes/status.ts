@@ -17,15 +17,15 @@ import { sentence } from "../../util/text.ts";
 /** The state from which a class's status is computed. */
 export interface ClassState {
   /** The reason that the spec is invalid, if it is. */
-  readonly specError: string | undefined;
+  readonly specError?: string | undefined;
   /** Describes the out-of-range values that were replaced by the nearest limit. */
   readonly clamped?: string | undefined;
   /** Whether the class is marked as default. */
-  readonly isDefault: boolean;
+  readonly isDefault?: boolean;
   /** Name of a newer default class that takes precedence. */
-  readonly newerDefault: string | undefined;
+  readonly newerDefault?: string | undefined;
   /** The reason that the credentials Secret is unavailable, if it is. */
-  readonly credentials: string | undefined;
+  readonly credentials?: string | undefined;
   /**
    * The reason that the class's provider account cannot be used, if another shard holds the account's Lease.
    */
@@ -80,7 +80,7 @@ function ready(
     message,
   });
   if (specError !== undefined) {
-    return condition("False", "NotAccepted", "The class is invalid. See the Accepted condition");
+    return condition("False", "NotAccepted", `The class is invalid: ${normalize(specError)}`);
   }
   if (credentials !== undefined) return condition("False", "CredentialsMissing", normalize(credentials));
   if (conflict !== undefined) {

@@ -19,6 +19,7 @@ import type { ExternalDatabaseClass, LabelSelector } from "../../api/class_schem
 import type { LeasePort } from "../../kube/client/lease.ts";
 import { FencedError } from "../../kube/leader_election.ts";
 import { matchesSelector } from "../../statechart/model/access.ts";
+import { UNRESOLVED_CLASS } from "../../statechart/model/class.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { checksum } from "../../util/checksum.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -31,7 +32,7 @@ import { Claim } from "./claim.ts";
 export interface ShardDeps {
   /** Selects the classes to serve. */
   readonly selector: LabelSelector;
-  /** Whether to serve the resources that have no class, or whose class does not exist. */
+  /** Whether to serve the shorthand class, and the resources whose class does not exist. */
   readonly isDefault: boolean;
   /**
    * The holder identity that the shard writes to its Leases. All replicas of a shard share it, so they must
@@ -47,14 +48,16 @@ export interface ShardDeps {
   readonly lease: (name: string) => LeasePort;
 }
 
-/** Options for a {@linkcode Shard}. The class name `""` stands for the resources that have no class. */
+/** Options for a {@linkcode Shard}. */
 export interface ShardOptions extends ShardDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   /** Throws if this process is not its shard's leader. */
   readonly fence: (() => void) | undefined;
-  /** Returns all classes, or `undefined` until they have been listed. */
+  /** Name of the shorthand class, if there is one. */
+  readonly shorthand: string | undefined;
+  /** Returns all stored classes, or `undefined` until they have been listed. */
   readonly classes: () => readonly ExternalDatabaseClass[] | undefined;
   readonly accountOf: (className: string) => ProviderAccount;
   /** Called when resources may have moved to or from this shard. */
@@ -126,7 +129,7 @@ export class Shard {
    * reconciles those whose class does not exist.
    */
   serves(className: string): boolean {
-    return this.holds(className) || (this.holds("") && !this.#existing.has(className));
+    return this.holds(className) || (this.holds(UNRESOLVED_CLASS) && !this.#existing.has(className));
   }
 
   /** Returns whether this shard may change the databases in a class's provider account. */
@@ -145,11 +148,11 @@ export class Shard {
   }
 
   /**
-   * Maps each class name to whether this shard serves the class without a conflict. `""` stands for the
-   * resources without a class.
+   * Maps each class name to whether this shard serves the class without a conflict. {@linkcode UNRESOLVED_CLASS}
+   * is served by the default shard.
    */
   coverage(): Map<string, boolean> {
-    const names = this.#o.classes() === undefined ? [] : ["", ...this.#existing];
+    const names = this.#o.classes() === undefined ? [] : [UNRESOLVED_CLASS, ...this.#existing];
     return new Map(names.map((name) => [name, this.#served.get(name)?.standing?.kind === "held"]));
   }
 
@@ -199,15 +202,20 @@ export class Shard {
 
   /** Updates the set of served classes, and returns the keys of the Leases that the shard needs. */
   #update(): Set<string> {
-    const { selector, isDefault, classes, accountOf, onReassigned, onStanding } = this.#o;
+    const { selector, isDefault, shorthand, classes, accountOf, onReassigned, onStanding } = this.#o;
     const all = classes();
-    const names = (list: readonly ExternalDatabaseClass[] = []) => list.map(({ metadata }) => metadata.name);
     const active = all !== undefined && this.#isHeld(ALL_SHARDS);
-    const matching = names(all?.filter(({ metadata }) => matchesSelector(selector, metadata.labels ?? {})));
-    const selected = new Set(active ? [...matching, ...isDefault ? [""] : []] : []);
+    const stored = all?.map(({ metadata }) => metadata).filter(({ name }) => name !== shorthand) ?? [];
+    const inMemory = shorthand === undefined ? [] : [shorthand];
+    const matching = stored.flatMap(({ name, labels }) =>
+      matchesSelector(selector, labels ?? {}) ? name : []
+    );
+    const selected = new Set(
+      active ? [...matching, ...isDefault ? [UNRESOLVED_CLASS, ...inMemory] : []] : [],
+    );
     const before = this.#served;
     const existed = this.#existing;
-    this.#existing = new Set(names(all));
+    this.#existing = new Set([...stored.map(({ name }) => name), ...inMemory]);
     this.#served = new Map();
     for (const name of new Set([...selected, ...before.keys()])) {
       if (!active || !this.#isHeld(classKey(name))) continue;
@@ -219,7 +227,7 @@ export class Shard {
       this.#served.set(name, { selected: selected.has(name), accountKeys: [...keys] });
     }
     const reassigned = this.#reassigned || !haveSameKeys(before, this.#served) ||
-      (this.holds("") && !haveSameKeys(existed, this.#existing));
+      (this.holds(UNRESOLVED_CLASS) && !haveSameKeys(existed, this.#existing));
     this.#reassigned = false;
     if (reassigned) onReassigned();
     const wanted = new Set([ALL_SHARDS, ...[...selected].map(classKey)]);
@@ -262,10 +270,10 @@ export class Shard {
 
   /**
    * Returns the key of the Lease that this shard needs to write to the resources of a class. That is the
-   * class's own Lease if this shard holds it, and otherwise the Lease for resources without a class.
+   * class's own Lease if this shard holds it, and otherwise that of the default shard.
    */
   #classKey(className: string): string {
-    return classKey(this.holds(className) ? className : "");
+    return classKey(this.holds(className) ? className : UNRESOLVED_CLASS);
   }
 }
 
@@ -276,7 +284,7 @@ export function leaseName(prefix: string, key: string): string {
 }
 
 function classKey(className: string): string {
-  return className === "" ? "default shard" : `class "${className}"`;
+  return className === UNRESOLVED_CLASS ? "default shard" : `class "${className}"`;
 }
 
 /**

@@ -68,7 +68,7 @@ export interface OrphanRow {
 
 /** A database that outlived its resource on purpose: it is retained, or locked for its recovery window. */
 export interface KeptRow extends OrphanRow {
-  /** The class name, or "" for the account configured by flags. */
+  /** The class name. */
   readonly class: string;
   /** When a locked database is purged, in RFC 3339 format. Absent if the database is retained. */
   readonly purgeAt?: string | undefined;

@@ -33,7 +33,7 @@ export class AwsClients {
     const { parameters, env } = this.options;
     const region = parameters.region ?? (env("AWS_REGION") || env("AWS_DEFAULT_REGION"));
     if (region) return region;
-    const message = "No AWS region is configured. Set the class's parameters.region or --aws-region";
+    const message = "No AWS region is configured. Set the class's parameters.region";
     throw new ProviderError("rejected", message, { code: "NoRegion" });
   }
 

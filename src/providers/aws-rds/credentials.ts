@@ -1,14 +1,14 @@
 /**
  * Selects and caches AWS credentials.
  *
- * Only the first configured source is used: the class's Secret, the credentials file, environment variables,
+ * Only the first configured source is used: the class's Secret, environment variables,
  * web identity (IRSA) or EKS Pod Identity. The SDK's default credential chain is avoided because it tries the
  * next source after an error. A class with invalid keys could then act with the IAM role of the pod or node.
  *
  * @module
  */
 import type { STSClientConfig } from "@aws-sdk/client-sts";
-import { fromHttp, fromIni, fromTemporaryCredentials, fromWebToken } from "@aws-sdk/credential-providers";
+import { fromHttp, fromTemporaryCredentials, fromWebToken } from "@aws-sdk/credential-providers";
 import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
@@ -30,8 +30,6 @@ export interface CredentialOptions {
   readonly parameters: RdsParameters;
   /** Returns the current data of the class's Secret. No other source is used, unless its only key is `ca.crt`. */
   readonly credentials?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
-  /** Path of an AWS credentials file. */
-  readonly credentialsFile?: string | undefined;
   /** Reads an environment variable. */
   readonly env: (name: string) => string | undefined;
 }
@@ -79,14 +77,7 @@ export class CredentialCache {
   }
 
   async #operatorKeys(signal: AbortSignal): Promise<AwsKeys> {
-    const { credentialsFile: filepath, env, parameters: { profile } } = this.options;
-    if (filepath !== undefined) {
-      const clientConfig = this.stsConfig(new Call("info", signal));
-      const load = fromIni({ filepath, configFilepath: filepath, profile, ignoreCache: true, clientConfig });
-      return await load().catch((cause: unknown) => {
-        throw new Error(`"${filepath}" is unreadable or has no usable profile "${profile}"`, { cause });
-      });
-    }
+    const { env } = this.options;
     if (env("AWS_ACCESS_KEY_ID")) return staticKeys("the environment", env);
 
     const [tokenFile, roleArn] = [env("AWS_WEB_IDENTITY_TOKEN_FILE"), env("AWS_ROLE_ARN")];
@@ -107,7 +98,7 @@ export class CredentialCache {
     const agent = env("AWS_CONTAINER_CREDENTIALS_FULL_URI");
     if (!agent) {
       throw new Error(
-        "No AWS credentials are configured. Give the pod an IAM role or set --aws-credentials-file",
+        "No AWS credentials are configured. Give the pod an IAM role or set the class's credentialsSecretRef",
       );
     }
     return await fromHttp({

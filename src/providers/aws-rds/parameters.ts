@@ -5,20 +5,14 @@
  */
 import { z } from "zod";
 import { MASTER_USERNAME } from "../access.ts";
-import { parseParameters } from "../definition.ts";
 import { engineOf, majorOf } from "./engines.ts";
 import { isWindow, windowsOverlap } from "./windows.ts";
 
 const text = (pattern: RegExp, what: string) => z.string().regex(pattern, what);
-const flag = z.union([z.boolean(), z.enum(["true", "false"]).transform((v) => v === "true")]);
+const flag = z.enum(["true", "false"]).transform((v) => v === "true");
 const integer = (min: number, max: number) =>
-  z.union([z.string().regex(/^\d{1,9}$/, "must be an integer").transform(Number), z.number()])
-    .pipe(z.int().min(min).max(max));
-/** A comma-separated string or, in a parameters file, a JSON array. */
-const list = z.union([
-  z.array(z.string()),
-  z.string().transform((v) => v.split(",").map((part) => part.trim())),
-])
+  z.string().regex(/^\d{1,9}$/, "must be an integer").transform(Number).pipe(z.int().min(min).max(max));
+const list = z.string().transform((v) => v.split(",").map((part) => part.trim()))
   .pipe(z.array(z.string().min(1)).min(1).max(50));
 const url = z.string().refine((v) => {
   const parsed = URL.canParse(v) ? new URL(v) : undefined;
@@ -50,7 +44,6 @@ const fields = z.strictObject({
   assumeRoleArn: text(/^arn:[^:\s]+:iam::\d{12}:role\/\S+$/, "must be an IAM role ARN").optional()
     .describe("IAM role to assume, for example in another account."),
   assumeRoleExternalId: z.string().min(2).max(1224).optional(),
-  profile: z.string().min(1).max(128).default("default").describe("Profile in the credentials file."),
   instanceClass: text(/^db\.[a-z0-9.-]+$/, "must be an instance class, such as db.t4g.micro")
     .default(DEFAULT_INSTANCE_CLASS),
   subnetGroup: z.string().min(1).max(255).optional(),
@@ -122,11 +115,6 @@ export const rdsParametersSchema = fields.check(({ value, issues }) => {
   if (issues.length > 0) return;
   for (const message of refusedCombinations(value)) issues.push({ code: "custom", message, input: value });
 });
-
-/** Validates parameters, given as strings or JSON values. Throws an error that names the invalid ones. */
-export function parseRdsParameters(value: Readonly<Record<string, unknown>>): RdsParameters {
-  return parseParameters(rdsParametersSchema, value);
-}
 
 /** Returns the combinations that AWS's API reference forbids for every engine and size. */
 function refusedCombinations(p: RdsParameters): string[] {

@@ -6,7 +6,6 @@
 import { z } from "zod";
 import { type ProviderDefinition, secretValue } from "../definition.ts";
 import { createHttpProvider } from "./provider.ts";
-import { readTokenFile } from "./token.ts";
 
 const url = z.string().refine((text) => {
   if (!URL.canParse(text)) return false;
@@ -19,21 +18,8 @@ export const http: ProviderDefinition<{ url: string }> = {
   name: "http",
   parameters: z.strictObject({ url }),
   secretKeys: "token",
-  flags: [{
-    name: "cloud-url",
-    value: "url",
-    description: "base URL of the cloud API",
-    required: true,
-    sets: { parameter: "url" },
-  }, {
-    name: "cloud-token-file",
-    value: "file",
-    description: "file with the bearer token; reloaded when it changes",
-    sets: "credentialsFile",
-  }],
-  checkCredentialsFile: (path, clock) => readTokenFile(path, { clock }),
-  open({ parameters, credentials, credentialsFile: tokenFile }, options) {
+  open({ parameters, credentials }, options) {
     const currentToken = credentials && (() => secretValue(credentials, "token"));
-    return createHttpProvider({ ...options, ...parameters, tokenFile, currentToken });
+    return createHttpProvider({ ...options, ...parameters, currentToken });
   },
 };

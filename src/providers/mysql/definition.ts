@@ -6,7 +6,7 @@
 import { z } from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { createLazyProvider } from "../lazy.ts";
-import { connectionLimit, serverListOf, urlOptions, withServerList } from "../sql/definition.ts";
+import { connectionLimit, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
 import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 const parameters = z.strictObject({
@@ -23,7 +23,8 @@ const parameters = z.strictObject({
 
 /** Databases on existing MySQL and MariaDB servers. */
 export const mysql: ProviderDefinition<z.output<typeof parameters>> = {
-  ...withServerList("mysql", async () => (await import("./server.ts")).MYSQL_URL),
+  name: "mysql",
+  secretKeys: SECRET_KEYS,
   parameters,
   settings: PER_DATABASE,
   engines: ["mysql", "mariadb"],

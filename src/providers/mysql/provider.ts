@@ -21,7 +21,7 @@ import type { Call } from "../sql/call.ts";
 import { listPage } from "../sql/list.ts";
 import { checkChosenName, DEFAULT_PREFIX, parseId } from "../sql/names.ts";
 import { ServerSet } from "../sql/servers.ts";
-import type { ServersFileOptions } from "../sql/servers_file.ts";
+import type { ServerListOptions } from "../sql/server_list.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { asProviderError, failure, loginRefusal } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
@@ -32,11 +32,9 @@ import { IDLE_SECONDS } from "./session.ts";
 import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
-export interface MysqlProviderOptions extends ServersFileOptions, Omit<ServerOptions, "timeoutMs"> {
+export interface MysqlProviderOptions extends ServerListOptions, Omit<ServerOptions, "timeoutMs"> {
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /** How long the server list is cached. @default 60_000 */
-  readonly cacheMs?: number | undefined;
 }
 
 /** Creates the provider. It performs no I/O until the first call, and holds connections until it is closed. */

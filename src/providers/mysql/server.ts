@@ -16,7 +16,7 @@ import { describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
 import { describeLock } from "../sql/recovery.ts";
 import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
-import type { ServerAddress, UrlFormat } from "../sql/servers_file.ts";
+import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { requiresTls } from "../sql/tls.ts";
 import { checkServer, parseVersion } from "./checks.ts";

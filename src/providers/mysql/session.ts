@@ -12,7 +12,7 @@ import type { createPool, Pool, PoolConnection, SslOptions } from "mysql2/promis
 import { Semaphore } from "../../util/semaphore.ts";
 import { type LoginCredentials, ProviderError } from "../provider.ts";
 import { type Call, POOL_SIZE, statementMs } from "../sql/call.ts";
-import type { ServerAddress } from "../sql/servers_file.ts";
+import type { ServerAddress } from "../sql/server_list.ts";
 import { tlsOptions } from "../sql/tls.ts";
 import { type ERRORS, isError, isStatementError } from "./errors.ts";
 

@@ -5,7 +5,7 @@
  */
 import { ProviderError } from "../provider.ts";
 import { askToRun, type Findings } from "../sql/servers.ts";
-import type { ServerAddress } from "../sql/servers_file.ts";
+import type { ServerAddress } from "../sql/server_list.ts";
 import { isStatementError } from "./errors.ts";
 import type { Session } from "./session.ts";
 import { type Locale, localeOf } from "./settings.ts";

@@ -8,7 +8,7 @@
  */
 import { rootCertificates } from "node:tls";
 import type { CopyProgram, LoginCredentials } from "../provider.ts";
-import type { ServerAddress } from "../sql/servers_file.ts";
+import type { ServerAddress } from "../sql/server_list.ts";
 import { effectiveMode, isVerified } from "../sql/tls.ts";
 
 /** The default of the class parameter `copyImage`. */

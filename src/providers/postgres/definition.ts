@@ -6,7 +6,7 @@
 import { z } from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { createLazyProvider } from "../lazy.ts";
-import { connectionLimit, serverListOf, urlOptions, withServerList } from "../sql/definition.ts";
+import { connectionLimit, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
 import { localeSchema, PER_DATABASE } from "./settings.ts";
 
 const parameters = z.strictObject({
@@ -20,7 +20,8 @@ const parameters = z.strictObject({
 
 /** Databases on existing PostgreSQL servers. */
 export const postgres: ProviderDefinition<z.output<typeof parameters>> = {
-  ...withServerList("postgres", async () => (await import("./servers.ts")).POSTGRES_URL),
+  name: "postgres",
+  secretKeys: SECRET_KEYS,
   parameters,
   settings: PER_DATABASE,
   engines: ["postgres"],

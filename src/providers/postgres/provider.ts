@@ -15,7 +15,7 @@ import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { listPage, type ServerPage } from "../sql/list.ts";
 import { ServerSet } from "../sql/servers.ts";
-import type { ServersFileOptions } from "../sql/servers_file.ts";
+import type { ServerListOptions } from "../sql/server_list.ts";
 import { createCopier, withProgress } from "./copy.ts";
 import { checkCreate, create, finish } from "./create.ts";
 import { asProviderError, loginRefusal } from "./errors.ts";
@@ -32,14 +32,9 @@ import { PER_DATABASE } from "./settings.ts";
 const PAGE = 250;
 
 /** Options for {@linkcode createPostgresProvider}. */
-export interface PostgresProviderOptions extends ServersFileOptions, PostgresParameters {
+export interface PostgresProviderOptions extends ServerListOptions, PostgresParameters {
   /** Timeout of each call. A single statement may take half of it. @default 30_000 */
   readonly timeoutMs?: number | undefined;
-  /**
-   * How long the server list is cached.
-   * @default 60_000
-   */
-  readonly cacheMs?: number | undefined;
   /** A test hook, called synchronously before each statement is sent. */
   readonly onStatement?: ((text: string) => void) | undefined;
 }

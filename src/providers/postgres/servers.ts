@@ -23,7 +23,7 @@ import {
   toEntry,
 } from "./rows.ts";
 import { type Findings, SqlServer, type SqlServerInfo } from "../sql/servers.ts";
-import type { ServerAddress, UrlFormat } from "../sql/servers_file.ts";
+import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
 import { requiresTls } from "../sql/tls.ts";
 import { PlaintextCheck } from "./plaintext.ts";
 import type { ServerPool, Session } from "./session.ts";

@@ -17,7 +17,7 @@ import { withDeadline } from "../../util/wait.ts";
 import { type LoginCredentials, ProviderError } from "../provider.ts";
 import { type Call, POOL_SIZE, statementMs } from "../sql/call.ts";
 import { asTenantError, isStatementError, sqlState } from "./errors.ts";
-import type { ServerAddress } from "../sql/servers_file.ts";
+import type { ServerAddress } from "../sql/server_list.ts";
 import { tlsOptions } from "../sql/tls.ts";
 import { identifier, STORE, STORES } from "./statements.ts";
 

@@ -6,7 +6,6 @@
  */
 import type { Clock } from "../../util/clock.ts";
 import { sleep } from "../../util/wait.ts";
-import { replaceFile } from "../files.ts";
 import type { SimulatedCloud } from "./cloud.ts";
 
 /** Interval between background saves. */
@@ -26,10 +25,14 @@ export async function loadFile(cloud: SimulatedCloud, path: string): Promise<voi
   cloud.load(text);
 }
 
-/** Writes the state file atomically. */
+/** Replaces the state file atomically and flushes it to disk. Only the current user can read it. */
 export async function saveFile(cloud: SimulatedCloud, path: string): Promise<void> {
   try {
-    await replaceFile(path, cloud.dump());
+    const temporary = `${path}.new`;
+    await Deno.writeTextFile(temporary, cloud.dump(), { mode: 0o600 });
+    using file = await Deno.open(temporary, { write: true });
+    await file.syncData();
+    await Deno.rename(temporary, path);
   } catch (cause) {
     throw new Error(`Cannot write the simulated cloud's state file "${path}"`, { cause });
   }

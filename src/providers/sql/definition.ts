@@ -4,9 +4,9 @@
  * @module
  */
 import { z } from "zod";
-import { ClassError, type ClassRequest, type ProviderDefinition } from "../definition.ts";
+import { ClassError, type ClassRequest } from "../definition.ts";
 import { noCredentials, SSL_MODES } from "../provider.ts";
-import { IDENTITY, isEndpoint, readServersFile, type UrlFormat } from "./servers_file.ts";
+import { IDENTITY, isEndpoint, type ServerListOptions } from "./server_list.ts";
 
 /** The class parameter that limits the connections to each database. */
 export const connectionLimit = z.string().regex(/^[1-9]\d{0,5}$/, "must be a number from 1 to 999999")
@@ -23,38 +23,22 @@ export const urlOptions = z.object({
 
 type UrlOptions = z.output<typeof urlOptions>;
 
-/** Declares that a provider takes a server list from its Secret or from `--NAME-url-file`. */
-export function withServerList(name: string, format: () => Promise<UrlFormat>) {
-  return {
-    name,
-    secretKeys:
-      "servers, with one URL per line, or host, port, username, password, database and sslmode; optionally ca.crt",
-    flags: [{
-      name: `${name}-url-file`,
-      value: "file",
-      description: `file with one ${name}:// server URL per line`,
-      required: true,
-      sets: "credentialsFile",
-    }],
-    checkCredentialsFile: async (urlFile, clock) => await readServersFile({ clock, urlFile }, await format()),
-  } satisfies Partial<ProviderDefinition>;
-}
+/** Describes the keys of the class's Secret. */
+export const SECRET_KEYS =
+  "servers, with one URL per line, or host, port, username, password, database and sslmode; optionally ca.crt";
 
 /** Returns the provider options that read the server list. Throws a {@linkcode ClassError} if there is none. */
 export function serverListOf(
-  { provider, parameters, credentials, credentialsFile }: ClassRequest<UrlOptions>,
-) {
-  if (credentialsFile !== undefined) return { urlFile: credentialsFile };
+  { provider, parameters, credentials }: ClassRequest<UrlOptions>,
+): Omit<ServerListOptions, "clock"> {
   if (credentials === undefined) {
     throw new ClassError(
       'credentialsSecretRef is missing. Reference a Secret whose "servers" key has one URL per line',
     );
   }
   return {
-    urlFile: "the class's Secret",
-    readFile: async () => serversIn(await credentials(), provider, urlOptions.parse(parameters)),
+    readServers: async () => serversIn(await credentials(), provider, urlOptions.parse(parameters)),
     readCa: async () => (await credentials())["ca.crt"],
-    cacheMs: 0,
   };
 }
 

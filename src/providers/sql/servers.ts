@@ -17,16 +17,9 @@ import {
   type SslMode,
 } from "../provider.ts";
 import { Call, POOL_SIZE, statementMs } from "./call.ts";
-import {
-  readServersFile,
-  type ServerAddress,
-  type ServersFileOptions,
-  type UrlFormat,
-} from "./servers_file.ts";
+import { readServerList, type ServerAddress, type ServerListOptions, type UrlFormat } from "./server_list.ts";
 import { isVerified } from "./tls.ts";
 
-/** How long the server list is cached by default. */
-const CACHE_MS = 60_000;
 /** A server whose probe takes at least this many milliseconds to fail counts as hanging. */
 const HANGING_MS = 1_000;
 
@@ -229,7 +222,7 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
 }
 
 /** Options for {@linkcode ServerSet}. */
-export interface ServerSetOptions<S> extends ServersFileOptions {
+export interface ServerSetOptions<S> extends ServerListOptions {
   readonly format: UrlFormat;
   /** Timeout of each call. */
   readonly timeoutMs: number;
@@ -237,17 +230,11 @@ export interface ServerSetOptions<S> extends ServersFileOptions {
   readonly open: (address: ServerAddress, peers: () => readonly SqlServer[]) => S;
   /** Converts a driver's error to a {@linkcode ProviderError}. */
   readonly classify: (call: Call, error: unknown) => unknown;
-  /**
-   * How long the server list is cached.
-   * @default 60_000
-   */
-  readonly cacheMs?: number | undefined;
 }
 
 /** The configured servers, kept in sync with the server list. */
 export class ServerSet<S extends SqlServer> {
   #servers: readonly S[] = [];
-  #readAt = Number.NEGATIVE_INFINITY;
   #reading: Promise<readonly S[]> | undefined;
   #closing: Promise<unknown>[] = [];
   /** Ends the probes. They are shared, so no caller's signal may end them. */
@@ -284,7 +271,6 @@ export class ServerSet<S extends SqlServer> {
     } catch (cause) {
       if (lost.signal.aborted) throw during(call, lost.signal.reason);
       const error = classify(call, cause);
-      if (isUnauthorized(error)) this.#readAt = Number.NEGATIVE_INFINITY; // Reload the URLs: a password may have changed.
       const server = this.#targets.get(call);
       if (verb === "create" && server && error instanceof ProviderError && error.errorClass === "rejected") {
         // The server may have changed since its last probe. That is not the fault of the request.
@@ -305,7 +291,6 @@ export class ServerSet<S extends SqlServer> {
   ): Promise<
     Pick<ProviderInfo, "account" | "servers" | "insecureServers" | "sharedConnections" | "warnings">
   > {
-    this.#readAt = Number.NEGATIVE_INFINITY;
     const listed = (await this.#listed()).toSorted((a, b) => a.label < b.label ? -1 : 1);
     await this.#refresh(listed);
     const servers = listed.map(({ status }) => status);
@@ -337,8 +322,6 @@ export class ServerSet<S extends SqlServer> {
   }
 
   async #listed(): Promise<readonly S[]> {
-    const { clock, cacheMs = CACHE_MS } = this.options;
-    if (clock.monotonic() - this.#readAt < cacheMs) return this.#servers;
     // Concurrent callers share one read. Otherwise each would create its own pools.
     this.#reading ??= this.#read().finally(() => {
       this.#reading = undefined;
@@ -351,9 +334,8 @@ export class ServerSet<S extends SqlServer> {
   }
 
   async #read(): Promise<readonly S[]> {
-    const { clock, format, open } = this.options;
-    const at = clock.monotonic();
-    const addresses = await readServersFile(this.options, format);
+    const { format, open } = this.options;
+    const addresses = await readServerList(this.options, format);
     const limitMs = addresses.length > 1 ? Math.ceil(this.options.timeoutMs / 5) : Infinity;
     // A server that only moves to another line keeps its connections and what is known about it.
     const keyOf = (address: ServerAddress) => JSON.stringify({ ...address, line: 0 });
@@ -366,7 +348,6 @@ export class ServerSet<S extends SqlServer> {
       const peers = () => this.#servers.filter(({ label }) => label !== `${address.host}:${address.port}`);
       return known ?? open(address, peers);
     });
-    this.#readAt = at;
     for (const gone of previous.values()) this.#closing.push(gone.close().catch(() => {}));
     return this.#servers;
   }
@@ -444,7 +425,6 @@ export class ServerSet<S extends SqlServer> {
     this.#servers = [];
     this.#closed.abort(new Error("The provider was closed"));
     this.#closed = new AbortController();
-    this.#readAt = Number.NEGATIVE_INFINITY;
     await Promise.all([...this.#closing.splice(0), ...servers.map((server) => server.close())]);
   }
 

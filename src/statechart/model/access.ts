@@ -10,16 +10,12 @@ import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
 import type { View } from "../view.ts";
 
-/**
- * Returns whether an administrator allows the namespace to use an existing database or snapshot, in the
- * class's `spec.adoption` or, without a class, through the operator's flags.
- */
+/** Returns whether the class's `spec.adoption` allows the namespace to use an existing database or snapshot. */
 export function isGranted(
   namespace: string,
   { id, tags }: Pick<Database, "id" | "tags">,
   view: View,
 ): boolean {
-  if (!view.class?.name) return view.allowAdoption === true;
   return (view.class.adoption ?? []).some((grant) => {
     if (grant.namespace !== namespace) return false;
     if (grant.fromCluster !== undefined && grant.fromCluster !== tags[TAG.cluster]) return false;

@@ -18,24 +18,21 @@ import { rotationIntervalOf } from "./rotation.ts";
 import { isObserveOnly, mayOverride, requestedClass, specOf } from "./spec.ts";
 
 /**
- * Returns the name of a resource's class, or "" if it uses the provider account that the operator's flags
- * configure.
+ * Stands for the class of a resource that names none and gets no default. No class can have this name, so the
+ * resource waits like any other whose class does not exist.
+ */
+export const UNRESOLVED_CLASS = "(default)";
+
+/**
+ * Returns the class that a resource has recorded or, failing that, asks for.
  *
  * The class cannot change once provisioning starts, because that could duplicate or leak a database. The
  * operator saves the class name in an annotation when it adds the finalizer, and later copies it to the
  * status.
  */
-export function classNameOf(object: ExternalDatabase, defaultClass: string | undefined): string {
-  const { status, metadata } = object;
-  if (status?.className !== undefined) return status.className;
-  if (status?.providerId !== undefined) return "";
-  if (!isNew(object)) {
-    const pinned = metadata.annotations?.[PINNED_CLASS];
-    if (pinned !== undefined) return pinned;
-    // A status that records the start but no class belongs to the account that the flags configure.
-    if (hasFinalizer(object) || status?.internal?.resourceUid !== undefined) return "";
-  }
-  return requestedClass(object) ?? (status?.incarnation === undefined ? defaultClass : undefined) ?? "";
+export function classNameOf(object: ExternalDatabase): string | undefined {
+  const pinned = isNew(object) ? undefined : object.metadata.annotations?.[PINNED_CLASS];
+  return object.status?.className || pinned || requestedClass(object);
 }
 
 /**
@@ -43,8 +40,7 @@ export function classNameOf(object: ExternalDatabase, defaultClass: string | und
  * class name is saved only in an annotation, which users can edit.
  */
 export function isClassUnrecorded(object: ExternalDatabase): boolean {
-  const { status } = object;
-  return hasFinalizer(object) && status?.className === undefined && status?.providerId === undefined;
+  return hasFinalizer(object) && object.status?.className === undefined;
 }
 
 /**
@@ -59,33 +55,29 @@ export function isLateForClass(object: ExternalDatabase, deletedAt: string | und
 /** Returns the resource with the policies that it inherits from its class and provider. */
 export function withClass(
   object: ExternalDatabase,
-  view: Partial<Pick<View, "class" | "provider">>,
+  view: Pick<View, "class"> & Partial<Pick<View, "provider">>,
 ): ExternalDatabase {
-  const { name = "", defaults, allowed, tags } = view.class ?? {};
-  const providerDeletionPolicy = view.provider?.defaultDeletionPolicy;
-  const providerOnMissing = view.provider?.defaultOnMissing;
+  const { name, defaults, allowed, tags } = view.class;
   const { deletionPolicies, recoveryWindow, minRotationInterval, parameters } = allowed ?? {};
-  const inherited = name === "" && (providerDeletionPolicy ?? providerOnMissing) === undefined ? undefined : {
+  const inherited = {
     name,
     defaults,
-    providerDeletionPolicy,
-    providerOnMissing,
+    providerDeletionPolicy: view.provider?.defaultDeletionPolicy,
+    providerOnMissing: view.provider?.defaultOnMissing,
     deletionPolicies,
     recoveryWindow,
     minRotationInterval,
     parameters,
     tags,
   };
-  if (equal(object.class, inherited)) return object;
-  const { class: _, ...rest } = object;
-  return inherited === undefined ? rest : { ...rest, class: inherited };
+  return equal(object.class, inherited) ? object : { ...object, class: inherited };
 }
 
 const NOT_LISTED = "The API server has not returned the list of ExternalDatabaseClasses yet";
 
 /** Returns a blocking condition if the class is unavailable or differs from `spec.className`. */
 export function classCondition(object: ExternalDatabase, view: View): ConditionValue | undefined {
-  const { name, missing, loading } = view.class ?? { name: "" };
+  const { name, missing, loading } = view.class;
   if (loading) {
     return transient(
       unknown(
@@ -95,25 +87,24 @@ export function classCondition(object: ExternalDatabase, view: View): ConditionV
     );
   }
   if (missing !== undefined) {
-    const fix = isNew(object)
+    const fix = isNew(object) || name === UNRESOLVED_CLASS
       ? "Set spec.className to a usable class, or ask an administrator to provide one."
       : "Ask an administrator to restore the class.";
     return no("ClassMissing", `${sentence(missing)} ${fix}`);
   }
   const wanted = requestedClass(object);
   if (wanted === undefined || wanted === name) return undefined;
-  const pinnedClass = name === "" ? "the account configured by the operator's flags" : `class ${quote(name)}`;
   return no(
     "Conflict",
-    `Cannot change the class to ${
-      quote(wanted)
-    } because provisioning started in ${pinnedClass}. Revert spec.className, or create another resource in the new class.`,
+    `Cannot change the class to ${quote(wanted)} because provisioning started in class ${
+      quote(name)
+    }. Revert spec.className, or create another resource in the new class.`,
   );
 }
 
 /** Returns the condition for a deletion that is blocked because the class is unavailable. */
-export function classlessDeletion(object: ExternalDatabase, view: View): ConditionValue | undefined {
-  const { missing, loading } = view.class ?? {};
+export function classBlocksDeletion(object: ExternalDatabase, view: View): ConditionValue | undefined {
+  const { missing, loading } = view.class;
   if (loading) {
     return transient(unknown(
       "ClassMissing",
@@ -154,15 +145,19 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
 const LIMIT_ADVICE = "Edit the spec, or ask an administrator to change the class.";
 
 /** Returns why the class forbids the resource's spec, if it does. */
-export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">): string | undefined {
-  const { name = "", allowed, closed } = view.class ?? {};
+export function notAllowed(
+  object: ExternalDatabase,
+  view: Pick<View, "class">,
+): string | undefined {
+  const { name, allowed, closed } = view.class;
   if (closed) {
-    return "New databases must use a class, but no class can be assigned to this resource because it already has the operator's finalizer. Delete the resource and apply it again without metadata.finalizers.";
+    const fix = isNew(object)
+      ? "Remove spec.className, or name another class"
+      : "Delete the resource, and apply it again without metadata.finalizers and spec.className";
+    return `Class ${quote(name)} takes no new databases, because the cluster has a default class. ${fix}.`;
   }
   // The extension allowlist applies even if the class does not set it. In that case, no extension is allowed.
-  const extension = name === ""
-    ? undefined
-    : specOf(object).extensions?.find((e) => !allowed?.extensions?.includes(e));
+  const extension = specOf(object).extensions?.find((e) => !allowed?.extensions?.includes(e));
   if (extension !== undefined) {
     return `spec.extensions has ${quote(extension)}, but class ${quote(name)} allows ${
       allowed?.extensions?.length ? `only ${allowed.extensions.join(", ")}` : "no extensions"

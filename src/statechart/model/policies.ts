@@ -131,7 +131,7 @@ export function rememberedPolicies(
   if (deletion !== "Delete" && deletion !== object.class?.providerDeletionPolicy) {
     policies.deletionPolicy = deletion;
   }
-  if (object.class?.name && defaultOnMissing(object) === "Report") policies.onMissing = "Report";
+  if (defaultOnMissing(object) === "Report") policies.onMissing = "Report";
   if (recoverable) {
     policies.recoveryWindow = recoveryWindowOf(object);
     policies.requestedRecoveryWindow = requestedWindow(object);

@@ -23,11 +23,10 @@ export function requestedWindow(object: ExternalDatabase): string | undefined {
  * as `spec.recoveryWindow` is unchanged.
  */
 export function recoveryWindowOf(object: ExternalDatabase): string {
-  const { name = "", defaults, recoveryWindow: allowed } = object.class ?? {};
+  const { defaults, recoveryWindow: allowed } = object.class ?? {};
   const fallback = defaults?.recoveryWindow ?? DEFAULT_WINDOW;
   const requested = requestedWindow(object);
   const wanted = requested ?? fallback;
-  if (name === "") return wanted;
   const { min, max = longest(DEFAULT_MAX, fallback) } = allowed ?? {};
   const { recoveryWindow: remembered, requestedRecoveryWindow } =
     object.status?.internal?.rememberedPolicies ?? {};

@@ -52,8 +52,8 @@ export function overlapEnd(object: ExternalDatabase, record: RotationRecord): nu
 /** Returns `spec.rotation.interval`, or the class's minimum if that is longer. */
 export function rotationIntervalOf(object: ExternalDatabase): string | undefined {
   const interval = specOf(object).rotation?.interval;
-  const { name, minRotationInterval = "1h" } = object.class ?? {};
-  return name && (durationMs(interval) ?? Infinity) < parseDuration(minRotationInterval)
+  const { minRotationInterval = "1h" } = object.class ?? {};
+  return (durationMs(interval) ?? Infinity) < parseDuration(minRotationInterval)
     ? minRotationInterval
     : interval;
 }

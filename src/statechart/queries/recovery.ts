@@ -70,5 +70,5 @@ export function isOwnPredecessor({ object, resource, view }: Context, database: 
   const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.namespaceUid]: namespaceUid } = database.tags;
   return namespace === object.metadata.namespace && name === object.metadata.name &&
     namespaceUid === (resource.namespaceUid ?? namespaceUid) &&
-    isFromClass(database, view.clusterId, view.class?.name ?? "") && isOriginal(database) !== false;
+    isFromClass(database, view.clusterId, view.class.name) && isOriginal(database) !== false;
 }

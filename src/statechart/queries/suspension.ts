@@ -10,7 +10,13 @@ import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
 import { providerError } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
-import { classCondition, classlessDeletion, forbiddenDeletion, notAllowed } from "../model/class.ts";
+import {
+  classBlocksDeletion,
+  classCondition,
+  forbiddenDeletion,
+  notAllowed,
+  UNRESOLVED_CLASS,
+} from "../model/class.ts";
 import { policiesOf } from "../model/policies.ts";
 import { hasFinalizer, isNew, mayOwnDatabase } from "../model/resource.ts";
 import { isManagementKnown, isObserveOnly, specOf, specProblem } from "../model/spec.ts";
@@ -25,7 +31,7 @@ export function suspensionOf(ctx: Context): ConditionValue | undefined {
   // Recording an observed database would hide one that an unanswered create left behind.
   const hides = object.status?.providerId === undefined && forbiddenDeletion(object) !== undefined;
   return resourceProblem(ctx) ?? providerProblem(ctx) ??
-    (isObserveOnly(object) && (view.class?.closed || hides) ? classLimit(ctx) : undefined);
+    (isObserveOnly(object) && (view.class.closed || hides) ? classLimit(ctx) : undefined);
 }
 
 /** Returns the problem that suspends the cleanup of a terminating resource, if there is one. */
@@ -34,7 +40,7 @@ export function deletionSuspensionOf(ctx: Context): ConditionValue | undefined {
   const forbidden = object.status?.providerId && forbiddenDeletion(object, log.sent("adopt") !== undefined);
   if (forbidden) return no("NotAllowed", `Deletion is blocked. ${forbidden}`);
   if (specOf(object).paused) return no("Paused", "Deletion is paused. Set spec.paused to false to resume.");
-  return unknownPolicy(ctx) ?? classlessDeletion(object, view) ?? providerProblem(ctx);
+  return unknownPolicy(ctx) ?? classBlocksDeletion(object, view) ?? providerProblem(ctx);
 }
 
 /**
@@ -45,7 +51,7 @@ export function deletionSuspensionOf(ctx: Context): ConditionValue | undefined {
 export function needsFinalizer(ctx: Context): boolean {
   const { object, view } = ctx;
   if (hasFinalizer(object) || (isObserveOnly(object) && !mayOwnDatabase(object))) return false;
-  return isNew(object) ? suspensionOf(ctx) === undefined : !(view.class?.loading && view.class.name === "");
+  return isNew(object) ? suspensionOf(ctx) === undefined : view.class.name !== UNRESOLVED_CLASS;
 }
 
 /** Returns the condition for a spec that the class forbids, if it does. */

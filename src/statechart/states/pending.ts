@@ -239,8 +239,7 @@ function grantNote(ctx: Context, database: Database | undefined): string {
   const subject = own === false
     ? "To adopt it,"
     : "To adopt a database from another cluster, another class or an earlier namespace with this name,";
-  const where = view.class?.name ? "in the class's spec.adoption" : "with --allow-adoption";
-  return ` ${subject} first ask an administrator to grant access ${where}.`;
+  return ` ${subject} first ask an administrator to grant access in the class's spec.adoption.`;
 }
 
 function blockedCondition(ctx: Context): ConditionValue {

@@ -138,7 +138,7 @@ function mayBeResolved(
   { at, errorClass, code }: Failure,
   view: View,
 ): boolean {
-  const { credentialsAt = Number.NEGATIVE_INFINITY, changedAt = Number.NEGATIVE_INFINITY } = view.class ?? {};
+  const { credentialsAt = Number.NEGATIVE_INFINITY, changedAt = Number.NEGATIVE_INFINITY } = view.class;
   const { serversChangedAt = Number.NEGATIVE_INFINITY } = view;
   if (serversChangedAt > at && errorClass !== "throttled" && errorClass !== "kubernetes") return true;
   if (errorClass === "unauthorized") return credentialsAt >= at;

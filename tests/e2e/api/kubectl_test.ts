@@ -1,5 +1,6 @@
 /** How kubectl displays resources and classes. */
 import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { classConditions } from "../../../src/controller/classes/status.ts";
 import { CONDITION_TYPES } from "../../../src/statechart/vocabulary.ts";
 import { applyResource, installCrd, MINIMAL_SPEC } from "../support/crd.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
@@ -82,6 +83,25 @@ Deno.test("kubectl get shows the provider of a class, and why it is not ready", 
     ]);
   } finally {
     await ns.kubectl("delete edbclass shown");
+  }
+});
+
+Deno.test("kubectl get does not show the warnings of a ready class as a fault", async () => {
+  await applyAll(kube, [classManifest("warned", { provider: "postgres" })]);
+  try {
+    const state = {
+      account: { name: "postgres" },
+      insecureServers: ["db:5432"],
+      warnings: ["No."],
+      error: undefined,
+    };
+    const conditions = classConditions(state).map((own) => ({ ...condition, ...own, message: "" }));
+    const patch = JSON.stringify({ status: { conditions } });
+    await ns.kubectl(`patch edbclass warned --subresource=status --type=merge -p ${patch}`);
+    assertEquals((await table("get edbclass warned"))[1], "warned postgres True True Available");
+    assertStringIncludes(await ns.kubectl("describe edbclass warned"), "Unverified");
+  } finally {
+    await ns.kubectl("delete edbclass warned");
   }
 });
 

@@ -45,7 +45,7 @@ Deno.test("optional values appear in the rendered objects", () => {
   for (
     const word of [
       "registry.example:5000/team/externaldatabase-operator@sha256:0123456789abcdef",
-      "kubernetes.default.svc:443,0.0.0.0:8080,rds.eu-west-1.amazonaws.com:443,sts.eu-west-1.amazonaws.com:443," +
+      "kubernetes.default.svc:443,0.0.0.0:8080,cloud.example:443," +
       "[fd00:ec2::23]:80,169.254.170.23:80,db.cloud.example:443,[2001:db8::1]:5432",
       ",/etc/externaldatabase,/etc/more",
       "priorityClassName: system-cluster-critical",
@@ -61,12 +61,10 @@ Deno.test("optional values appear in the rendered objects", () => {
     Object.fromEntries(Object.entries(variables).filter(([name]) => /^(EDB|AWS)_/.test(name))),
     {
       AWS_CA_BUNDLE: "/etc/more/ca.pem",
-      EDB_ALLOW_ADOPTION: "true",
-      EDB_AWS_CREDENTIALS_FILE: "/etc/externaldatabase/credentials",
-      EDB_AWS_PARAMETERS_FILE: "/etc/externaldatabase/parameters.json",
-      EDB_AWS_REGION: "eu-west-1",
       EDB_CACHE_TTL: "10m",
       EDB_CALL_TIMEOUT: "45s",
+      EDB_CLOUD_TOKEN_FILE: "/etc/externaldatabase/token",
+      EDB_CLOUD_URL: "https://cloud.example",
       EDB_CLUSTER_ID: "production",
       EDB_CONCURRENCY: "16",
       EDB_COPY_NAMESPACE: `${NAME}-copies`,
@@ -75,7 +73,7 @@ Deno.test("optional values appear in the rendered objects", () => {
       EDB_LOG_LEVEL: "debug",
       EDB_MISSING_GRACE_PERIOD: "15m",
       EDB_POLL_INTERVAL: "1m",
-      EDB_PROVIDER: "aws-rds",
+      EDB_PROVIDER: "http",
       EDB_RATE: "12.5",
       EDB_TLS_CERT_FILE: "/etc/externaldatabase/http/tls.crt",
       EDB_TLS_KEY_FILE: "/etc/externaldatabase/http/tls.key",
@@ -85,40 +83,22 @@ Deno.test("optional values appear in the rendered objects", () => {
   assertEquals(volumeMounts.length, 3);
 });
 
-for (
-  const [provider, variable, secret, hosts] of [
-    ["http", "EDB_CLOUD_TOKEN_FILE", "externaldatabase-cloud", "cloud.example:443"],
-    ["mysql", "EDB_MYSQL_URL_FILE", "externaldatabase-servers", "mysql.internal:3306"],
-    [
-      "postgres",
-      "EDB_POSTGRES_URL_FILE",
-      "externaldatabase-servers",
-      "db16.internal:5432,db17.internal:5432",
-    ],
-  ] as const
-) {
-  Deno.test(`the ${provider} provider gets its credentials and access to its hosts`, async () => {
-    const { containers: [{ env, volumeMounts }], volumes } = podOf(
-      await renderChart(exampleValues(provider)),
-    );
-    const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
-    const { name, items } = volumes[0].projected.sources[0].secret;
-    assertEquals(name, secret);
-    assertEquals(variables[variable], `${volumeMounts[0].mountPath}/${items[0].path}`);
-    assertEquals(variables.ALLOWED_HOSTS, `kubernetes.default.svc:443,0.0.0.0:8080,${hosts}`);
-  });
-}
+Deno.test("the http provider gets its credentials and access to its host", async () => {
+  const { containers: [{ env, volumeMounts }], volumes } = podOf(await renderChart(exampleValues("http")));
+  const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
+  const { name, items } = volumes[0].projected.sources[0].secret;
+  assertEquals(name, "externaldatabase-cloud");
+  assertEquals(variables.EDB_CLOUD_TOKEN_FILE, `${volumeMounts[0].mountPath}/${items[0].path}`);
+  assertEquals(variables.ALLOWED_HOSTS, "kubernetes.default.svc:443,0.0.0.0:8080,cloud.example:443");
+});
 
-Deno.test("the aws-rds provider gets its IAM role and parameters", async () => {
+Deno.test("the ServiceAccount gets its IAM role", async () => {
   const objects = await renderChart(exampleValues("aws-rds"));
-  const { roleArn, parameters } = parse(read(`${CHART}/ci/aws-rds-values.yaml`)).awsRds;
+  const { roleArn } = parse(read(`${CHART}/ci/aws-rds-values.yaml`)).awsRds;
   assertEquals(
     findKind(objects, "ServiceAccount").metadata.annotations["eks.amazonaws.com/role-arn"],
     roleArn,
   );
-  const { metadata, data } = findKind(objects, "ConfigMap");
-  assertEquals(JSON.parse(data["parameters.json"]), parameters);
-  assertEquals(podOf(objects).volumes[0].projected.sources, [{ configMap: { name: metadata.name } }]);
 });
 
 Deno.test("each shard has its own Deployment, and they share the Service and the Leases", async () => {
@@ -200,13 +180,8 @@ const INVALID_VALUES = {
   "terminationGracePeriodSeconds=30": "terminationGracePeriodSeconds",
   "podDisruptionBudget.maxUnavailable=0": "maxUnavailable",
   "image.digest=latest": "digest",
-  "awsRds.parameters.multiAz=true": "multiAz",
   "provider=http": "http.url",
-  "provider=mysql": "mysql.serversSecret.name",
-  "provider=mysql,mysql.serversSecret.name=s": "mysql.hosts",
-  "provider=postgres": "postgres.serversSecret.name",
-  "provider=postgres,postgres.serversSecret.name=s": "postgres.hosts",
-  "provider=aws-rds": "awsRds.region",
+  "provider=postgres": "provider",
   "provider=simulated": "replicas",
   "shards[0].name=a": "classSelector",
   "shards[0].name=a,shards[0].classSelector=x": "default",

@@ -97,9 +97,7 @@ Deno.test("installing with kubectl", async (t) => {
           });
           const [{ securityContext, env }] = spec.containers;
           assertEquals(securityContext.readOnlyRootFilesystem, true);
-          const provider =
-            { classes: "none", namespaced: "none", shards: "none", everything: "aws-rds" }[example] ??
-              example;
+          const provider = { everything: "http", http: "http", simulated: "simulated" }[example] ?? "none";
           assertEquals(env.find(({ name }: { name: string }) => name === "EDB_PROVIDER").value, provider);
         },
       );

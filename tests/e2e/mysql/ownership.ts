@@ -3,7 +3,7 @@ import { assert, assertEquals, assertNotEquals, assertRejects, assertStringInclu
 import { TAG } from "../../../src/api/constants.ts";
 import { MYSQL_URL, Server } from "../../../src/providers/mysql/server.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
-import { readServersFile } from "../../../src/providers/sql/servers_file.ts";
+import { readServerList } from "../../../src/providers/sql/server_list.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { CALL, classOf, failure, listAll, waitFor } from "../../support/provider_calls.ts";
 import { optionalGrants, purge, run, temporarily, twoEventRuns } from "./recovery.ts";
@@ -118,9 +118,9 @@ onEachEngine("a former tenant keeps no password, session or event after an adopt
 });
 
 onEachEngine("a grant to everyone on tenants' databases or on the records is a setup problem", async (f) => {
-  const options = { clock: systemClock, timeoutMs: 30_000, urlFile: "servers" };
-  const [address] = await readServersFile(
-    { ...options, readFile: () => Promise.resolve(f.server.url()) },
+  const options = { clock: systemClock, timeoutMs: 30_000 };
+  const [address] = await readServerList(
+    { ...options, readServers: () => Promise.resolve(f.server.url()) },
     MYSQL_URL,
   );
   const server = new Server(address!, () => [], options);

@@ -37,8 +37,7 @@ export async function objectsOn(server: MysqlServer): Promise<string[]> {
 export function providerOn(urls: string, options: Partial<MysqlProviderOptions> = {}) {
   const provider = createMysqlProvider({
     clock: systemClock,
-    urlFile: "servers",
-    readFile: () => Promise.resolve(urls),
+    readServers: () => Promise.resolve(urls),
     ...options,
   });
   return { ...provider, [Symbol.asyncDispose]: provider.close };

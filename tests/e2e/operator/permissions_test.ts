@@ -72,7 +72,7 @@ async function missingPermissions(t: Deno.TestContext): Promise<void> {
   });
 }
 
-/** Runs an operator with the chart's ServiceAccount, a default account and two classes. */
+/** Runs an operator with the chart's ServiceAccount, the shorthand class and two stored classes. */
 async function chartPermissions(t: Deno.TestContext): Promise<void> {
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();

@@ -14,6 +14,7 @@ import type { Child } from "../../unit/cli/support.ts";
 import { connect } from "../kube/support.ts";
 import { type Namespace, until } from "../support/namespace.ts";
 import { probe, type StartArgs, startOperator } from "../support/operator_process.ts";
+import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
 interface RunOptions extends Partial<OperatorDeps> {
   /** Intercepts requests to the API server. */
@@ -33,6 +34,7 @@ export async function runOperator(ns: Namespace, cloud: SimulatedCloud, options:
   const events = createEventsPort(transport);
   const recorder = createEventRecorder({ ...deps, events, reportingInstance: "test", rate: 200 });
   const operator = createOperator({
+    classes: NO_CLASS_CRD,
     ...deps,
     cluster,
     secrets: createSecrets(transport),
@@ -93,6 +95,6 @@ export function assertOneDatabaseEach(cloud: SimulatedCloud, count: number): voi
 export async function assertNoOrphans(operator: Child): Promise<void> {
   assertStringIncludes(
     (await probe(operator, "/metrics")).text,
-    'externaldatabase_orphans{database_class="(flags)"} 0\n',
+    'externaldatabase_orphans{database_class="simulated"} 0\n',
   );
 }

@@ -21,8 +21,9 @@ async function survivesKills(major: PostgresMajor): Promise<void> {
   await using server = await newServer(major);
   await using proxy = new FaultProxy(server.port, postgresProtocol);
   await using cluster = await TestCluster.open();
-  await Deno.writeTextFile(`${cluster.dir}/servers`, server.urlOf({ ...OPERATOR, port: proxy.port }));
-  cluster.launch.flags = ["--provider=postgres", `--postgres-url-file=${cluster.dir}/servers`];
+  await cluster.addClass({ provider: "postgres" }, {
+    servers: server.urlOf({ ...OPERATOR, port: proxy.port }),
+  });
   cluster.version = String(major);
   await cluster.restart();
   const secrets = [OPERATOR.password, encodeURIComponent(OPERATOR.password)];

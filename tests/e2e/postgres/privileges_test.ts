@@ -119,8 +119,7 @@ Deno.test("a failed login reloads the server list and does not reveal the passwo
   let password = "hunter2-old";
   const provider = createPostgresProvider({
     clock: systemClock,
-    urlFile: "servers",
-    readFile: () => Promise.resolve(`# rotated\n\n${server.urlOf({ ...OPERATOR, password })}\n`),
+    readServers: () => Promise.resolve(`# rotated\n\n${server.urlOf({ ...OPERATOR, password })}\n`),
   });
   const error = await failure(provider.info(CALL));
   assertEquals([error.errorClass, error.code], ["unauthorized", "28P01"]);

@@ -91,8 +91,7 @@ export function providerOn(
   const text = typeof urls === "string" ? urls : urls.join("\n");
   const provider = createPostgresProvider({
     clock: systemClock,
-    urlFile: "servers",
-    readFile: () => Promise.resolve(text),
+    readServers: () => Promise.resolve(text),
     ...options,
   });
   return { ...provider, [Symbol.asyncDispose]: provider.close };

@@ -4,7 +4,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { POSTGRES_URL, Server } from "../../../src/providers/postgres/servers.ts";
 import { LOCK_CLASS, ServerPool } from "../../../src/providers/postgres/session.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
-import { parseServers } from "../../../src/providers/sql/servers_file.ts";
+import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { enable, READER } from "../../support/logins.ts";

@@ -54,20 +54,21 @@ export class TestCluster {
   /** Starts the API and an operator with a default class. `credentials` is the content of the class's Secret. */
   static async start(classSpec: object, credentials: Record<string, string>): Promise<TestCluster> {
     const cluster = await TestCluster.open();
-    await cluster.request("POST", SECRETS, {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: "account" },
-    });
-    await cluster.setCredentials(credentials);
-    await cluster.request("POST", CLASSES, {
+    await cluster.addClass(classSpec, credentials);
+    await cluster.restart();
+    return cluster;
+  }
+
+  /** Creates the default class `production`. `credentials` is the content of its Secret, if it has one. */
+  async addClass(spec: object, credentials?: Record<string, string>): Promise<void> {
+    await this.request("POST", SECRETS, { apiVersion: "v1", kind: "Secret", metadata: { name: "account" } });
+    await this.setCredentials(credentials ?? {});
+    await this.request("POST", CLASSES, {
       apiVersion: "crd.my.domain/v1",
       kind: "ExternalDatabaseClass",
       metadata: { name: "production", annotations: { "db.my.domain/is-default-class": "true" } },
-      spec: { ...classSpec, credentialsSecretRef: { name: "account", namespace: "default" } },
+      spec: { ...spec, credentialsSecretRef: credentials && { name: "account", namespace: "default" } },
     });
-    await cluster.restart();
-    return cluster;
   }
 
   /** The most recently started operator process. */

@@ -19,6 +19,7 @@ import { systemRandom } from "../../../src/util/random.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
 import { loopbackConfig } from "../../unit/kube/support.ts";
 import { TestCluster } from "./cluster.ts";
+import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
 /**
  * A real provider that has no databases yet, and functions that change its databases outside the operator.
@@ -72,6 +73,7 @@ export class InProcessCluster extends TestCluster {
     const cluster = cleanup.use(await new InProcessCluster(await serveEmbeddedApi(), backend).installCrds());
     const transport = new Transport({ config: loopbackConfig(cluster.served.url), clock: systemClock });
     const operator = createOperator({
+      classes: NO_CLASS_CRD,
       cluster: createCluster(transport),
       secrets: createSecrets(transport),
       provider: cluster.#recordingProvider(),
@@ -85,7 +87,7 @@ export class InProcessCluster extends TestCluster {
       callTimeoutMs: 20_000,
       missingGraceMs: 1_000,
     });
-    cluster.#refreshAccount = () => operator.flagAccount.identity.requestRefresh();
+    cluster.#refreshAccount = () => operator.shorthand!.identity.requestRefresh();
     const abort = new AbortController();
     const running = operator.run(abort.signal);
     cleanup.defer(async () => {

@@ -16,9 +16,7 @@ async function setUp(): Promise<Backend> {
   const provider = createPostgresProvider({
     ...options,
     clock: systemClock,
-    urlFile: "servers",
-    readFile: () => Promise.resolve(server.urlOf({ ...OPERATOR, port: proxy?.port ?? server.port })),
-    cacheMs: 500,
+    readServers: () => Promise.resolve(server.urlOf({ ...OPERATOR, port: proxy?.port ?? server.port })),
   });
   const other = providerOn(another.urlOf(OPERATOR), options);
   const [{ data }] = await sql<{ data: string }>(

@@ -69,10 +69,9 @@ export async function assertDeletes(f: SqlFixture, { id }: Database): Promise<vo
 /** Starts the operator as a process, and creates the resource `orders`. */
 export async function startOperator({ provider: { name }, url, spec }: SqlFixture): Promise<TestCluster> {
   const cluster = await TestCluster.open();
-  await Deno.writeTextFile(`${cluster.dir}/servers`, url);
-  cluster.launch.flags = [`--provider=${name}`, `--${name}-url-file=${cluster.dir}/servers`];
   await using stack = new AsyncDisposableStack();
   stack.use(cluster);
+  await cluster.addClass({ provider: name, allowed: { minRotationInterval: "1s" } }, { servers: url });
   await cluster.restart();
   await cluster.create("orders", spec);
   stack.move();

@@ -287,26 +287,25 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
   });
 
   await step(
-    "with flags, a server that starts to hang leaves the only concurrency slot to the other",
+    "a server that starts to hang leaves the only concurrency slot to the other",
     async () => {
-      await using flagged = await TestCluster.open();
-      const file = `${flagged.dir}/servers`;
-      flagged.launch.flags = [`--provider=${provider}`, `--${provider}-url-file=${file}`, "--concurrency=1"];
+      await using narrow = await TestCluster.open();
+      await narrow.addClass({ provider, rateLimit: { concurrency: 1 } }, {});
       for (const [name, server] of [["first", a], ["second", b]] as const) {
-        await Deno.writeTextFile(file, server.url);
-        await flagged.restart();
-        await flagged.create(name, spec);
+        await narrow.setCredentials({ servers: server.url });
+        await narrow.restart();
+        await narrow.create(name, spec);
       }
-      await flagged.reports("first", "ProviderUnavailable", "not in the list");
-      await Deno.writeTextFile(file, `${b.url}\n${a.url}`);
-      await flagged.restart();
-      await flagged.ready("first");
+      await narrow.reports("first", "ProviderUnavailable", "not in the list");
+      await narrow.setCredentials({ servers: `${b.url}\n${a.url}` });
+      await narrow.restart();
+      await narrow.ready("first");
       a.proxy.stall = () => true;
-      for (const name of ["first", "second"]) await flagged.rotatePassword(name, "1");
-      await flagged.reports("first", "ProviderUnavailable", addressOf(a));
-      await flagged.ready("second", ({ binding }) => binding?.rotation === "1");
+      for (const name of ["first", "second"]) await narrow.rotatePassword(name, "1");
+      await narrow.reports("first", "ProviderUnavailable", addressOf(a));
+      await narrow.ready("second", ({ binding }) => binding?.rotation === "1");
       a.proxy.stall = () => false;
-      await flagged.ready("first", ({ binding }) => binding?.rotation === "1");
+      await narrow.ready("first", ({ binding }) => binding?.rotation === "1");
     },
   );
 

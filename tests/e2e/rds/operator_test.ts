@@ -16,26 +16,21 @@ import { restores } from "./restores.ts";
 import { emptyRds, KEYS, providerAt, REGION } from "./support.ts";
 import { updates } from "./updates.ts";
 
-/** Prepares an operator that is configured by flags instead of a class. */
-async function clusterWithFlags(url: string, region: string): Promise<TestCluster> {
+/** Prepares a cluster with a default class. Without `keys`, the class uses the operator's own identity. */
+async function clusterIn(
+  endpointUrl: string,
+  region: string,
+  keys?: Record<string, string>,
+): Promise<TestCluster> {
   const cluster = await TestCluster.open();
-  const parameters = `${cluster.dir}/parameters.json`;
-  await Deno.writeTextFile(parameters, JSON.stringify({ effectBoundSeconds: 2, readLagSeconds: 0 }));
-  cluster.launch.flags = [
-    "--provider=aws-rds",
-    `--aws-region=${region}`,
-    `--aws-endpoint-url=${url}`,
-    `--aws-parameters-file=${parameters}`,
-  ];
+  const parameters = { region, endpointUrl, effectBoundSeconds: "2", readLagSeconds: "0" };
+  await cluster.addClass({ provider: "aws-rds", parameters }, keys);
   return cluster;
 }
 
 async function survivesKills(server: RdsServer, region: string): Promise<void> {
   await using proxy = new FaultProxy(server.port, awsProtocol);
-  await using cluster = await clusterWithFlags(proxy.url, region);
-  const keys = Object.entries(KEYS).map(([name, value]) => `${name.toLowerCase()} = ${value}`);
-  await Deno.writeTextFile(`${cluster.dir}/keys`, ["[default]", ...keys].join("\n"));
-  cluster.launch.flags!.push(`--aws-credentials-file=${cluster.dir}/keys`);
+  await using cluster = await clusterIn(proxy.url, region, KEYS);
   await cluster.restart();
   const secrets = [KEYS.AWS_SECRET_ACCESS_KEY];
 
@@ -72,7 +67,7 @@ async function survivesKills(server: RdsServer, region: string): Promise<void> {
 async function webIdentity(server: RdsServer, region: string): Promise<void> {
   const token = "eyJhbGciOiJSUzI1NiJ9.web-identity-0123456789.c2lnbmF0dXJl";
   await using proxy = new FaultProxy(server.port, awsProtocol);
-  await using cluster = await clusterWithFlags(proxy.url, region);
+  await using cluster = await clusterIn(proxy.url, region);
   await Deno.writeTextFile(`${cluster.dir}/token`, `${token}\n`);
   cluster.launch.env = {
     AWS_ROLE_ARN: "arn:aws:iam::123456789012:role/operator",

@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
 import { createRdsProvider, type RdsProviderOptions } from "../../../src/providers/aws-rds/provider.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { type RdsServer, startRds } from "../support/rds.ts";
+import { parseRdsParameters } from "../../unit/providers/aws_rds_stub.ts";
 
 export const KEYS = { AWS_ACCESS_KEY_ID: "AKIATEST", AWS_SECRET_ACCESS_KEY: "test-secret-access-key" };
 

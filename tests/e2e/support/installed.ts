@@ -19,7 +19,7 @@ export const NAMESPACES = ["team-a", "team-b", "elsewhere"];
 export const PERMISSION_ERROR = /forbidden|NotCapable|Requires \w+ access|allowNet/i;
 
 const CLOUD_HOST = "db.cloud.example:443";
-/** The Helm flag that makes the test cloud the default provider. */
+/** The Helm flag that makes the test cloud the shorthand class. */
 export const HTTP_PROVIDER = `--set=provider=http,http.url=http://${CLOUD_HOST}`;
 
 /** Runs a test in a new cluster. */

@@ -300,14 +300,14 @@ Deno.test("ObserveOnly databases never count toward a mass absence", () =>
     );
     await world.available(...names);
     await world.run(2 * POLL_INTERVAL);
-    assertEquals(operator.breaker.isOpen, false, "while the databases exist");
+    assertEquals(operator.shorthand!.breaker.isOpen, false, "while the databases exist");
     await assertQuiet(world, 3 * POLL_INTERVAL);
     for (const id of ids) world.cloud.remove(id);
     await world.waitFor(
       () => names.every((name) => world.condition(name, "Synced") === "False/ExternalMissing"),
       3 * POLL_INTERVAL,
     );
-    assertEquals(operator.breaker.isOpen, false, "after the databases are deleted");
+    assertEquals(operator.shorthand!.breaker.isOpen, false, "after the databases are deleted");
     assertEquals(world.cloud.ledger.mutatingCalls(), []);
     assertEquals(world.lines.filter((l) => l.level === "error"), []);
   }));

@@ -7,7 +7,6 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { NotSentError } from "../../../src/account/client.ts";
 import { ANNOTATION, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
-import { createNoProvider } from "../../../src/providers/none.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { GOLD, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
@@ -99,11 +98,11 @@ Deno.test("orphans are detected in class accounts", () =>
     assertEquals(accounts.names("gold"), ["a"]);
   }));
 
-Deno.test("without a default account, a resource waits for a class", () =>
+Deno.test("without a default class, a resource waits for a class", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
     classes.apply("gold", GOLD);
-    accounts.start({ provider: createNoProvider("none") });
+    accounts.start({ provider: undefined });
     world.cluster.create("default", "a");
     await provision(world, "b", { className: "gold" });
     await world.reaches("a", "Synced", "False/ClassMissing");
@@ -125,7 +124,7 @@ Deno.test("after a class changes, mutations wait until its account is verified",
     accounts.cloud("other").configure({ latencyMs: 4_000 });
     classes.apply("gold", { ...GOLD, parameters: { cloud: "other" } });
     await world.waitFor(() => accounts.opened.includes("other"), 5_000, 10);
-    const [runtime] = [...operator.classes.accounts()];
+    const runtime = operator.classes.accountNamed("gold");
     const request = {
       name: "x",
       engine: "postgres",
@@ -135,9 +134,9 @@ Deno.test("after a class changes, mutations wait until its account is verified",
       clientToken: "x-1",
     };
     const { signal } = new AbortController();
-    const create = () => runtime!.client.create(request, "create", signal, () => {});
+    const create = () => runtime.client.create(request, "create", signal, () => {});
     await assertRejects(create, NotSentError);
-    await world.waitFor(() => runtime!.identity.info?.account === "account-other", 10_000);
+    await world.waitFor(() => runtime.identity.info?.account === "account-other", 10_000);
     const created = create();
     await world.run(10_000);
     assertEquals((await created).value.name, "x");
@@ -162,6 +161,7 @@ Deno.test("each account has its own circuit breaker", () =>
       90_000,
     );
     assertEquals([...operator.classes.accounts()].map((s) => [s.name, s.breaker.isOpen]), [
+      ["simulated", false],
       ["gold", true],
       ["silver", false],
     ]);
@@ -226,12 +226,12 @@ const METADATA_EDITS = {
 for (const [what, change] of Object.entries(METADATA_EDITS)) {
   for (const latencyMs of [600, 3_000]) {
     for (const flags of ["configured", "none"] as const) {
-      Deno.test(`a database stays in its class if ${what} during a ${latencyMs} ms create (default account: ${flags})`, () =>
+      Deno.test(`a database stays in its class if ${what} during a ${latencyMs} ms create (shorthand class: ${flags})`, () =>
         withAccounts(async (accounts) => {
           const { world, classes } = accounts;
           classes.apply("silver", SILVER);
           classes.apply("gold", GOLD, { isDefault: true });
-          accounts.start(flags === "none" ? { provider: createNoProvider("none") } : {});
+          accounts.start(flags === "none" ? { provider: undefined } : {});
           await world.run(5_000);
           accounts.cloud("gold").configure({ latencyMs });
           world.cluster.create("default", "a");
@@ -255,7 +255,7 @@ for (const [what, change] of Object.entries(METADATA_EDITS)) {
   }
 }
 
-Deno.test("adding a class annotation does not move a database out of the default account", () =>
+Deno.test("changing the class annotation does not move a database out of the shorthand class", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
     classes.apply("gold", GOLD);
@@ -267,7 +267,7 @@ Deno.test("adding a class annotation does not move a database out of the default
     world.cluster.annotate("default", "a", { [PINNED_CLASS]: "gold", [ANNOTATION.reconcile]: "now" });
     await world.available("a");
     assertEquals([accounts.names("gold"), world.cloud.databases().length], [[], 1]);
-    assertEquals(world.get("a")?.status?.className, undefined);
+    assertEquals(world.get("a")?.status?.className, "simulated");
     await world.delete("a", 200_000);
     assertEquals(world.cloud.databases(), []);
   }));

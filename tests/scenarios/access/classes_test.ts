@@ -13,7 +13,7 @@ import { message, MINUTE, provision } from "../../support/fleet.ts";
 
 const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
 
-Deno.test("a database is created in its class's account, or in the default account if it has no class", () =>
+Deno.test("a database is created in its class's account, or in that of the shorthand class if it names none", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
     classes.apply("gold", GOLD);
@@ -32,7 +32,10 @@ Deno.test("a database is created in its class's account, or in the default accou
       "gold",
     ]);
     const plain = world.get("c")!;
-    assertEquals([plain.status?.className, plain.metadata.annotations], [undefined, undefined]);
+    assertEquals([plain.status?.className, plain.metadata.annotations?.[PINNED_CLASS]], [
+      "simulated",
+      "simulated",
+    ]);
     await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 20_000);
     assertEquals(classes.condition("gold", "Accepted"), "True/Accepted");
     assertEquals(classes.get("gold")?.status?.account, "account-gold");

@@ -362,6 +362,7 @@ Deno.test("an orphan from this cluster can be adopted, but an orphan from anothe
           [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
           [TAG.crName]: "lost",
           [TAG.namespace]: "default",
+          [TAG.className]: tags[TAG.className]!,
           [TAG.cluster]: cluster,
         },
       }).id;

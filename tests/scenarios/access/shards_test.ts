@@ -92,7 +92,17 @@ test("a shard keeps no state for the classes, resources and Secrets of other sha
   assertEquals([classes.writes.length, world.logged("OrphanFound")], [writes, []]);
 });
 
-test("the default shard serves resources without a class, and no shard serves an unselected class", async (shards) => {
+test("no shard serves a stored class that has the name of the shorthand class", async (shards) => {
+  const { world } = shards;
+  shards.addClass("simulated", "b", "stored");
+  const [a, b] = [shards.shard("a", { isDefault: true }), shards.shard("b")];
+  await provision(world, "orders", { className: "simulated" });
+  await shards.classReaches("simulated", "False/NotAccepted");
+  assertEquals([known(a), known(b)], [["orders"], []]);
+  assertEquals([world.cloud.databases().length, shards.opened], [1, []]);
+});
+
+test("the default shard serves the shorthand class, and no shard serves an unselected class", async (shards) => {
   const { world, classes } = shards;
   shards.addClass("unselected", "c");
   const [a, b] = [shards.shard("a", { isDefault: true }), shards.shard("b")];
@@ -113,8 +123,8 @@ test("the default shard serves resources without a class, and no shard serves an
     "none",
   ]);
   assertEquals([a, b].map(({ operator }) => Object.fromEntries(operator.shard!.coverage())), [
-    { "": true, gold: false, unselected: false },
-    { "": false, gold: true, unselected: false },
+    { "(default)": true, simulated: true, gold: false, unselected: false },
+    { "(default)": false, simulated: false, gold: true, unselected: false },
   ]);
 
   classes.remove("gold");

@@ -81,8 +81,8 @@ Deno.test("an actor crash is reported once as ActorFailed and cleared after reco
     const { operator } = world.start();
     const [bad, other] = await fleet(world, 2);
     const { uid } = world.get(bad!)!.metadata;
-    const real = operator.breaker.isBlocked.bind(operator.breaker);
-    operator.breaker.isBlocked = (of) => {
+    const real = operator.shorthand!.breaker.isBlocked.bind(operator.shorthand!.breaker);
+    operator.shorthand!.breaker.isBlocked = (of) => {
       if (of === uid) throw new Error("injected defect");
       return real(of);
     };
@@ -94,7 +94,7 @@ Deno.test("an actor crash is reported once as ActorFailed and cleared after reco
     const writes = statusWrites(world, bad!);
     await world.run(10 * MINUTE);
     assertEquals(statusWrites(world, bad!), writes, "the same crash is not written again");
-    operator.breaker.isBlocked = real;
+    operator.shorthand!.breaker.isBlocked = real;
     await world.reaches(bad!, "Synced", "True/Available", 70_000);
     assertEquals(world.condition(bad!, "Ready"), "True/Available");
     assertEquals(world.get(bad!)?.status?.lastHandledReconcile, "1");
@@ -106,8 +106,8 @@ Deno.test("force-removing a resource stops its crashing actor", () =>
     const { operator } = world.start();
     const [bad] = await fleet(world, 3);
     const { uid } = world.get(bad!)!.metadata;
-    const real = operator.breaker.isBlocked.bind(operator.breaker);
-    operator.breaker.isBlocked = (of) => {
+    const real = operator.shorthand!.breaker.isBlocked.bind(operator.shorthand!.breaker);
+    operator.shorthand!.breaker.isBlocked = (of) => {
       if (of === uid) throw new Error("a defect");
       return real(of);
     };

@@ -48,7 +48,7 @@ Deno.test("an orphan is reported only after two polls", () =>
     const lists = () => world.cloud.ledger.calls({ verb: "list" }).length;
     for (const reported of [0, 1]) {
       const before = lists();
-      operator.poller.requestPoll();
+      operator.shorthand!.poller.requestPoll();
       await world.waitFor(() => lists() === before + 1, 5_000);
       await world.run(500);
       assertEquals(operator.orphans.orphans.length, reported);
@@ -146,12 +146,16 @@ Deno.test("creating and removing many resources leaks no runners or timers", () 
       assertEquals(operator.supervisor.size, 1, `generation ${generation}`);
     }
     await world.run(2 * POLL_INTERVAL);
-    assertEquals([operator.supervisor.backlog, operator.limiter.depth, operator.limiter.running], [
+    assertEquals([
+      operator.supervisor.backlog,
+      operator.shorthand!.limiter.depth,
+      operator.shorthand!.limiter.running,
+    ], [
       0,
       0,
       0,
     ]);
-    assertEquals(operator.breaker.isOpen, false);
+    assertEquals(operator.shorthand!.breaker.isOpen, false);
     assertEquals(world.condition("stays", "Ready"), "True/Available");
     // The remaining timers belong to the operator's loops, the watch and one idle actor.
     assert(world.clock.pending <= timers + 1, `${world.clock.pending} timers, ${timers} at first`);
@@ -324,7 +328,7 @@ Deno.test("cleanup after a vanished resource finishes if the database disappears
       gone++;
       world.cloud.remove(database.id);
       const counted: string[] = [];
-      const { breaker: absences } = process.operator;
+      const { breaker: absences } = process.operator.shorthand!;
       const absent = absences.recordMissing.bind(absences);
       absences.recordMissing = (uid) => {
         counted.push(uid);

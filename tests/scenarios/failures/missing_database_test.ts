@@ -303,8 +303,8 @@ Deno.test("the circuit breaker closes when a relist shows that the affected reso
     await world.available(...names);
     await world.run(120_000);
     for (const n of names) world.cloud.remove(world.get(n)!.status!.providerId!);
-    operator.poller.requestPoll();
-    await world.waitFor(() => operator.breaker.isOpen, 600_000);
+    operator.shorthand!.poller.requestPoll();
+    await world.waitFor(() => operator.shorthand!.breaker.isOpen, 600_000);
     // Drop the deletion events, so that only the relist reveals the deletions.
     Object.assign(supervisor, { onGone: () => {} });
     for (const n of names) {
@@ -316,14 +316,14 @@ Deno.test("the circuit breaker closes when a relist shows that the affected reso
     await world.run(10_000);
     reflector.relist();
     await world.run(10_000);
-    assertEquals([supervisor.size, operator.breaker.isOpen], [0, false]);
+    assertEquals([supervisor.size, operator.shorthand!.breaker.isOpen], [0, false]);
   }));
 
 Deno.test("a resource that is force-removed during a read does not keep the circuit breaker open", () =>
   inWorld({ latencyMs: 1_000 }, async (world) => {
     const { operator } = world.start();
     await provision(world);
-    const { breaker: absences } = operator;
+    const { breaker: absences } = operator.shorthand!;
     const { metadata: { uid }, status } = world.get("orders")!;
     const reported: string[] = [];
     const [absent, settled] = [absences.recordMissing.bind(absences), absences.forget.bind(absences)];

@@ -224,7 +224,7 @@ Deno.test("an unreadable database affects only its own resource and is not treat
     await world.waitFor(() => databaseOf(world, second).sizeGb === 20, 2 * POLL_INTERVAL);
     await world.run(3 * POLL_INTERVAL);
     for (const name of names.slice(1)) assertEquals(world.condition(name, "Synced"), "True/Available");
-    assertEquals([operator.breaker.isOpen, world.logged("DatabaseUnreadable").length], [false, 1]);
+    assertEquals([operator.shorthand!.breaker.isOpen, world.logged("DatabaseUnreadable").length], [false, 1]);
     const reads = world.cloud.ledger.calls({ verb: "get", since: mark }).filter((c) => c.id === id);
     assertEquals(reads, [], "an unreadable database must not trigger absence checks");
     assertEquals(

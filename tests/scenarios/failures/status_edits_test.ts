@@ -431,7 +431,8 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
         assert(reads <= 8, `${reads} reads in 20 minutes`);
         if (end === "is gone") world.cloud.remove(id);
         else world.cloud.edit(id, { tags: before });
-        await world.gone("orders", 2 * POLL_INTERVAL);
+        // The next read, the grace period and the read that confirms the absence.
+        await world.gone("orders", 3 * POLL_INTERVAL);
         assertEquals(world.cloud.get(id), undefined);
       }));
   }

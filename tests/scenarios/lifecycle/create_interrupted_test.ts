@@ -14,6 +14,7 @@ import { provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
+import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
 for (const clientTokens of [true, false]) {
   for (const readLagMs of [0, 5_000]) {
@@ -318,6 +319,7 @@ Deno.test("a standby starts its consistency window when it becomes the leader", 
   inWorld({ readLagMs: 20_000, effectBoundMs: 10_000, clientTokens: false }, async (world) => {
     const { clock, cluster, cloud } = world;
     const standby = createOperator({
+      classes: NO_CLASS_CRD,
       cluster,
       provider: createSimulatedProvider(cloud, { clock }),
       recorder: { record: () => {} },

@@ -221,9 +221,9 @@ Deno.test("the ID is recorded within seconds even if the account is throttled", 
     world.cluster.create("default", "orders", {});
     await world.run(1_000);
     world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 240 }, 1);
-    operator.poller.requestPoll();
+    operator.shorthand!.poller.requestPoll();
     await world.run(2_000);
-    assert(operator.limiter.pauses > 0, "the account must be paused during the create");
+    assert(operator.shorthand!.limiter.pauses > 0, "the account must be paused during the create");
     await recorded(world, "orders", 15_000);
     await world.reaches("orders", "Ready", "True/Available", 300_000);
     world.assertSafe();
@@ -246,7 +246,7 @@ Deno.test("graceful shutdown records the ID even if the account is throttled", (
     world.cluster.create("default", "orders", {});
     await world.run(1_000);
     world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 240 }, 1);
-    process.operator.poller.requestPoll();
+    process.operator.shorthand!.poller.requestPoll();
     await world.run(1_000);
     await process.stop();
     await recorded(world, "orders", 0);

@@ -242,7 +242,7 @@ Deno.test("in a recreated namespace, the advice to adopt mentions the grant that
     world.kube.recreateNamespace("default");
     world.cluster.create("default", "orders");
     await world.reaches("orders", "Synced", "False/DatabaseExists");
-    assertStringIncludes(message(world, "orders"), "--allow-adoption");
+    assertStringIncludes(message(world, "orders"), "spec.adoption");
     world.cluster.edit("default", "orders", { ifExists: "Adopt" });
     await world.reaches("orders", "Synced", "False/Conflict");
   }));

@@ -207,9 +207,9 @@ Deno.test("a queued update is replaced when the spec changes again", () =>
     await provision(world);
     world.cluster.edit("default", "orders", { sizeGb: 30 });
     await world.run(300); // The read before the update is in flight.
-    operator.limiter.pause(20_000);
+    operator.shorthand!.limiter.pause(20_000);
     await world.run(1_000);
-    assertEquals(operator.limiter.depth, 1, "the change waits for the pause to end");
+    assertEquals(operator.shorthand!.limiter.depth, 1, "the change waits for the pause to end");
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
     await world.available("orders");

@@ -30,7 +30,7 @@ Deno.test("time to Ready is recorded once, and not again after a restart or repa
     assert(age > 15 && age < 25, `expected an age of about 20 s, got ${age} s`);
     await world.available("orders");
     const bucket = (le: number) =>
-      `externaldatabase_time_to_ready_seconds_bucket{le="${le}",database_class="(flags)"}`;
+      `externaldatabase_time_to_ready_seconds_bucket{le="${le}",database_class="simulated"}`;
     assertEquals([await first.sample(bucket(30)), await first.sample(bucket(60))], [0, 1]);
     assertEquals(await first.sample("externaldatabase_oldest_unready_seconds"), 0);
     first.process.crash();
@@ -72,19 +72,19 @@ Deno.test("metrics report provider calls, actors, polls and leadership", () =>
     await world.available("orders", "ledger");
     await world.run(301_000);
     assertEquals(await sample('externaldatabase_actors{state="Available",reason="Available"}'), 2);
-    const labels = 'provider="simulated",database_class="(flags)",verb="create"';
+    const labels = 'provider="simulated",database_class="simulated",verb="create"';
     assertEquals(await sample(`externaldatabase_cloud_calls_total{${labels},outcome="ok"}`), 2);
     assertEquals(await sample(`externaldatabase_cloud_call_duration_seconds_count{${labels}}`), 2);
-    const listed = await sample('externaldatabase_last_list_timestamp_seconds{database_class="(flags)"}');
+    const listed = await sample('externaldatabase_last_list_timestamp_seconds{database_class="simulated"}');
     const age = world.clock.now() / 1_000 - listed;
     assert(age >= 0 && age < 320, `the last list is ${age} s old`);
-    assertEquals(await sample('externaldatabase_list_period_seconds{database_class="(flags)"}'), 300);
+    assertEquals(await sample('externaldatabase_list_period_seconds{database_class="simulated"}'), 300);
     assertEquals(await sample('leader_election_master_status{name="externaldatabase"}'), 1);
     await world.run(700_000);
     assertEquals(await sample("externaldatabase_actors_asleep"), 2);
     metered.phase = "standby";
     assertEquals(await sample('leader_election_master_status{name="externaldatabase"}'), 0);
-    assertEquals(await sample('externaldatabase_last_list_timestamp_seconds{database_class="(flags)"}'), 0);
+    assertEquals(await sample('externaldatabase_last_list_timestamp_seconds{database_class="simulated"}'), 0);
   }));
 
 interface RecordedSpan {

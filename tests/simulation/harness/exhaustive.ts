@@ -137,7 +137,7 @@ export async function runGroup(n: number, sample: number): Promise<Batch> {
 function basePlan(actions: readonly TimedAction[], clientTokens: boolean, readLagMs: number): Plan {
   return {
     ...EMPTY_PLAN,
-    adoption: "flag",
+    adoption: "all",
     missingGraceMs: 5_000,
     cloud: {
       clientTokens,

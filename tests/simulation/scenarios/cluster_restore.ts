@@ -28,6 +28,7 @@ import {
   type Simulation,
   SPEC,
 } from "./support.ts";
+import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
 const OLD = "cluster-0";
 const NAMES = ["a", "b", "c"];
@@ -43,6 +44,7 @@ class OldCluster {
     const kube = new SimulatedKube(this.store, clock, new Rng(1, "old kube"));
     const cluster = kube.port("old");
     const operator = createOperator({
+      classes: NO_CLASS_CRD,
       cluster,
       clusterId: OLD,
       provider: createSimulatedProvider(sim.cloud, { clock, caller: OUTSIDER }),

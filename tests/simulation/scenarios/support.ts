@@ -36,7 +36,7 @@ export interface Setup {
 /** A fast cloud with no faults. */
 export const BASE: Plan = {
   ...EMPTY_PLAN,
-  adoption: "flag",
+  adoption: "all",
   missingGraceMs: 0,
   pollMs: MINUTE,
   cloud: {

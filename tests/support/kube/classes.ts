@@ -9,8 +9,9 @@ import { IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
 import { keyText, type ObjectKey } from "../../../src/api/schema.ts";
 import { type Clock, rfc3339 } from "../../../src/util/clock.ts";
 import { sleep } from "../../../src/util/wait.ts";
+import type { ClassesDeps } from "../../../src/controller/classes/registry.ts";
 import type { ClassesPort } from "../../../src/kube/class_port.ts";
-import type { KubeError, Source } from "../../../src/kube/port.ts";
+import { KubeError, type Source } from "../../../src/kube/port.ts";
 import type { StoredSecret } from "../../../src/kube/secrets_port.ts";
 
 import { FakeKube } from "./api.ts";
@@ -19,6 +20,22 @@ import { apply, withoutEmpty } from "./patch.ts";
 import { KubeStore } from "./store.ts";
 
 const LATENCY_MS = 5;
+
+function notInstalled(): never {
+  throw new KubeError("notFound", "The class CRD is not installed");
+}
+
+/** The classes of a cluster that lacks their CRD, so that only the shorthand class exists. */
+export const NO_CLASS_CRD: ClassesDeps = {
+  port: {
+    classes: { get: notInstalled, list: notInstalled, watch: notInstalled },
+    patch: notInstalled,
+    patchStatus: notInstalled,
+    secret: notInstalled,
+  },
+  createProvider: notInstalled,
+  ownNamespace: "operator",
+};
 
 /** The classes of one cluster. */
 export class FakeClasses implements ClassesPort {

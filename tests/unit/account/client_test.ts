@@ -43,6 +43,7 @@ function createClient(
   const provider = Object.fromEntries(verbs.map((v) => [v, call(v)])) as unknown as DatabaseProvider;
   const limiter = new RateLimiter({ clock, ...(concurrency === undefined ? {} : { concurrency }) });
   const client = new ProviderClient({
+    databaseClass: "simulated",
     provider: { ...provider, name: "test" },
     ...{ limiter, clock, metrics: noMetrics, callTimeoutMs: 30_000, fence },
   });
@@ -137,7 +138,7 @@ Deno.test("a stopping operator sends no new provider calls", () =>
     await world.available("orders");
     const ended = process.stop();
     await settle(); // Let the process handle the signal.
-    const { client } = process.operator.flagAccount;
+    const { client } = process.operator.shorthand!;
     await assertRejects(() => client.get("db-1", "poll", signal), NotSentError);
     await ended;
   }));
@@ -147,6 +148,7 @@ function listing(page: (n: number) => DatabasePage) {
   const count = { pages: 0 };
   const clock = new ManualClock();
   const client = new ProviderClient({
+    databaseClass: "simulated",
     provider: {
       name: "test",
       list: () => Promise.resolve(page(count.pages++)),

@@ -89,6 +89,7 @@ export class AccountFixture {
       delete: none,
     };
     const client = new ProviderClient({
+      databaseClass: "simulated",
       provider,
       limiter: new RateLimiter({ clock }),
       clock,

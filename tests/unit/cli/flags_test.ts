@@ -32,10 +32,9 @@ async function usage(line: string, env?: Record<string, string>, inPod?: boolean
 
 Deno.test("start has the documented defaults", async () => {
   assertEquals(await start(""), {
-    provider: "none",
+    shorthand: { provider: "none" },
     operatorNamespace: undefined,
     copyNamespace: undefined,
-    providerFlags: {},
     kubeconfig: undefined,
     context: undefined,
     namespaces: [],
@@ -53,7 +52,6 @@ Deno.test("start has the documented defaults", async () => {
     defaultShard: false,
     clusterId: undefined,
     missingGraceMs: 300_000,
-    allowAdoption: false,
     callTimeoutMs: 30_000,
     logFormat: "json",
     logLevel: "info",
@@ -69,7 +67,7 @@ Deno.test("Flags and environment variables are parsed, and flags take precedence
   assertEquals(options.namespaces, ["a", "b", "c"]);
   assertEquals(options.rate, 2.5);
   assertEquals(options.listen, { hostname: "::1", port: 0 });
-  assertEquals([options.provider, options.providerFlags], ["http", { "cloud-url": "http://c:1" }]);
+  assertEquals(options.shorthand, { provider: "http", url: "http://c:1", tokenFile: undefined });
   assertEquals([options.concurrency, options.logLevel], [8, "debug"]);
   assertEquals((await start("", { EDB_NAMESPACE: "x, y,x" })).namespaces, ["x", "y"]);
   assertEquals((await start("--listen :9090")).listen, { hostname: "0.0.0.0", port: 9090 });
@@ -92,7 +90,7 @@ Deno.test("A shard always uses leader election, and only a shard can be the defa
 });
 
 Deno.test("start uses classes only by default, also in a pod", async () => {
-  assertEquals((await start("", {}, true)).provider, "none");
+  assertEquals((await start("", {}, true)).shorthand.provider, "none");
 });
 
 const BAD: readonly [string, string][] = [
@@ -152,19 +150,19 @@ Deno.test("Conflicting or incomplete flags are rejected", async () => {
   for (
     const [flags, missing] of [
       ["--provider http", "--cloud-url"],
-      ["--provider postgres", "--postgres-url-file"],
-      ["--provider mysql", "--mysql-url-file"],
       ["--cloud-url http://x", "--provider http"],
       ["--provider simulated --cloud-token-file x", "--provider http"],
-      ["--postgres-url-file x", "--provider postgres"],
-      ["--aws-region x", "--provider aws-rds"],
       ["--lease-namespace x", "--leader-elect"],
       ["--tls-key-file x", "--tls-cert-file"],
     ] as const
   ) assertStringIncludes(await usage(`start ${flags}`), missing);
   assertEquals((await start("--lease-namespace x --leader-elect")).leaseNamespace, "x");
-  const { provider, providerFlags } = await start("--provider postgres --postgres-url-file /etc/servers");
-  assertEquals([provider, providerFlags], ["postgres", { "postgres-url-file": "/etc/servers" }]);
+});
+
+Deno.test("A provider that needs a class is rejected with the advice to create one", async () => {
+  for (const provider of ["postgres", "mysql", "aws-rds"]) {
+    assertStringIncludes(await usage(`start --provider ${provider}`), "ExternalDatabaseClass");
+  }
 });
 
 Deno.test("Credentials in an invalid value are not printed", async () => {

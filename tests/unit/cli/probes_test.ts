@@ -29,7 +29,7 @@ function stateWith(changes: Changes = {}): ProbeState {
         return "c-1";
       },
       identityError: changes.identityError,
-      identity: { error: changes.accountError },
+      shorthand: { identity: { error: changes.accountError } },
       reflector: {
         synced: changes.synced ?? true,
         reason: changes.reason,

@@ -120,11 +120,6 @@ Deno.test("An invalid configuration exits with 1 and one line that names the pro
       [`${start} --context other`, /"other".*"embedded"/],
       [`${http} --cloud-token-file /missing`, /--cloud-token-file.*missing/],
       [`${http} --cloud-token-file ${await fixture.file("hunter2 x", "token")}`, /--cloud-token-file/],
-      [`${start} --provider postgres --postgres-url-file /missing`, /--postgres-url-file/],
-      [
-        `${start} --provider aws-rds --aws-region us-east-1 --aws-credentials-file /missing`,
-        /--aws-credentials-file/,
-      ],
       [`${start} --tls-cert-file /missing --tls-key-file /missing`, /--tls-(cert|key)-file.*missing/],
       [`${start} --listen ${usedAddress}`, /127\.0\.0\.1.*--listen/],
       [`cloud --listen ${usedAddress}`, /127\.0\.0\.1.*--listen/],
@@ -141,7 +136,7 @@ Deno.test("An invalid configuration exits with 1 and one line that names the pro
   assertMatch(describeFailure(new ReferenceError("a bug")), /^\s+at /m);
 });
 
-Deno.test("Without --provider, start logs that it uses classes only and simulates nothing", async () => {
+Deno.test("Without --provider, start uses only stored classes and simulates nothing", async () => {
   await using fixture = await Fixture.open();
   await fixture.addClass("gold", {
     parameters: { url: fixture.cloudUrl },
@@ -150,7 +145,7 @@ Deno.test("Without --provider, start logs that it uses classes only and simulate
   const secret = { metadata: { name: "login" }, stringData: { token: "token" } };
   await fixture.api("POST", "/api/v1/namespaces/kube-system/secrets", secret);
   await using operator = await start(`--kubeconfig ${fixture.kubeconfig} --operator-namespace kube-system`);
-  assertEquals([operator.logged("ClassesOnly"), operator.logged("SimulatedProvider")], [true, false]);
+  assertEquals(operator.logged("SimulatedProvider"), false);
 
   await fixture.put("with-class", { spec: { className: "gold" } });
   await fixture.put("no-class");
@@ -223,6 +218,7 @@ Deno.test("If the Lease expires just before a create, the create is not sent and
     ...await startOptions("--call-timeout 5s"),
     config: await loadClusterConfig({ clock, kubeconfig: fixture.kubeconfig }),
     provider,
+    classes: { ownNamespace: "default", createProvider: () => provider },
     identity: "pod-a",
     lease: { namespace: "default", name: "operator" },
   };

@@ -9,8 +9,6 @@ const ROLE = "arn:aws:iam::123456789012:role/operator";
 const keyId = ({ headers }: Pick<StubRequest, "headers">) =>
   /Credential=([^/]+)\//.exec(headers.get("authorization") ?? "")?.[1];
 const envOf = (values: Record<string, string>) => (name: string) => values[name];
-const profile = (id: string) =>
-  `[other]\naws_access_key_id=no\n[default]\naws_access_key_id = ${id}\naws_secret_access_key = s\n`;
 
 const sts = (action: string, id: string, expires: string) =>
   ok(
@@ -55,24 +53,6 @@ function setUp(options: Parameters<typeof stubRds>[1]) {
   return { clock, requests, signingKey, unauthorized };
 }
 
-Deno.test("a credentials file is reread every minute and when AWS rejects its keys", async () => {
-  using file = tempFile(profile("ONE"));
-  const { clock, signingKey, unauthorized } = setUp({ credentialsFile: file.path, env: envOf(KEYS) });
-  assertEquals(await signingKey(), "ONE");
-  await Deno.writeTextFile(file.path, profile("TWO"));
-  assertEquals(await signingKey(), "ONE");
-  await unauthorized(awsError(403, "InvalidClientTokenId"));
-  assertEquals(await signingKey(), "TWO");
-  await Deno.writeTextFile(file.path, profile("THREE"));
-  await clock.advance(60_000);
-  assertEquals(await signingKey(), "THREE");
-  for (const invalid of ["", "[default]\naws_access_key_id=x"]) {
-    await Deno.writeTextFile(file.path, invalid);
-    await clock.advance(60_000);
-    assertStringIncludes(await unauthorized(), file.path);
-  }
-});
-
 Deno.test("each call uses the current keys of the class's Secret", async () => {
   let id = "";
   const { signingKey } = setUp({
@@ -98,10 +78,10 @@ Deno.test("a class with a broken Secret never falls back to the pod's identity",
   }
 });
 
-Deno.test("keys can come from the environment, and the error for no credentials names the flag", async () => {
+Deno.test("keys can come from the environment, and the error for no credentials names the field", async () => {
   const { requests, signingKey } = setUp({ env: envOf({ ...KEYS, AWS_SESSION_TOKEN: "token" }) });
   assertEquals([await signingKey(), requests[0]!.headers.get("x-amz-security-token")], ["AKIATEST", "token"]);
-  assertStringIncludes(await setUp({}).unauthorized(), "--aws-credentials-file");
+  assertStringIncludes(await setUp({}).unauthorized(), "credentialsSecretRef");
 });
 
 Deno.test("a web identity token is redacted from errors, and its keys are renewed before they expire", async () => {
@@ -171,8 +151,6 @@ Deno.test("every credential source works with the image's permissions", async ()
   });
   const url = `http://127.0.0.1:${server.addr.port}`;
   using token = tempFile("the-token");
-  using keys = tempFile(profile("FILE"));
-  using role = tempFile(JSON.stringify({ assumeRoleArn: ROLE }));
   // Credential sources, from lowest to highest precedence.
   const sources = {
     POD: {
@@ -180,23 +158,22 @@ Deno.test("every credential source works with the image's permissions", async ()
     },
     AssumeRoleWithWebIdentity: { env: { AWS_WEB_IDENTITY_TOKEN_FILE: token.path, AWS_ROLE_ARN: ROLE } },
     AKIATEST: { env: KEYS },
-    FILE: { "aws-credentials-file": keys.path },
-    AssumeRole: { "aws-parameters-file": role.path },
+    AssumeRole: { assumeRoleArn: ROLE },
   };
   using script = tempFile(`
-    import { createFlagProvider } from "${import.meta.resolve("../../../src/cli/flags/provider.ts")}";
+    import { createProvider } from "${import.meta.resolve("../../../src/providers/index.ts")}";
     import { systemClock as clock } from "${import.meta.resolve("../../../src/util/clock.ts")}";
-    for (const { env = {}, ...flags } of ${JSON.stringify(Object.values(sources))}) {
+    for (const { env = {}, ...extra } of ${JSON.stringify(Object.values(sources))}) {
       for (const [name, value] of Object.entries(env)) Deno.env.set(name, value);
-      const providerFlags = { "aws-endpoint-url": "${url}", ...flags };
-      const provider = await createFlagProvider({ provider: "aws-rds", providerFlags }, { clock });
+      const parameters = { endpointUrl: "${url}", ...extra };
+      const provider = createProvider({ provider: "aws-rds", parameters }, { clock });
       await provider.list({ signal: new AbortController().signal, tags: {} });
     }`);
   const flags = denoFlags([
     "--allow-net=127.0.0.1",
     "--allow-env=AWS_*,HOME",
     "--ignore-env",
-    `--allow-read=${token.path},${keys.path},${role.path}`,
+    `--allow-read=${token.path}`,
     `--config=${new URL("../../../deno.json", import.meta.url).pathname}`,
   ]);
   const { stderr } = await new Deno.Command(Deno.execPath(), {

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import { parseRdsParameters } from "../../../src/providers/aws-rds/parameters.ts";
+import { type RdsParameters, rdsParametersSchema } from "../../../src/providers/aws-rds/parameters.ts";
+import { parseParameters } from "../../../src/providers/definition.ts";
 import { createRdsProvider, type RdsProviderOptions } from "../../../src/providers/aws-rds/provider.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
@@ -109,5 +110,14 @@ export function upgradeTargets(version: string, target: string): string {
     `<DBEngineVersions><DBEngineVersion><EngineVersion>${version}</EngineVersion><ValidUpgradeTarget>
       <UpgradeTarget><EngineVersion>${target}</EngineVersion></UpgradeTarget>
     </ValidUpgradeTarget></DBEngineVersion></DBEngineVersions>`,
+  );
+}
+
+/** Parses values as the strings that a class would hold. Throws an error that names the invalid ones. */
+export function parseRdsParameters(values: Readonly<Record<string, unknown>>): RdsParameters {
+  const set = Object.entries(values).filter(([, value]) => value !== undefined);
+  return parseParameters(
+    rdsParametersSchema,
+    Object.fromEntries(set.map(([name, value]) => [name, `${value}`])),
   );
 }

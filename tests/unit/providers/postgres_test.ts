@@ -9,7 +9,7 @@ import { type DatabaseRecord, parseRecord, tagFragment } from "../../../src/prov
 import { type CatalogRow, toEntry } from "../../../src/providers/postgres/rows.ts";
 import { scramVerifier } from "../../../src/providers/postgres/scram.ts";
 import { POSTGRES_URL, Server } from "../../../src/providers/postgres/servers.ts";
-import { parseServers } from "../../../src/providers/sql/servers_file.ts";
+import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import * as rights from "../../../src/providers/postgres/rights.ts";
 import * as sql from "../../../src/providers/postgres/statements.ts";
 import { satisfies, versionOf } from "../../../src/providers/postgres/versions.ts";
@@ -361,19 +361,18 @@ Deno.test("a statement is not sent if it could outlast the call's timeout", () =
   assertEquals(assertThrows(() => call.send(), ProviderError).errorClass, "unknown");
 });
 
-Deno.test("an unusable server list fails as unauthorized and names the file", async () => {
+Deno.test("an unusable server list fails as unauthorized and names the Secret", async () => {
   const clock = new ManualClock();
   const call = { signal: new AbortController().signal };
-  const files: (() => Promise<string>)[] = [
+  const lists: (() => Promise<string>)[] = [
     () => Promise.resolve("postgres://op:hunter2@"),
-    () => Promise.reject(new Deno.errors.NotFound("No such file: readfile '/x/servers'")),
-    () => new Promise(() => {}),
+    () => Promise.reject(new Error("Secret a/b does not exist")),
   ];
-  for (const readFile of files) {
-    const provider = createPostgresProvider({ clock, urlFile: "/x/servers", readFile });
+  for (const readServers of lists) {
+    const provider = createPostgresProvider({ clock, readServers });
     const error = await clock.resolve(provider.info(call).catch((e) => e)) as ProviderError;
     assertEquals(error.errorClass, "unauthorized");
-    assert(error.message.includes("/x/servers") && !error.message.includes("hunter2"), error.message);
+    assert(error.message.includes("Secret") && !error.message.includes("hunter2"), error.message);
   }
 });
 

@@ -5,9 +5,8 @@ import { type DatabaseProvider, ProviderError } from "../../../src/providers/pro
 import { createProvider } from "../../../src/providers/index.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
-import { CALL, failure } from "../../support/provider_calls.ts";
+import { CALL } from "../../support/provider_calls.ts";
 import { mapFlags } from "../cli/support.ts";
-import { createFlagProvider } from "../../../src/cli/flags/provider.ts";
 
 const options = { clock: systemClock, random: seededRandom(1) };
 const { signal } = new AbortController();
@@ -79,14 +78,6 @@ Deno.test("an invalid server list in a postgres class fails without revealing th
   assertEquals(error.errorClass, "unauthorized");
   assert(!error.message.includes("hidden"), error.message);
   await provider.close?.();
-});
-
-Deno.test("each SQL provider reads the server list that its flag names", async () => {
-  for (const provider of ["postgres", "mysql"]) {
-    const providerFlags = { [`${provider}-url-file`]: `/missing/${provider}` };
-    const error = await failure((await createFlagProvider({ provider, providerFlags }, options)).info(CALL));
-    assertStringIncludes(error.message, `/missing/${provider}`);
-  }
 });
 
 Deno.test("a lazy provider loads on first use, and again after a failure or close", async () => {

@@ -7,7 +7,7 @@ import type { Call } from "../../../src/providers/sql/call.ts";
 import { listPage } from "../../../src/providers/sql/list.ts";
 import { checkChosenName, databaseName } from "../../../src/providers/sql/names.ts";
 import { ServerSet, SqlServer } from "../../../src/providers/sql/servers.ts";
-import { parseServers } from "../../../src/providers/sql/servers_file.ts";
+import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import { tlsOptions } from "../../../src/providers/sql/tls.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
@@ -35,8 +35,8 @@ function stubServers(versions: Record<string, string>, identities: Record<string
   }
   const set = new ServerSet({
     clock,
-    urlFile: "servers",
-    readFile: () => Promise.resolve(Object.keys(versions).map((host) => `postgres://op@${host}`).join("\n")),
+    readServers: () =>
+      Promise.resolve(Object.keys(versions).map((host) => `postgres://op@${host}`).join("\n")),
     format: POSTGRES_URL,
     timeoutMs: 10_000,
     open: (address, peers) => new Stub(address, peers),

@@ -3,10 +3,10 @@ import { MAX_LABEL_VALUES } from "../../../src/telemetry/instruments.ts";
 import { createMetrics } from "../../../src/telemetry/prometheus.ts";
 import type { AccountSample, OperatorSample } from "../../../src/telemetry/samples.ts";
 
-const FLAGS = { provider: "http", databaseClass: "" };
+const ACCOUNT_LABELS = { provider: "http", databaseClass: "http" };
 
 const account: AccountSample = {
-  databaseClass: "",
+  databaseClass: "http",
   provider: "http",
   queue: { urgent: 2, poll: 5 },
   running: 3,
@@ -58,16 +58,16 @@ Deno.test("exports recorded values under the expected metric names", async () =>
   });
   metrics.reconcile("success", 0.2, "observe");
   metrics.reconcile("error", 0.2, "create");
-  metrics.cloudCall(FLAGS, "create", "throttled", 0.1);
+  metrics.cloudCall(ACCOUNT_LABELS, "create", "throttled", 0.1);
   metrics.cloudCall({ provider: "aws-rds", databaseClass: "west" }, "create", "ok", 0.1);
-  metrics.queued("", "urgent", 2);
+  metrics.queued("http", "urgent", 2);
   metrics.kubeRequest("PATCH", "409", 0.01);
   metrics.cache(true);
   metrics.cache(false);
   metrics.watchRestart("expired");
   metrics.retry("retryable", "create");
   metrics.released("retain");
-  metrics.ready("", 45);
+  metrics.ready("http", 45);
   metrics.drift("found", "Updating");
   metrics.drift("repaired", "Updating");
   metrics.crash();
@@ -81,17 +81,17 @@ Deno.test("exports recorded values under the expected metric names", async () =>
     'workqueue_depth{name="externaldatabase"} 0',
     'rest_client_requests_total{code="409",method="PATCH"} 1',
     'rest_client_request_duration_seconds_count{method="PATCH"} 1',
-    'externaldatabase_cloud_calls_total{provider="http",database_class="(flags)",verb="create",outcome="throttled"} 1',
+    'externaldatabase_cloud_calls_total{provider="http",database_class="http",verb="create",outcome="throttled"} 1',
     'externaldatabase_cloud_calls_total{provider="aws-rds",database_class="west",verb="create",outcome="ok"} 1',
-    'externaldatabase_cloud_call_duration_seconds_count{provider="http",database_class="(flags)",verb="create"} 1',
-    'externaldatabase_cloud_queue_duration_seconds_sum{database_class="(flags)",lane="urgent"} 2',
+    'externaldatabase_cloud_call_duration_seconds_count{provider="http",database_class="http",verb="create"} 1',
+    'externaldatabase_cloud_queue_duration_seconds_sum{database_class="http",lane="urgent"} 2',
     "externaldatabase_cache_hits_total 1",
     "externaldatabase_cache_misses_total 1",
     'externaldatabase_watch_restarts_total{cause="expired"} 1',
     'externaldatabase_retries_total{effect="create",class="retryable"} 1',
     'externaldatabase_released_total{cause="retain"} 1',
-    'externaldatabase_time_to_ready_seconds_bucket{le="60",database_class="(flags)"} 1',
-    'externaldatabase_time_to_ready_seconds_bucket{le="30",database_class="(flags)"} 0',
+    'externaldatabase_time_to_ready_seconds_bucket{le="60",database_class="http"} 1',
+    'externaldatabase_time_to_ready_seconds_bucket{le="30",database_class="http"} 0',
     'externaldatabase_drift_found_total{reason="Updating"} 1',
     'externaldatabase_drift_repaired_total{reason="Updating"} 1',
     'externaldatabase_build_info{version="1.2.3"} 1',
@@ -120,17 +120,17 @@ Deno.test("collects gauges on every scrape and removes obsolete series", async (
     "externaldatabase_oldest_unready_seconds 77",
     'workqueue_depth{name="externaldatabase"} 14',
     'externaldatabase_cloud_queue_depth{database_class="west",lane="poll"} 5',
-    'externaldatabase_cloud_calls_in_flight{database_class="(flags)"} 3',
-    'externaldatabase_cloud_throttled{database_class="(flags)"} 1',
+    'externaldatabase_cloud_calls_in_flight{database_class="http"} 3',
+    'externaldatabase_cloud_throttled{database_class="http"} 1',
     'externaldatabase_cloud_throttled{database_class="west"} 0',
-    'externaldatabase_cloud_throttled_seconds_total{database_class="(flags)"} 90',
-    'externaldatabase_last_list_timestamp_seconds{database_class="(flags)"} 1700000000',
-    'externaldatabase_list_period_seconds{database_class="(flags)"} 300',
-    'externaldatabase_mass_absence{database_class="(flags)"} 4',
-    'externaldatabase_orphans{database_class="(flags)"} 2',
-    'externaldatabase_recoverable_databases{database_class="(flags)"} 3',
-    'externaldatabase_blocked_purges{database_class="(flags)"} 1',
-    'externaldatabase_retained_databases{database_class="(flags)"} 4',
+    'externaldatabase_cloud_throttled_seconds_total{database_class="http"} 90',
+    'externaldatabase_last_list_timestamp_seconds{database_class="http"} 1700000000',
+    'externaldatabase_list_period_seconds{database_class="http"} 300',
+    'externaldatabase_mass_absence{database_class="http"} 4',
+    'externaldatabase_orphans{database_class="http"} 2',
+    'externaldatabase_recoverable_databases{database_class="http"} 3',
+    'externaldatabase_blocked_purges{database_class="http"} 1',
+    'externaldatabase_retained_databases{database_class="http"} 4',
     "externaldatabase_resources_synced 1",
     "externaldatabase_kubernetes_contact_timestamp_seconds 1700000001",
     "externaldatabase_http_connections 9",
@@ -150,8 +150,8 @@ Deno.test("collects gauges on every scrape and removes obsolete series", async (
 Deno.test("limits label cardinality and tolerates non-finite values", async () => {
   const metrics = createMetrics();
   for (let i = 0; i < 1_000; i++) metrics.watchRestart(`cause-${i}`);
-  metrics.cloudCall(FLAGS, "get", "ok", NaN);
-  metrics.ready("", Infinity);
+  metrics.cloudCall(ACCOUNT_LABELS, "get", "ok", NaN);
+  metrics.ready("http", Infinity);
   const accounts = Array.from({ length: 200 }, (_, i) => ({ ...account, databaseClass: `class-${i}` }));
   metrics.attach(() => ({ ...readings, accounts: [...accounts, { ...account, orphans: NaN }] }));
   const text = await metrics.render();
@@ -163,7 +163,7 @@ Deno.test("limits label cardinality and tolerates non-finite values", async () =
 Deno.test("two registries in one process are independent", async () => {
   const [one, two] = [createMetrics(), createMetrics()];
   one.attach(() => readings);
-  assertStringIncludes(await one.render(), 'externaldatabase_orphans{database_class="(flags)"} 2\n');
+  assertStringIncludes(await one.render(), 'externaldatabase_orphans{database_class="http"} 2\n');
   assert(!(await two.render()).includes("externaldatabase_orphans{"));
 });
 

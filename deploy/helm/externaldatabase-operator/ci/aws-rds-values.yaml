@@ -1,6 +1,6 @@
-# Amazon RDS with an IAM role for the ServiceAccount.
-provider: aws-rds
+# For classes of Amazon RDS in one region, with an IAM role for the ServiceAccount.
+allowNet:
+  - rds.eu-west-1.amazonaws.com:443
+  - sts.eu-west-1.amazonaws.com:443
 awsRds:
-  region: eu-west-1
   roleArn: arn:aws:iam::111122223333:role/externaldatabase-operator
-  parameters: { instanceClass: db.t4g.micro, subnetGroup: databases }

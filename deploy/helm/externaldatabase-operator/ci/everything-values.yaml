@@ -5,12 +5,11 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: [registry]
 replicas: 3
-provider: aws-rds
-awsRds:
-  region: eu-west-1
-  podIdentity: true
-  credentialsSecret: { name: aws-keys, key: file }
-  parameters: { instanceClass: db.m7g.large, multiAz: "true" }
+provider: http
+http:
+  url: https://cloud.example
+  tokenSecret: { name: cloud-token, key: file }
+awsRds: { podIdentity: true }
 allowNet: ["db.cloud.example:443", "[2001:db8::1]:5432"]
 allowRead: [/etc/more]
 classSecrets: [class-a]
@@ -23,7 +22,6 @@ operator:
   callTimeout: 45s
   clusterId: production
   missingGracePeriod: 15m
-  allowAdoption: true
   logFormat: text
   logLevel: debug
 tls: { secretName: externaldatabase-operator-tls }

@@ -28,7 +28,7 @@ groups:
           summary: No shard serves class {{ $labels.database_class }}
           description: >-
             Its resources are not reconciled. Check that a running shard selects the class's labels, and that the class does not
-            report Conflict. The class (flags) stands for the default shard.
+            report Conflict. The class (default) stands for the default shard.
       - alert: ExternalDatabaseKubernetesUnreachable
         expr: >-
           time() - externaldatabase_kubernetes_contact_timestamp_seconds > 300

@@ -68,19 +68,9 @@ matchConditions:
 {{- $hosts := list "kubernetes.default.svc:443" "0.0.0.0:8080" -}}
 {{- if eq .Values.provider "http" -}}
 {{- $hosts = append $hosts (include "edb.hostOf" .Values.http.url) -}}
-{{- else if has .Values.provider (list "postgres" "mysql") -}}
-{{- $hosts = concat $hosts (get .Values .Values.provider).hosts -}}
-{{- else if eq .Values.provider "aws-rds" -}}
-{{- if .Values.awsRds.endpointUrl -}}
-{{- $hosts = append $hosts (include "edb.hostOf" .Values.awsRds.endpointUrl) -}}
-{{- else -}}
-{{- $domain := ternary "amazonaws.com.cn" "amazonaws.com" (hasPrefix "cn-" .Values.awsRds.region) -}}
-{{- $hosts = append $hosts (printf "rds.%s.%s:443" .Values.awsRds.region $domain) -}}
-{{- $hosts = append $hosts (printf "sts.%s.%s:443" .Values.awsRds.region $domain) -}}
 {{- end -}}
 {{- if .Values.awsRds.podIdentity -}}
 {{- $hosts = concat $hosts (list "[fd00:ec2::23]:80" "169.254.170.23:80") -}}
-{{- end -}}
 {{- end -}}
 {{- concat $hosts .Values.allowNet | uniq | join "," -}}
 {{- end -}}
@@ -89,15 +79,6 @@ matchConditions:
 {{- define "edb.check" -}}
 {{- if and (eq .Values.provider "http") (not .Values.http.url) -}}
 {{- fail "The http provider needs a base URL. Set http.url." -}}
-{{- end -}}
-{{- if and (has .Values.provider (list "postgres" "mysql")) (not (get .Values .Values.provider).serversSecret.name) -}}
-{{- fail (printf "The %[1]s provider needs a Secret with one %[1]s:// URL per line. Set %[1]s.serversSecret.name." .Values.provider) -}}
-{{- end -}}
-{{- if and (has .Values.provider (list "postgres" "mysql")) (not (get .Values .Values.provider).hosts) -}}
-{{- fail (printf "The operator can connect only to listed hosts. Set %s.hosts to the host:port of each server." .Values.provider) -}}
-{{- end -}}
-{{- if and (eq .Values.provider "aws-rds") (not .Values.awsRds.region) -}}
-{{- fail "The aws-rds provider needs a region. Set awsRds.region." -}}
 {{- end -}}
 {{- if and (eq .Values.provider "simulated") (gt (int .Values.replicas) 1) -}}
 {{- fail "Replicas cannot share the in-memory simulated provider. Set replicas to 1." -}}
@@ -133,7 +114,7 @@ matchConditions:
 {{- fail "Two shards have the same name or classSelector. Give each shard its own." -}}
 {{- end -}}
 {{- if ne (int $defaults) 1 -}}
-{{- fail "One shard must serve the resources that have no class. Set default: true on exactly one of the shards." -}}
+{{- fail "One shard must serve the resources whose class does not exist. Set default: true on exactly one of the shards." -}}
 {{- end -}}
 {{- end -}}
 {{- if and .Values.awsRds.roleArn (not .Values.serviceAccount.create) -}}

@@ -1,11 +1,8 @@
 {{- include "edb.check" . }}
 {{- $fullname := include "edb.fullname" . }}
 {{- $read := concat (list "/app/dist" "/home/nonroot" "/var/run/secrets/kubernetes.io/serviceaccount" "/var/run/secrets/eks.amazonaws.com/serviceaccount" "/var/run/secrets/pods.eks.amazonaws.com/serviceaccount" "/etc/externaldatabase") .Values.allowRead }}
-{{- /* The provider's credentials: the file name in /etc/externaldatabase, and the Secret to mount there. */}}
-{{- $file := dict "http" "token" "postgres" "servers" "mysql" "servers" "aws-rds" "credentials" | dig .Values.provider "" }}
-{{- $secret := dict "http" .Values.http.tokenSecret "postgres" .Values.postgres.serversSecret "mysql" .Values.mysql.serversSecret "aws-rds" .Values.awsRds.credentialsSecret | dig .Values.provider (dict "name" "") }}
+{{- $token := and (eq .Values.provider "http") .Values.http.tokenSecret.name }}
 {{- $tls := .Values.tls.secretName }}
-{{- $parameters := and (eq .Values.provider "aws-rds") .Values.awsRds.parameters }}
 {{- /* One Deployment per shard. Without shards, a single empty entry renders the only Deployment. */}}
 {{- range $shard := .Values.shards | default (list dict) }}
 {{- with $ }}
@@ -39,9 +36,6 @@ spec:
         {{- end }}
         {{- if $tls }}
         prometheus.io/scheme: https
-        {{- end }}
-        {{- if $parameters }}
-        checksum/parameters: {{ .Values.awsRds.parameters | toJson | sha256sum }}
         {{- end }}
     spec:
       serviceAccountName: {{ include "edb.serviceAccountName" . }}
@@ -138,27 +132,9 @@ spec:
             {{- if eq .Values.provider "http" }}
             - name: EDB_CLOUD_URL
               value: {{ .Values.http.url | quote }}
-            {{- if $secret.name }}
+            {{- if $token }}
             - name: EDB_CLOUD_TOKEN_FILE
               value: /etc/externaldatabase/token
-            {{- end }}
-            {{- else if has .Values.provider (list "postgres" "mysql") }}
-            - name: EDB_{{ upper .Values.provider }}_URL_FILE
-              value: /etc/externaldatabase/servers
-            {{- else if eq .Values.provider "aws-rds" }}
-            - name: EDB_AWS_REGION
-              value: {{ .Values.awsRds.region }}
-            {{- with .Values.awsRds.endpointUrl }}
-            - name: EDB_AWS_ENDPOINT_URL
-              value: {{ . | quote }}
-            {{- end }}
-            {{- if $secret.name }}
-            - name: EDB_AWS_CREDENTIALS_FILE
-              value: /etc/externaldatabase/credentials
-            {{- end }}
-            {{- if $parameters }}
-            - name: EDB_AWS_PARAMETERS_FILE
-              value: /etc/externaldatabase/parameters.json
             {{- end }}
             {{- end }}
             {{- if .Values.httpAuth.enabled }}
@@ -215,9 +191,9 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          {{- if or $secret.name $parameters $tls .Values.extraVolumeMounts }}
+          {{- if or $token $tls .Values.extraVolumeMounts }}
           volumeMounts:
-            {{- if or $secret.name $parameters }}
+            {{- if $token }}
             - name: provider
               mountPath: /etc/externaldatabase
               readOnly: true
@@ -231,21 +207,15 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           {{- end }}
-      {{- if or $secret.name $parameters $tls .Values.extraVolumes }}
+      {{- if or $token $tls .Values.extraVolumes }}
       volumes:
-        {{- if or $secret.name $parameters }}
+        {{- with $token }}
         - name: provider
           projected:
             sources:
-              {{- if $secret.name }}
               - secret:
-                  name: {{ $secret.name }}
-                  items: [{ key: {{ $secret.key | quote }}, path: {{ $file }} }]
-              {{- end }}
-              {{- if $parameters }}
-              - configMap:
-                  name: {{ $fullname }}-aws
-              {{- end }}
+                  name: {{ . }}
+                  items: [{ key: {{ $.Values.http.tokenSecret.key | quote }}, path: token }]
         {{- end }}
         {{- with $tls }}
         - name: http-certificate
@@ -257,16 +227,4 @@ spec:
         {{- end }}
       {{- end }}
 {{- end }}
-{{- end }}
-{{- if $parameters }}
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ $fullname }}-aws
-  namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "edb.labels" . | nindent 4 }}
-data:
-  parameters.json: {{ .Values.awsRds.parameters | toJson | quote }}
 {{- end }}

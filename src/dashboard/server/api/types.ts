@@ -59,7 +59,7 @@ export interface TransitionFlow {
 
 /** The health, servers and API usage of one provider account, as of its last check. */
 export interface AccountSummary {
-  /** The class name, or `""` for the provider account that `--provider` configures. */
+  /** The class name. */
   readonly class: string;
   readonly isDefault: boolean;
   readonly provider: string;

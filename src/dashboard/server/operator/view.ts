@@ -7,8 +7,7 @@ import type { Clock } from "../../../util/clock.ts";
 import type { History } from "../../../actor/history/history.ts";
 import type { Operator } from "../../../controller/manager.ts";
 import type { ProviderAccount } from "../../../account/account.ts";
-import { classConditions, type ClassState } from "../../../controller/classes/status.ts";
-import { NO_PROVIDER } from "../../../providers/none.ts";
+import { classConditions } from "../../../controller/classes/status.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { Phase } from "../../../controller/leader_runner.ts";
 import type { AccountSummary, DatabaseDetail } from "../api/types.ts";
@@ -71,7 +70,7 @@ function phaseOf(phase: Phase, operator: Operator): OperatorSummary["phase"] {
   return operator.reflector.synced ? "leading" : "starting";
 }
 
-/** Returns undefined for an account that has neither a class nor a provider. */
+/** Returns undefined if the class does not exist. */
 function accountOf(
   providerAccount: ProviderAccount,
   { classes }: Operator,
@@ -79,9 +78,8 @@ function accountOf(
   clock: Clock,
 ): AccountSummary | undefined {
   const { limiter: scheduler, client: gateway, identity: account, poller: observer, name } = providerAccount;
-  const object = classes.get(name);
-  if (object === undefined && gateway.name === NO_PROVIDER) return undefined;
-  const state = object === undefined ? stateWithoutClass(providerAccount) : classes.stateOf(name);
+  if (!classes.has(name)) return undefined;
+  const state = classes.stateOf(name);
   const unmet = classConditions(state).filter(({ status }) => status !== "True");
   const problem = unmet.find(({ type }) => type === "Accepted" || type === "Ready");
   const tally = history.tally(name);
@@ -89,7 +87,7 @@ function accountOf(
   return {
     class: name,
     isDefault: name === classes.defaultClass,
-    provider: String(object?.spec?.provider ?? gateway.name),
+    provider: String(classes.get(name)?.spec?.provider ?? gateway.name),
     problem: problem && { reason: problem.reason, message: maskUrls(problem.message) },
     warnings: unmet.filter(({ type }) => type !== "Accepted" && type !== "Ready").map((c) => c.message),
     servers: (state.servers ?? []).map(({ address, version, reachable, databases, problem, closed }) => (
@@ -107,19 +105,5 @@ function accountOf(
     lastListAt: observer.listedAt === Number.NEGATIVE_INFINITY
       ? undefined
       : wallTime(observer.listedAt, clock),
-  };
-}
-
-function stateWithoutClass({ identity: { info, failure }, servers }: ProviderAccount): ClassState {
-  return {
-    specError: undefined,
-    isDefault: false,
-    newerDefault: undefined,
-    credentials: undefined,
-    account: info && { name: info.account },
-    servers,
-    insecureServers: info?.insecureServers,
-    warnings: info?.warnings,
-    error: failure,
   };
 }

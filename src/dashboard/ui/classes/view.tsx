@@ -11,9 +11,6 @@ import { displayText } from "../text/safe.ts";
 import { Countdown } from "../timestamps.tsx";
 import { ApiUsage, throttling } from "./api_usage.tsx";
 
-/** The name shown for the account that `--provider` configures. */
-export const NO_CLASS = "No class (--provider)";
-
 /** The view at `/classes`. Failing classes come first. */
 export function ClassesView(): JSX.Element {
   const accounts = summary.value?.accounts
@@ -34,7 +31,7 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
   return (
     <article class="panel class">
       <header>
-        <h2>{displayText(name) || NO_CLASS}</h2>
+        <h2>{displayText(name)}</h2>
         <span class={`flag ${problem ? "danger" : "success"}`}>
           {displayText(problem?.reason ?? "Ready")}
         </span>

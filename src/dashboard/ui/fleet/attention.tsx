@@ -3,7 +3,6 @@ import type { JSX } from "preact";
 import type { FleetRow, FleetSummary, OrphanRow } from "../../server/api/types.ts";
 import { rowCondition } from "../../server/fleet.ts";
 import { throttling } from "../classes/api_usage.tsx";
-import { NO_CLASS } from "../classes/view.tsx";
 import { conditionHealth, HEALTH, type Health, isProblem } from "../health.ts";
 import { Icon } from "../icons.tsx";
 import { Link } from "../link.tsx";
@@ -84,7 +83,7 @@ function Group({ problems }: { readonly problems: readonly Problem[] }): JSX.Ele
 function* problemsOf({ rows, orphans, summary }: AttentionProps): Iterable<Problem> {
   const level = HEALTH.warning;
   for (const account of summary.accounts) {
-    const about = { level, subject: account.class || NO_CLASS, href: "/classes" };
+    const about = { level, subject: account.class, href: "/classes" };
     if (account.problem) yield { ...about, ...account.problem, level: CLASS_DOWN };
     const message = throttling(account);
     if (message) yield { ...about, reason: "Throttled", message };

@@ -150,11 +150,11 @@ function mustBeCleanedUp(
 /** Lists the ways in which the operator's caches lag behind the cluster and the cloud. */
 function cacheProblems(world: PlannedWorld): string[] {
   if (world.working === undefined) return ["no process is reconciling"];
-  const { clock, operator: { reflector, poller, supervisor, secretInformer } } = world.working;
+  const { clock, operator: { reflector, shorthand, supervisor, secretInformer } } = world.working;
   const all = world.store.all();
   // The operator's view of the cloud is current only if it has listed the databases since fault injection
   // ended. If the cloud throttled the operator earlier, that list can be minutes late.
-  if (clock.monotonic() - poller.listedAt > world.time - world.plan.chaosMs) {
+  if (clock.monotonic() - shorthand!.poller.listedAt > world.time - world.plan.chaosMs) {
     return ["no poll has completed since the faults ended"];
   }
   const old = all.filter((o) =>

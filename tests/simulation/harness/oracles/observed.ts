@@ -16,7 +16,7 @@ export interface Observed {
   readonly store: KubeStore;
   readonly kube: FakeKube;
   readonly crd: CrdState;
-  /** The cloud of the default account. */
+  /** The cloud of the shorthand class. */
   readonly cloud: SimulatedCloud;
   /** All clouds. Database IDs are unique across them. */
   readonly clouds: readonly SimulatedCloud[];

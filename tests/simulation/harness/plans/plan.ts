@@ -178,10 +178,10 @@ export interface Plan {
   /** Enables leader election. Defaults to true with two replicas. */
   readonly lease?: boolean;
   /**
-   * Which databases may be adopted: none, all (`--allow-adoption`), or those that the default class lists.
+   * Which databases may be adopted: none, all, or those that the default class lists.
    * @default "none"
    */
-  readonly adoption?: "none" | "flag" | "class";
+  readonly adoption?: "none" | "all" | "class";
   /** Whether the provider can copy databases with Jobs. */
   readonly copies?: boolean;
   readonly missingGraceMs?: number;

@@ -11,7 +11,7 @@ import { type Action, keyOf, type Plan, type TimedAction } from "./plan.ts";
 /** Chooses how the plan authorizes adoption. In 40% of plans, also adds the actions of a hostile tenant. */
 export function drawTenants(plan: Plan, names: readonly string[]): Plan {
   const rng = new Rng(plan.seed, "tenants");
-  const adoption = rng.pick(["none", "flag", "class"] as const);
+  const adoption = rng.pick(["none", "all", "class"] as const);
   const missingGraceMs = rng.pick([0, 20_000, 300_000]);
   const actions = plan.actions.map((action): TimedAction =>
     action.do === "create" && rng.chance(0.6)

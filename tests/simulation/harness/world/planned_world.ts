@@ -13,7 +13,7 @@ import { END_OF_RUN, World, type WorldParts } from "../../../support/world.ts";
 import { ACCOUNT } from "../oracles/observed.ts";
 import type { Action, Plan, TimedAction } from "../plans/plan.ts";
 import { Rng } from "../random.ts";
-import type { ProcessObserver, SimulatedProcess } from "./process.ts";
+import type { ProcessDeps, ProcessObserver, SimulatedProcess } from "./process.ts";
 
 export interface WorldObserver extends ProcessObserver, Pick<WorldParts, "fail" | "coverage"> {
   /** Adds a line to the trace. */
@@ -25,7 +25,7 @@ export interface WorldObserver extends ProcessObserver, Pick<WorldParts, "fail" 
 }
 
 export interface WorldOptions {
-  readonly deps?: Partial<OperatorDeps> | undefined;
+  readonly deps?: ProcessDeps | undefined;
   /** Replaces `createOperator`, so that a test can plant a bug. */
   readonly makeOperator?: ((deps: OperatorDeps) => Operator) | undefined;
   /** Wraps the provider, so that a test can inject faults. */
@@ -112,7 +112,7 @@ export class PlannedWorld extends World {
   }
 
   override isGranted(namespace: string, id: string): boolean {
-    return this.plan.adoption === "flag" ||
+    return this.plan.adoption === "all" ||
       this.#grants.some((grant) => grant.namespace === namespace && grant.providerIds.includes(id));
   }
 
@@ -147,7 +147,7 @@ export class PlannedWorld extends World {
           secrets: this.kube.secretsPort(name),
           jobs: this.copying?.jobs,
           random: rng,
-          allowAdoption: this.plan.adoption === "flag",
+          allowAdoption: this.plan.adoption === "all",
           missingGraceMs: this.plan.missingGraceMs,
           pollIntervalMs: this.plan.pollMs,
           cacheTtlMs: this.plan.pollMs,

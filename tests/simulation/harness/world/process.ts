@@ -15,6 +15,7 @@ import type { SimulatedCloud } from "../../../../src/providers/simulated/cloud.t
 import { createSimulatedProvider } from "../../../../src/providers/simulated/provider.ts";
 import type { Logger } from "../../../../src/telemetry/log.ts";
 import { noMetrics } from "../../../../src/telemetry/metrics.ts";
+import { NO_CLASS_CRD } from "../../../support/kube/classes.ts";
 import type { SimulatedLease } from "../../../support/kube/lease.ts";
 import type { ManualClock } from "../../../support/manual_clock.ts";
 import type { CrashPoint } from "../plans/plan.ts";
@@ -44,6 +45,12 @@ export interface ProcessObserver {
   exited?(process: SimulatedProcess, why: string): void;
 }
 
+/** Replaces the defaults of a process. Set `provider` to `undefined` to run without the shorthand class. */
+export interface ProcessDeps extends Partial<OperatorDeps> {
+  /** Makes the shorthand class act like a stored class that grants every database and snapshot to everyone. */
+  readonly allowAdoption?: boolean | undefined;
+}
+
 export interface ProcessOptions {
   /** The name under which the cluster records the process's writes. */
   readonly name: string;
@@ -56,7 +63,7 @@ export interface ProcessOptions {
   /** Set it to 0 to share monotonic time with the world. By default, that time starts with the process. */
   readonly clockOrigin?: number;
   readonly skewMs?: number | undefined;
-  readonly deps: Partial<OperatorDeps> & Pick<OperatorDeps, "cluster" | "random">;
+  readonly deps: ProcessDeps & Pick<OperatorDeps, "cluster" | "random">;
   /** Replaces `createOperator`, so that a test can plant a bug. */
   readonly makeOperator?: ((deps: OperatorDeps) => Operator) | undefined;
   /** Wraps the provider, so that a test can inject faults. */
@@ -69,6 +76,22 @@ const CALL_TIMEOUT_MS = 30_000;
 
 function never<T>(): Promise<T> {
   return new Promise(() => {});
+}
+
+/** Adds grants to the shorthand class. A stored class would lag behind the databases that a test inserts. */
+function grantEverything({ classes, shorthand }: Operator, cloud: SimulatedCloud): void {
+  const viewOf = classes.view.bind(classes);
+  classes.view = (object) => {
+    const view = viewOf(object);
+    return view.name !== shorthand?.name ? view : {
+      ...view,
+      get adoption() {
+        const { metadata: { namespace }, spec } = object;
+        const ids = [...cloud.databases().map(({ id }) => id), ...cloud.snapshots().map(({ name }) => name)];
+        return [{ namespace, providerIds: [...ids, spec?.providerId ?? ""] }];
+      },
+    };
+  };
 }
 
 export class SimulatedProcess {
@@ -128,8 +151,10 @@ export class SimulatedProcess {
         cluster: this.view.cluster(deps.cluster, gate),
         secrets: deps.secrets && gatedSecrets(deps.secrets, gate),
         jobs: deps.jobs && gatedJobs(deps.jobs, gate),
-        provider: gatedProvider(wrapProvider(provider), gate),
-        classes: classes && gatedClasses(classes, gate),
+        provider: "provider" in deps && !deps.provider
+          ? undefined
+          : gatedProvider(wrapProvider(provider), gate),
+        classes: classes ? gatedClasses(classes, gate) : NO_CLASS_CRD,
       });
     this.#runner = new LeaderRunner({
       operator: make,
@@ -139,6 +164,9 @@ export class SimulatedProcess {
       callTimeoutMs: CALL_TIMEOUT_MS,
     });
     this.operator = this.#runner.operator;
+    if (deps.allowAdoption) {
+      grantEverything(this.operator, options.cloud);
+    }
   }
 
   get alive(): boolean {

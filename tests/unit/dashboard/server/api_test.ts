@@ -95,7 +95,7 @@ Deno.test("reports drift in the detail, the row and the summary", () =>
     assertEquals(summary.states, { Available: 2, Drifted: 1 });
     assertEquals(Object.values(summary.configurations as Record<string, number>).reduce((a, b) => a + b), 3);
     const [account] = summary.accounts;
-    assertEquals([account.class, account.provider, account.concurrency], ["", "simulated", 64]);
+    assertEquals([account.class, account.provider, account.concurrency], ["simulated", "simulated", 64]);
     assert(summary.flow.some((f: { from: string; to: string }) => f.to.startsWith("Drifted")));
   }));
 
@@ -108,7 +108,7 @@ Deno.test("filters rows by reason, class and text", () =>
       (await get(`/api/databases?${query}`)).items.map((r: { name: string }) => r.name);
     assertEquals(await names("reason=DriftReported"), ["db-002"]);
     assertEquals(await names("reason=Available&limit=1"), ["db-000"]);
-    assertEquals(await names("class="), ["db-000", "db-001", "db-002"]);
+    assertEquals(await names("class=simulated"), ["db-000", "db-001", "db-002"]);
     assertEquals(await names("class=gold"), []);
     assertEquals(await names("q=DB-00&state=Drifted"), ["db-002"]);
     assertEquals(await names(`q=${databaseOf(world, "db-001").id}`), ["db-001"]);
@@ -215,7 +215,7 @@ Deno.test("lists recoverable and retained databases", () =>
     await world.available("locked", "kept", "live");
     await world.delete("locked");
     await world.delete("kept");
-    const view = { ...viewOf(() => []), kept: () => keptRows(operator.flagAccount) };
+    const view = { ...viewOf(() => []), kept: () => keptRows(operator.shorthand!) };
     await withOperatorServer({ view }, async (url) => {
       const names = async (path: string) =>
         (await (await fetch(`${url}/api/${path}`)).json()).items.map((row: { name: string }) => row.name);

@@ -12,7 +12,7 @@ import {
   type ResourceOverrides,
   terminatingResource,
 } from "../../../support/builders.ts";
-import { classNameOf, notAllowed } from "../../../../src/statechart/model/class.ts";
+import { classNameOf, notAllowed, UNRESOLVED_CLASS } from "../../../../src/statechart/model/class.ts";
 import { policiesOf } from "../../../../src/statechart/model/policies.ts";
 import { initialTransition } from "xstate";
 import { databaseMachine } from "../../../../src/statechart/machine.ts";
@@ -30,12 +30,6 @@ for (
     ["a new resource uses spec.className", withoutFinalizer({ spec: { className: "silver" } }), "silver"],
     ["an empty className means unset", withoutFinalizer({ spec: { className: "" } }), "default"],
     ["a new resource ignores a copied class annotation", withoutFinalizer({ meta: pinned }), "default"],
-    ["a resource that started without a class uses the account configured by flags", buildResource(), ""],
-    [
-      "setting spec.className after provisioning starts has no effect",
-      buildResource({ spec: { className: "silver" } }),
-      "",
-    ],
     [
       "the pinned class overrides the spec",
       buildResource({ meta: pinned, spec: { className: "silver" } }),
@@ -47,11 +41,6 @@ for (
       "iron",
     ],
     [
-      "a database recorded without a class uses the account configured by flags",
-      buildResource({ meta: pinned, status: availableStatus() }),
-      "",
-    ],
-    [
       "the pinned class survives removal of the finalizer",
       withoutFinalizer({ meta: pinned, status: withReason("Creating") }),
       "gold",
@@ -60,11 +49,6 @@ for (
       "stripping the finalizer and pin does not bypass the default",
       withoutFinalizer({ status: withReason("Creating") }),
       "default",
-    ],
-    [
-      "a recorded incarnation keeps the flags account",
-      withoutFinalizer({ status: { ...withReason("Creating"), incarnation: 1 } }),
-      "",
     ],
     [
       "a resource that was created paused uses the default class",
@@ -78,7 +62,7 @@ for (
     ],
   ] as const
 ) {
-  Deno.test(what, () => assertEquals(classNameOf(object, "default"), name));
+  Deno.test(what, () => assertEquals(classNameOf(object) ?? "default", name));
 }
 
 Deno.test("a blocked resource is still new unless provisioning started", () => {
@@ -115,7 +99,7 @@ Deno.test("provisioning does not start if the class is missing, still loading or
   assertEquals(initialState(gold, { allowed: { engines: ["mysql"] } }), "NotAllowed");
   const status = withReason("Paused");
   for (const object of [withoutFinalizer(), withoutFinalizer({ status })]) {
-    assertEquals(initialState(object, { name: "", loading: true }), "ClassMissing");
+    assertEquals(initialState(object, { name: UNRESOLVED_CLASS, loading: true }), "ClassMissing");
   }
   const paused = withoutFinalizer({ spec: { className: "gold", paused: true }, status });
   assertEquals(initialState(paused), "Paused");
@@ -155,7 +139,6 @@ Deno.test("a class allows only the extensions that it lists", () => {
   const allows = (allowed: ClassView["allowed"]) => !notAllowed(object, { class: { name: "gold", allowed } });
   assertEquals([undefined, {}, { extensions: ["citext"] }].map(allows), [false, false, false]);
   assertEquals(allows({ extensions: ["hstore", "citext"] }), true);
-  assertEquals(notAllowed(object, { class: { name: "" } }), undefined);
 });
 
 Deno.test("default policies apply to unset fields, except for adopted databases", () => {

@@ -1,6 +1,5 @@
 /**
- * Parses the server list, which has one connection URL per line. Using a file keeps passwords off the command
- * line.
+ * Parses the server list, which has one connection URL per line.
  *
  * @module
  */
@@ -29,7 +28,7 @@ export interface ServerAddress {
   readonly sslmode: SslMode;
   /** Path of a CA bundle that replaces the system's. */
   readonly caFile: string | undefined;
-  /** The certificates in `caFile`, or else in the class's Secret. Set by {@linkcode readServersFile}. */
+  /** The certificates in `caFile`, or else in the class's Secret. Set by {@linkcode readServerList}. */
   readonly caCert?: string | undefined;
   /** Time limit for connecting. If it is infinite, only the call's timeout applies. */
   readonly connectMs: number;
@@ -56,75 +55,72 @@ const PARAMETERS = [
   "cordoned",
 ];
 const CONNECT_SECONDS = 10;
+const LIST = "the server list in the class's Secret";
 /** The form of a server's identity. */
 export const IDENTITY = /^\d{15,20}$/;
 
 /** Where the server list comes from. */
-export interface ServersFileOptions {
+export interface ServerListOptions {
   readonly clock: Clock;
-  /** Path of a file with one connection URL per line. */
-  readonly urlFile: string;
-  /** Reads `urlFile`. @default Deno.readTextFile */
-  readonly readFile?: ((path: string) => Promise<string>) | undefined;
+  /** Returns the current list. It is called for every provider call, so it must be cheap. */
+  readonly readServers: () => Promise<string>;
   /** Returns the CA bundle for URLs without `sslrootcert`. */
   readonly readCa?: (() => Promise<string | undefined>) | undefined;
 }
 
-/** Reads the server list and its CA bundles. Errors name the file but never include its content. */
-export async function readServersFile(
-  options: ServersFileOptions,
+/** Reads the server list and its CA bundles. Errors never include their content. */
+export async function readServerList(
+  options: ServerListOptions,
   format: UrlFormat,
 ): Promise<ServerAddress[]> {
-  const list = `the server list in ${options.urlFile}`;
-  const addresses = parseServers(await readConfigFile(options.urlFile, list, options), format, list);
-  return await Promise.all(addresses.map((address) => withCa(address, options, list)));
+  const addresses = parseServers(await options.readServers(), format);
+  return await Promise.all(addresses.map((address) => withCa(address, options)));
 }
 
 async function withCa(
   address: ServerAddress,
-  { clock, readCa }: ServersFileOptions,
-  list: string,
+  { clock, readCa }: ServerListOptions,
 ): Promise<ServerAddress> {
   const { caFile, line, sslmode, clientSslmode = sslmode } = address;
   if (caFile === "system" || (sslmode === "disable" && clientSslmode === "disable")) return address;
   const pem = caFile === undefined
     ? await readCa?.()
-    : await readConfigFile(caFile, `the sslrootcert file on line ${line} of ${list}`, { clock });
+    : await readConfigFile(caFile, `the sslrootcert file on line ${line} of ${LIST}`, { clock });
   if (pem !== undefined) return { ...address, caCert: certificatesOf(pem) };
   // verify-ca skips the host name check, so trusting the public CAs would accept anyone's certificate.
-  if (sslmode === "verify-ca") throw invalidLine(line, list, "verify-ca requires ca.crt or sslrootcert");
+  if (sslmode === "verify-ca") throw invalidLine(line, "verify-ca requires ca.crt or sslrootcert");
   return address;
 }
 
 /** Parses a server list. Errors give the line number but not the line, which contains a password. */
-export function parseServers(text: string, format: UrlFormat, list = "the server list"): ServerAddress[] {
+export function parseServers(text: string, format: UrlFormat): ServerAddress[] {
   const servers: ServerAddress[] = [];
   for (const [index, raw] of text.split("\n").entries()) {
     const line = raw.trim();
     if (line === "" || line.startsWith("#")) continue;
-    servers.push(parseLine(line, index + 1, format, list));
+    servers.push(parseLine(line, index + 1, format));
   }
   if (servers.length === 0) {
-    throw new Error(`${list} has no servers. Add one ${format.schemes[0]}:// URL per line`);
+    throw new Error(`${LIST} has no servers. Add one ${format.schemes[0]}:// URL per line`);
   }
   const seen = new Map<string, number>();
   for (const { host, port, line } of servers) {
     const first = seen.get(`${host}:${port}`);
-    if (first !== undefined) throw new Error(`Lines ${first} and ${line} of ${list} name the same server`);
+    if (first !== undefined) throw new Error(`Lines ${first} and ${line} of ${LIST} name the same server`);
     seen.set(`${host}:${port}`, line);
   }
   return servers;
 }
 
-function invalidLine(line: number, list: string, why: string): Error {
-  return new Error(`Line ${line} of ${list} is invalid: ${why}`);
+function invalidLine(line: number, why: string): Error {
+  return new Error(`Line ${line} of ${LIST} is invalid: ${why}`);
 }
 
 const ENCODING_ADVICE =
   'Percent-encode the user and password: write "#" as %23, "/" as %2F, "?" as %3F, "@" as %40 and "%" as %25';
 
-function parseLine(text: string, line: number, format: UrlFormat, list: string): ServerAddress {
-  const wrong = (why: string) => invalidLine(line, list, why);
+function parseLine(text: string, line: number, format: UrlFormat): ServerAddress {
+  const wrong = (why: string) => invalidLine(line, why);
   // These characters end the host, so a part of the password could be taken for the host, and be published.
   if (/^\w+:\/\/.*[#/?].*@/.test(text)) {
     throw wrong(`"#", "/" or "?" comes before an "@". ${ENCODING_ADVICE}`);
