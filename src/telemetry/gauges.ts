@@ -33,11 +33,6 @@ export function createGaugeUpdater(
     "externaldatabase_kubernetes_contact_timestamp_seconds",
     "Time of the last response or watch event from the Kubernetes API.",
   );
-  const connections = instruments.gauge(
-    "externaldatabase_http_connections",
-    "Open connections to the HTTP server.",
-  );
-  const streams = instruments.gauge("externaldatabase_stream_clients", "Open server-sent event streams.");
   const served = instruments.gauge(
     "externaldatabase_class_served",
     "1 if this shard holds the Leases of the class and its account, otherwise 0. Only shards report it.",
@@ -50,8 +45,6 @@ export function createGaugeUpdater(
     // Omit the metric until the first contact. A value of 0 would look like a contact in 1970.
     if (sample.lastKubeContactAt === undefined) contact.remove();
     else contact.set(finite(sample.lastKubeContactAt / 1_000));
-    connections.set(finite(sample.httpConnections ?? 0));
-    streams.set(finite(sample.streamClients ?? 0));
     served.reset();
     for (const [name, isServed] of sample.servedClasses ?? []) {
       served.set({ database_class: accountLabel(name) }, isServed ? 1 : 0);

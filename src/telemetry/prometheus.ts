@@ -164,7 +164,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const accesses = instruments.counter(
     "externaldatabase_http_access_total",
-    "HTTP requests by authentication and authorization outcome, if authentication is enabled.",
+    "Requests for metrics by authentication and authorization outcome, if authentication is enabled.",
     "outcome",
   );
   const expiry = instruments.gauge(

@@ -68,8 +68,4 @@ export interface OperatorSample {
   readonly lastKubeContactAt?: number | undefined;
   /** Whether the resources have been listed and their watch is healthy. */
   readonly synced: boolean;
-  /** Open connections to the HTTP server. @default 0 */
-  readonly httpConnections?: number | undefined;
-  /** Open streams of server-sent events. @default 0 */
-  readonly streamClients?: number | undefined;
 }

@@ -47,6 +47,7 @@ const DERIVED_FLAGS = new Set([
     "class-selector",
     "copy-namespace",
     "default-shard",
+    "dashboard",
     "http-auth",
     "tls-cert-file",
     "tls-key-file",

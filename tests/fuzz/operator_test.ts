@@ -14,7 +14,7 @@ import { HOSTILE } from "./values.ts";
 
 /** Runs each batch in a fresh environment, so that fast-check can shrink failures. */
 async function inRig(crd: unknown, engines: Engines, batch: (rig: FuzzRig) => Promise<void>): Promise<void> {
-  const rig = await startFuzzRig(await embeddedApi(crd), engines);
+  const rig = startFuzzRig(await embeddedApi(crd), engines);
   try {
     await batch(rig);
   } finally {

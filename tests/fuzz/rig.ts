@@ -88,7 +88,7 @@ export async function embeddedApi(crd: unknown): Promise<FuzzApi> {
 }
 
 /** Starts the operator and a simulated cloud. */
-export async function startFuzzRig(api: FuzzApi, engines: Engines): Promise<FuzzRig> {
+export function startFuzzRig(api: FuzzApi, engines: Engines): FuzzRig {
   const clock = systemClock;
   const cloud = new SimulatedCloud({
     clock,
@@ -141,7 +141,7 @@ export async function startFuzzRig(api: FuzzApi, engines: Engines): Promise<Fuzz
     pollIntervalMs: 10_000,
     namespaces: [api.namespace],
   });
-  const server = await serveView({ clock, view: viewOf(() => fleetRows(operator, clock)) });
+  const server = serveView({ clock, view: viewOf(() => fleetRows(operator, clock)) });
   const abort = new AbortController();
   const running = operator.run(abort.signal);
   return {

@@ -4,18 +4,15 @@
  * @module
  */
 import { systemClock } from "../../src/util/clock.ts";
-import {
-  type OperatorServer,
-  serveOperator,
-  type ServeOperatorOptions,
-} from "../../src/dashboard/server/http.ts";
+import { serveOperator, type ServeOperatorOptions } from "../../src/dashboard/server/http.ts";
+import type { Listener } from "../../src/dashboard/server/listener.ts";
 import { createMetrics } from "../../src/telemetry/prometheus.ts";
 
 /** Starts a server on a free port. By default it is healthy, ready and uses the system clock. */
-export async function serveView(
+export function serveView(
   options: Pick<ServeOperatorOptions, "view"> & Partial<ServeOperatorOptions>,
-): Promise<OperatorServer & { readonly url: string }> {
-  const server = await serveOperator({
+): Listener & { readonly url: string } {
+  const server = serveOperator({
     listen: { hostname: "127.0.0.1", port: 0 },
     clock: systemClock,
     health: () => ({ healthy: true, reasons: [] }),
@@ -31,7 +28,7 @@ export async function withOperatorServer(
   options: Parameters<typeof serveView>[0],
   work: (url: string) => Promise<void>,
 ): Promise<void> {
-  const server = await serveView(options);
+  const server = serveView(options);
   try {
     await work(server.url);
   } finally {

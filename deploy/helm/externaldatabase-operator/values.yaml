@@ -91,12 +91,16 @@ operator:
   logFormat: null
   logLevel: null
 
+# The dashboard answers only on loopback, so it needs kubectl port-forward. Turn it off if a proxy sidecar
+# forwards traffic to the pod, because every client then looks local.
+dashboard:
+  enabled: true
+
 # An existing kubernetes.io/tls Secret. Enables HTTPS for the dashboard, metrics and probes.
 tls:
   secretName: ""
 
-# Requires a Kubernetes token for the dashboard and metrics. Use it with tls.
-# When disabled, metrics are open and the dashboard is reachable only by port-forward.
+# Requires a Kubernetes token for metrics. Use it with tls.
 httpAuth:
   enabled: false
 

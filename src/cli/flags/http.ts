@@ -11,7 +11,9 @@ import { listenAddress } from "./values.ts";
 /** Options of the operator's HTTP server. */
 export interface HttpOptions {
   readonly listen: ListenAddress;
-  /** How requests are authenticated. With `none`, the dashboard accepts only local connections. */
+  /** Whether local clients can read the dashboard and its API. */
+  readonly dashboard: boolean;
+  /** How requests for metrics are authenticated. */
   readonly httpAuth: "none" | "kubernetes";
   /** The certificate and key files. Without them, the server uses plain HTTP. */
   readonly tls?: KeyPairFiles | undefined;
@@ -30,11 +32,16 @@ export const LISTEN_FLAG: Flag = {
 export const HTTP_FLAGS: readonly Flag[] = [
   LISTEN_FLAG,
   {
+    name: "dashboard",
+    default: "true",
+    description: "serve the dashboard and its API to loopback clients; turn it off behind a proxy sidecar",
+  },
+  {
     name: "http-auth",
     value: "name",
     choices: ["none", "kubernetes"],
     default: "none",
-    description: "none: metrics are open and the dashboard is local only; kubernetes: both need a token",
+    description: "none: /metrics is open; kubernetes: it needs a token",
   },
   {
     name: "tls-cert-file",
@@ -59,6 +66,7 @@ export function toHttpOptions(values: FlagValues): HttpOptions {
   }
   return {
     listen: values["listen"] as ListenAddress,
+    dashboard: values["dashboard"] === true,
     httpAuth: values["http-auth"] as HttpOptions["httpAuth"],
     tls: certFile === undefined || keyFile === undefined ? undefined : { certFile, keyFile },
   };

@@ -31,7 +31,7 @@ import { LeaderRunner } from "../../controller/leader_runner.ts";
 import { leaseName, type ShardDeps } from "../../controller/shards/shard.ts";
 import { parseLabelSelector } from "../../api/label_selector.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
-import { type OperatorServer, serveOperator } from "../../dashboard/server/http.ts";
+import { serveOperator } from "../../dashboard/server/http.ts";
 import { startLoopMonitor } from "../../telemetry/event_loop.ts";
 import { createMetrics } from "../../telemetry/prometheus.ts";
 import { readOperator } from "./metrics.ts";
@@ -50,7 +50,9 @@ export interface HostOptions {
   /** A unique name for this process, used as the Lease holder and in Events. */
   readonly identity: string;
   readonly listen: ListenAddress;
-  /** Authentication for metrics and the dashboard. @default none */
+  /** Whether to serve the dashboard and its API. @default true */
+  readonly dashboard?: boolean;
+  /** Authentication for metrics. @default none */
   readonly httpAuth?: HttpOptions["httpAuth"];
   /** The certificate and key files. Without them, the server uses plain HTTP. */
   readonly tls?: HttpOptions["tls"];
@@ -90,7 +92,7 @@ export interface HostEnvironment {
   /** Starts a graceful shutdown. */
   readonly signal: AbortSignal;
   /** Called once the HTTP server is listening. */
-  readonly onListen?: (address: OperatorServer["address"], operator: Operator) => void;
+  readonly onListen?: (address: ListenAddress, operator: Operator) => void;
 }
 
 /** The output directory of `tools/build_dashboard.ts`. */
@@ -193,12 +195,14 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         health: () => checkLiveness(probeState, leader.phase),
         ready: () => checkReadiness(probeState, leader.phase),
         metrics,
-        view: fleetView({ operator, history, clock, phase: () => leader.phase }),
+        view: options.dashboard === false
+          ? undefined
+          : fleetView({ operator, history, clock, phase: () => leader.phase }),
         dashboardDir: DASHBOARD_FOLDER,
         gate: secure.gate,
         keyPair: secure.pair,
         onError: (error) =>
-          log.log("error", "Failed to handle an HTTP request", {
+          log.log("error", "Failed to accept or handle an HTTP request", {
             code: "HttpRequestFailed",
             error: messageOf(error),
           }),
@@ -210,11 +214,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         provider: provider.name,
         url: `${secure.pair === undefined ? "http" : "https"}://${hostOf(server.address)}`,
       });
-      metrics.attach(() => ({
-        ...readOperator(operator, leader.phase, clock),
-        httpConnections: server.connections,
-        streamClients: server.streams,
-      }));
+      metrics.attach(() => readOperator(operator, leader.phase, clock));
       onListen?.(server.address, operator);
       secure.watchCertificate((pair) => server.setCertificate(pair));
       await leader.run(signal);

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { hostOf } from "../../util/address.ts";
 import type { Clock } from "../../util/clock.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { createReviews } from "../../kube/client/reviews.ts";
@@ -53,10 +54,10 @@ export async function secureHttp(
   let transport: Transport | undefined;
   let gate: AccessGate | undefined;
   if (httpAuth === "kubernetes") {
-    if (pair === undefined && !isLoopback(listen.hostname)) {
+    if (pair === undefined && !isLoopback(hostOf(listen))) {
       log.log(
         "warn",
-        "Clients of the dashboard and metrics send their bearer tokens unencrypted. Set --tls-cert-file and --tls-key-file to enable HTTPS.",
+        "Clients of /metrics send their bearer tokens unencrypted. Set --tls-cert-file and --tls-key-file to enable HTTPS.",
         { code: "TokensWithoutTls" },
       );
     }

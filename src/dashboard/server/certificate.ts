@@ -63,6 +63,11 @@ async function readOnce({ certFile, keyFile }: KeyPairFiles): Promise<KeyPair | 
     `--tls-key-file "${keyFile}" does not contain an unencrypted PEM private key`,
   );
   if (!certificate.checkPrivateKey(privateKey)) return undefined;
+  // TLS supports fewer kinds of keys than the parser. Find out now, while the previous certificate still serves.
+  parseOrThrow(
+    () => Deno.createHttpClient({ cert, key }).close(),
+    `--tls-key-file "${keyFile}" contains a kind of key that the server does not support`,
+  );
   return { cert, key, expiresAt: Date.parse(certificate.validTo) };
 }
 
@@ -88,7 +93,7 @@ export interface WatchKeyPairOptions extends KeyPairFiles {
   readonly current: KeyPair;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Installs a new key pair. If it throws, the reload counts as failed. */
+  /** Installs a new key pair. */
   readonly use: (pair: KeyPair) => void;
   /** Called when a reload fails. */
   readonly onFailure?: (() => void) | undefined;

@@ -1,34 +1,31 @@
 /**
- * Keeps HTTP handlers from starving reconciliation. Tasks run one at a time, and each is followed by a pause
- * as long as the task took.
+ * Keeps a flood of HTTP requests from starving reconciliation.
  *
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
 import { sleep } from "../../util/wait.ts";
 
-/** A queue whose tasks use at most half of the event loop's time. */
-export class CpuThrottle {
-  readonly #clock: Clock;
-  #ready: Promise<void> = Promise.resolve();
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /** Queues `work` and returns its result. */
-  run<T>(work: () => T | Promise<T>): Promise<T> {
-    let elapsedMs = 0;
-    const result = this.#ready.then(async () => {
-      const startedAt = this.#clock.monotonic();
-      try {
-        return await work();
-      } finally {
-        elapsedMs = this.#clock.monotonic() - startedAt;
-      }
+/**
+ * Limits `work` to half of the event loop's time: each run is followed by a pause as long as the run took.
+ * All callers that arrive in the meantime share the next run, so no result is older than its call.
+ */
+export function throttled<T>(clock: Clock, work: () => Promise<T>): () => Promise<T> {
+  let ready: Promise<void> = Promise.resolve();
+  let next: Promise<T> | undefined;
+  return () => {
+    if (next !== undefined) return next;
+    let startedAt = 0;
+    next = ready.then(() => {
+      next = undefined;
+      startedAt = clock.monotonic();
+      return work();
     });
-    const pause = () => elapsedMs < 1 ? undefined : sleep(this.#clock, elapsedMs);
-    this.#ready = result.then(pause, pause);
-    return result;
-  }
+    const pause = () => {
+      const elapsedMs = clock.monotonic() - startedAt;
+      return elapsedMs < 1 ? undefined : sleep(clock, elapsedMs);
+    };
+    ready = next.then(pause, pause);
+    return next;
+  };
 }

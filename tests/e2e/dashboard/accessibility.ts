@@ -204,7 +204,7 @@ browserTest(
       message: "Secret stuck-connection exists and belongs to something else.",
       attention: true,
     }, now);
-    await using operator = await serveSamples(sampleFleet(4_000, now), [detail, stuck]);
+    await using operator = serveSamples(sampleFleet(4_000, now), [detail, stuck]);
     assertEquals(await inspect(browser, operator.url, Deno.env.get("DASHBOARD_SCREENSHOTS")), []);
   },
 );

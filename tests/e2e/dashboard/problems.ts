@@ -40,7 +40,7 @@ browserTest("one outage is listed before many lesser problems, and none is left 
     row("unreachable", { ready: "Unknown", reason: "ProviderUnavailable" }),
     row("stopped", { ready: "False", reason: "DatabaseStopped", attention: true }),
   ];
-  await using operator = await serveSamples(rows, [], { summary: () => QUIET, orphans: () => [] });
+  await using operator = serveSamples(rows, [], { summary: () => QUIET, orphans: () => [] });
   const { page, errors } = await openPage(browser, PHONE);
   await page.goto(operator.url);
   await page.waitForSelector(".attention article");
@@ -55,7 +55,7 @@ browserTest("one outage is listed before many lesser problems, and none is left 
 browserTest("a database's page opens with the progress that its Ready condition reports", async (browser) => {
   const message = "Copying staging/orders: 120Mi of about 200Mi.";
   const row = sampleRow({ state: "Creating", ready: "False", reason: "Copying", message });
-  await using operator = await serveSamples([], [sampleDetail(row)]);
+  await using operator = serveSamples([], [sampleDetail(row)]);
   const { page } = await openPage(browser, PHONE);
   await page.goto(`${operator.url}/databases/shop/orders`);
   await waitForText(page, message, ".lead");
@@ -63,7 +63,7 @@ browserTest("a database's page opens with the progress that its Ready condition 
 });
 
 browserTest("a standby shows no all-clear in any view", async (browser) => {
-  await using operator = await serveSamples([], [], { summary: () => ({ ...QUIET, phase: "standby" }) });
+  await using operator = serveSamples([], [], { summary: () => ({ ...QUIET, phase: "standby" }) });
   const { page } = await openPage(browser);
   for (const path of ["/", "/classes", "/chart"]) {
     await page.goto(operator.url + path);

@@ -6,14 +6,14 @@ import { serveView } from "../../support/operator_server.ts";
 import { sampleKept, sampleOrphans, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
 
 /** Serves `rows`, plus one resource for each of `details`. */
-export async function serveSamples(
+export function serveSamples(
   rows: readonly FleetRow[],
   details: readonly DatabaseDetail[] = [],
   overrides: Partial<FleetView> = {},
 ) {
   const byUid = new Map([...rows, ...details.map(({ row }) => row)].map((row) => [row.uid, row]));
   const listeners = new Set<Parameters<FleetView["listen"]>[0]>();
-  const server = await serveView({
+  const server = serveView({
     dashboardDir: new URL("../../../dist/page", import.meta.url).pathname,
     view: {
       ...viewOf(() => [...byUid.values()], () => sampleOrphans),

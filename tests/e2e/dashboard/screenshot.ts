@@ -51,7 +51,7 @@ const rows = Object.entries(DATABASES).map(([uid, change], n) => {
 });
 
 await buildDashboard();
-await using operator = await serveSamples(rows, [], {
+await using operator = serveSamples(rows, [], {
   summary: () => ({ ...sampleSummary(rows), accounts: [], orphans: 0 }),
   orphans: () => [],
 });

@@ -141,7 +141,7 @@ browserTest("markup in any API field is displayed as text", async (browser) => {
     provider: script("provider"),
     identity: image("identity"),
   }];
-  await using operator = await serveSamples([], [{
+  await using operator = serveSamples([], [{
     ...detail,
     fields: [{
       field: image("field"),

@@ -70,6 +70,7 @@ Deno.test("optional values appear in the rendered objects", () => {
       EDB_CLUSTER_ID: "production",
       EDB_CONCURRENCY: "16",
       EDB_COPY_NAMESPACE: `${NAME}-copies`,
+      EDB_DASHBOARD: "false",
       EDB_HTTP_AUTH: "kubernetes",
       EDB_LOG_FORMAT: "text",
       EDB_LOG_LEVEL: "debug",
@@ -148,6 +149,12 @@ Deno.test("tls.secretName mounts the certificate and switches probes and scrapes
   );
   assertEquals(volumes.find(({ name }: Manifest) => name === mount.name).secret.secretName, `${NAME}-tls`);
   assertEquals(findKind(everything, "ServiceMonitor").spec.endpoints[0].scheme, "https");
+});
+
+Deno.test("dashboard.enabled=false turns the dashboard off", async () => {
+  const setting = (objects: Manifest[]) =>
+    podOf(objects).containers[0].env.find(({ name }: Manifest) => name === "EDB_DASHBOARD")?.value;
+  assertEquals([setting(await renderChart()), setting(everything)], [undefined, "false"]);
 });
 
 Deno.test("the chart installs the alerts and the Grafana dashboard unchanged", () => {

@@ -30,7 +30,7 @@ Deno.test("Every accepted resource becomes Ready or reports why not, and deletio
   try {
     await fc.assert(
       fc.asyncProperty(resources, patches, fc.boolean(), async (objects, patches, limitEngines) => {
-        const rig = await startFuzzRig(await realApi(kube), limitEngines ? OFFERED : null);
+        const rig = startFuzzRig(await realApi(kube), limitEngines ? OFFERED : null);
         try {
           await checkBatch(rig, objects, patches);
         } finally {

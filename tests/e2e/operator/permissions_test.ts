@@ -127,7 +127,7 @@ async function chartPermissions(t: Deno.TestContext): Promise<void> {
     }
   });
 
-  await step("metrics and the dashboard each need their own role", () => assertHttpAccess(ns, operator));
+  await step("metrics need their role", () => assertHttpAccess(ns, operator));
 
   await step("a rotated class token is used immediately", async () => {
     tokens.west = "class-token-3";
@@ -183,24 +183,16 @@ async function assertHttpAccess(ns: Namespace, operator: Child): Promise<void> {
     return (await ns.kubectl(`create token ${role}`)).trim();
   }
   const scraper = await tokenWith("externaldatabase-metrics-reader");
-  const viewer = await tokenWith("externaldatabase-dashboard-reader");
   const unprivileged = (await ns.kubectl("create token default")).trim();
-  const status = async (path: string, token: string, scheme = "Bearer") =>
-    (await probe(operator, path, { authorization: `${scheme} ${token}` })).status;
+  const status = async (path: string, token: string) =>
+    (await probe(operator, path, { authorization: `Bearer ${token}` })).status;
 
-  assertEquals([await status("/metrics", scraper), await status("/api/fleet", scraper)], [200, 403]);
-  assertEquals([await status("/metrics", viewer), await status("/api/fleet", viewer)], [403, 200]);
-  assertEquals(await status("/api/fleet", btoa(`me:${viewer}`), "Basic"), 200);
-  // Kubernetes lets every user get /api/* for discovery. That permission must not open the dashboard's API.
-  await ns.kubectl(`auth can-i get /api/fleet --as=system:serviceaccount:${ns.name}:default`);
-  for (const path of ["/", "/api/fleet", "/api/databases", "/metrics"]) {
-    assertEquals(await status(path, unprivileged), 403, path);
-  }
+  assertEquals([await status("/metrics", scraper), await status("/metrics", unprivileged)], [200, 403]);
   assertEquals(await status("/metrics", `${unprivileged}x`), 401);
   assertEquals((await probe(operator, "/metrics")).status, 401);
   assertEquals((await probe(operator, "/healthz")).status, 200);
   assertEquals(
-    [scraper, viewer, unprivileged].filter((token) => operator.out.includes(token.slice(-40))),
+    [scraper, unprivileged].filter((token) => operator.out.includes(token.slice(-40))),
     [],
   );
 }

@@ -44,6 +44,7 @@ Deno.test("start has the documented defaults", async () => {
     concurrency: 64,
     rate: 0,
     listen: { hostname: "127.0.0.1", port: 8080 },
+    dashboard: true,
     httpAuth: "none",
     tls: undefined,
     leaderElect: false,

@@ -236,8 +236,8 @@ Deno.test("If the Lease expires just before a create, the create is not sent and
 });
 
 /**
- * Fakes token and access reviews. The token `scraper` may read metrics, the token `viewer` may use the
- * dashboard, and the token `outage` makes the review fail.
+ * Fakes token and access reviews. The token `scraper` may read metrics, the token `viewer` may not,
+ * and the token `outage` makes the review fail.
  */
 async function review(request: Request): Promise<Response> {
   const { spec } = await request.json();
@@ -249,10 +249,23 @@ async function review(request: Request): Promise<Response> {
     ? { authenticated: token !== "stolen", user: { username: token, groups: ["g"], extra: { "a/b": ["c"] } } }
     : {
       allowed: access.verb === "get" && groups[0] === "g" && extra["a/b"][0] === "c" &&
-        access.path.startsWith(user === "scraper" ? "/metrics" : "/externaldatabases/"),
+        access.path === "/metrics" && user === "scraper",
     };
   return Response.json({ spec, status }, { status: 201 });
 }
+
+Deno.test("--no-dashboard leaves only probes and metrics", async () => {
+  await using fixture = await Fixture.open();
+  await using operator = await start(
+    `--kubeconfig ${fixture.kubeconfig} --provider simulated --no-dashboard`,
+  );
+  const statuses = ["/", "/api/fleet", "/healthz", "/metrics"].map(async (path) => {
+    const response = await fetch(`http://${operator.address}${path}`);
+    await response.text();
+    return response.status;
+  });
+  assertEquals(await Promise.all(statuses), [404, 404, 200, 200]);
+});
 
 Deno.test("With --http-auth and TLS", async (t) => {
   await using fixture = await Fixture.open();
@@ -301,11 +314,11 @@ Deno.test("With --http-auth and TLS", async (t) => {
   }
   const status = async (path: string, token?: string) => (await get(path, token)).status;
 
-  await t.step("probes are open, and metrics and the dashboard each need their own permission", async () => {
+  await t.step("probes and the local dashboard are open, and metrics need a permission", async () => {
     await eventually("the operator is ready", async () => await status("/readyz") === 200);
     assertEquals([await status("/metrics"), await status("/metrics", "stolen")], [401, 401]);
-    assertEquals([await status("/metrics", "scraper"), await status("/", "scraper")], [200, 403]);
-    assertEquals([await status("/api/fleet", "viewer"), await status("/metrics", "viewer")], [200, 403]);
+    assertEquals(await status("/metrics", "scraper"), 200);
+    assertEquals([await status("/api/fleet"), await status("/metrics", "viewer")], [200, 403]);
     assertEquals([await status("/metrics", "outage"), await status("/healthz")], [503, 200]);
     const { text } = await get("/metrics", "scraper");
     assertMatch(text, /^externaldatabase_http_access_total\{outcome="unauthenticated"\} 2$/m);

@@ -25,8 +25,6 @@ const readings: OperatorSample = {
   leading: true,
   synced: true,
   lastKubeContactAt: 1_700_000_001_000,
-  httpConnections: 9,
-  streamClients: 6,
   actors: [
     { state: "Available", reason: "Available", asleep: true },
     { state: "Available", reason: "Available", asleep: false },
@@ -133,8 +131,6 @@ Deno.test("collects gauges on every scrape and removes obsolete series", async (
     'externaldatabase_retained_databases{database_class="(flags)"} 4',
     "externaldatabase_resources_synced 1",
     "externaldatabase_kubernetes_contact_timestamp_seconds 1700000001",
-    "externaldatabase_http_connections 9",
-    "externaldatabase_stream_clients 6",
   ]);
   now = { ...readings, leading: false, actors: [], accounts: [], lastKubeContactAt: undefined };
   const text = await metrics.render();

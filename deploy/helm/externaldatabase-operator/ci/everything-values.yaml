@@ -27,6 +27,7 @@ operator:
   logFormat: text
   logLevel: debug
 tls: { secretName: externaldatabase-operator-tls }
+dashboard: { enabled: false }
 httpAuth: { enabled: true }
 extraArgs: ["--operator-namespace=credentials"]
 extraEnv: [{ name: AWS_CA_BUNDLE, value: /etc/more/ca.pem }]

@@ -218,7 +218,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The operator cannot authorize dashboard and metrics requests
+          summary: The operator cannot authorize requests for metrics
           description: >-
             Requests fail with status 503. Check that the operator can create TokenReviews and SubjectAccessReviews. The Helm
             value httpAuth.enabled grants these permissions.

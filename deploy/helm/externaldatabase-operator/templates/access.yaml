@@ -40,16 +40,5 @@ metadata:
 rules:
   - nonResourceURLs: [/metrics]
     verbs: [get]
----
-# Grants access to the dashboard, which shows the resources of all namespaces.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: externaldatabase-dashboard-reader
-  labels:
-    {{- include "edb.labels" . | nindent 4 }}
-rules:
-  - nonResourceURLs: [/externaldatabases/*]
-    verbs: [get]
 {{- end }}
 {{- end }}

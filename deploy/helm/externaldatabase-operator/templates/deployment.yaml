@@ -161,6 +161,10 @@ spec:
               value: /etc/externaldatabase/parameters.json
             {{- end }}
             {{- end }}
+            {{- if not .Values.dashboard.enabled }}
+            - name: EDB_DASHBOARD
+              value: "false"
+            {{- end }}
             {{- if .Values.httpAuth.enabled }}
             - name: EDB_HTTP_AUTH
               value: kubernetes

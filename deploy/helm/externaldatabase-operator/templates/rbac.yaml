@@ -213,7 +213,7 @@ roleRef:
 {{- end }}
 {{- if .Values.httpAuth.enabled }}
 ---
-# Authenticating and authorizing requests for the dashboard and metrics.
+# Authenticating and authorizing requests for metrics.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

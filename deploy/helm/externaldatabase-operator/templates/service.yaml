@@ -1,5 +1,5 @@
 {{- $fullname := include "edb.fullname" . }}
-# Serves the dashboard, probes and metrics.
+# Serves metrics.
 apiVersion: v1
 kind: Service
 metadata:

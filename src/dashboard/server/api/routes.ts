@@ -5,7 +5,6 @@
  */
 import { Hono } from "hono";
 import { safeJson } from "../../../util/text.ts";
-import { textBody } from "../body.ts";
 import { parseFleetQuery, selectFleet } from "../fleet.ts";
 import { type FleetStream, MAX_CLIENTS } from "./stream.ts";
 import type { DatabaseList } from "./types.ts";
@@ -15,7 +14,7 @@ import type { FleetView } from "./view.ts";
 export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
   const app = new Hono();
 
-  app.get("/api/fleet", (c) => jsonText(c.req.raw, stream.snapshot()));
+  app.get("/api/fleet", () => jsonText(stream.snapshot().join("")));
 
   // These responses have no field for the phase, so an empty one would look like a healthy fleet.
   app.on(
@@ -30,36 +29,36 @@ export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
     },
   );
 
-  app.get("/api/orphans", (c) => json(c.req.raw, { items: view.orphans() }));
+  app.get("/api/orphans", () => json({ items: view.orphans() }));
 
   app.get(
     "/api/recoverable",
-    (c) => json(c.req.raw, { items: view.kept().filter(({ state }) => state === "Locked") }),
+    () => json({ items: view.kept().filter(({ state }) => state === "Locked") }),
   );
 
   app.get(
     "/api/retained",
-    (c) => json(c.req.raw, { items: view.kept().filter(({ purgeAt }) => purgeAt === undefined) }),
+    () => json({ items: view.kept().filter(({ purgeAt }) => purgeAt === undefined) }),
   );
 
   app.get("/api/databases", (c) => {
     const query = parseFleetQuery(new URL(c.req.url).searchParams);
     const { items, total } = selectFleet(view.rows(), query);
-    return json(c.req.raw, { total, offset: query.offset, limit: query.limit, items } satisfies DatabaseList);
+    return json({ total, offset: query.offset, limit: query.limit, items } satisfies DatabaseList);
   });
 
   app.get("/api/databases/:namespace/:name", (c) => {
     const { namespace, name } = c.req.param();
     const uid = view.find(namespace, name);
     const detail = uid === undefined ? undefined : view.detail(uid);
-    return detail ? json(c.req.raw, detail) : c.notFound();
+    return detail ? json(detail) : c.notFound();
   });
 
   app.get("/api/databases/:namespace/:name/history", (c) => {
     const { namespace, name } = c.req.param();
     const uid = view.find(namespace, name);
     const history = uid === undefined ? view.lastDeleted(namespace, name) : view.history(uid);
-    return history ? json(c.req.raw, history) : c.notFound();
+    return history ? json(history) : c.notFound();
   });
 
   app.get("/api/stream", (c) => {
@@ -77,11 +76,10 @@ export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
   return app;
 }
 
-function json(request: Request, value: unknown): Response {
-  return jsonText(request, `${safeJson(value)}\n`);
+function json(value: unknown): Response {
+  return jsonText(`${safeJson(value)}\n`);
 }
 
-function jsonText(request: Request, content: string | readonly string[]): Response {
-  const { body, headers } = textBody(request, content);
-  return new Response(body, { headers: { ...headers, "content-type": "application/json; charset=utf-8" } });
+function jsonText(text: string): Response {
+  return new Response(text, { headers: { "content-type": "application/json; charset=utf-8" } });
 }

@@ -28,7 +28,11 @@ async function withAssets(
   }
 }
 
-const PAGE = { "index.html": "<!doctype html><p>built", [HASHED]: "x".repeat(5_000), "icon.svg": "<svg/>" };
+const PAGE = {
+  "index.html": "<!doctype html><p>built",
+  [HASHED]: "x".repeat(5_000),
+  "assets/icon.svg": "<svg/>",
+};
 
 Deno.test("serves index.html for client-side routes with a strict Content Security Policy", () =>
   withAssets(PAGE, async (url) => {
@@ -58,10 +62,10 @@ Deno.test("compresses assets and marks only content-hashed files as immutable", 
     assertEquals((await hashed.text()).length, 5_000);
     assertEquals(hashed.headers.get("cache-control"), "public, max-age=31536000, immutable");
     assertEquals(hashed.headers.get("content-type"), "text/javascript; charset=utf-8");
-    assertEquals(hashed.headers.get("vary"), "accept-encoding");
+    assertEquals(hashed.headers.get("vary"), "Accept-Encoding");
     const raw = await fetch(`${url}/${HASHED}`, { headers: { "accept-encoding": "identity" } });
     assertEquals([raw.headers.get("content-encoding"), (await raw.text()).length], [null, 5_000]);
-    const icon = await fetch(`${url}/icon.svg`);
+    const icon = await fetch(`${url}/assets/icon.svg`);
     assertEquals([await icon.text(), icon.headers.get("cache-control")], ["<svg/>", "no-cache"]);
   }));
 

@@ -1,16 +1,16 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { formatDuration } from "../../../../src/util/format_duration.ts";
 import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";
-import type { HealthReport, OperatorServer, ReadyReport } from "../../../../src/dashboard/server/http.ts";
+import type { HealthReport, ReadyReport } from "../../../../src/dashboard/server/http.ts";
+import type { Listener } from "../../../../src/dashboard/server/listener.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
-import { eventually } from "../../../support/eventually.ts";
 import { serveView, withOperatorServer } from "../../../support/operator_server.ts";
 import { sampleRow } from "../ui/samples.ts";
 import { getFrom, REMOTE_PEER } from "../../../support/peer.ts";
 
 interface Fixture {
   readonly url: string;
-  readonly server: OperatorServer;
+  readonly server: Listener;
   rows: FleetRow[];
   health: HealthReport;
   ready: ReadyReport;
@@ -24,7 +24,7 @@ async function withServer(work: (fixture: Fixture) => Promise<void>): Promise<vo
     health: { healthy: true, reasons: [] } as HealthReport,
     ready: { ready: true, reasons: [] } as ReadyReport,
   };
-  const server = await serveView({
+  const server = serveView({
     health: () => state.health,
     ready: () => state.ready,
     view: viewOf(() => state.rows),
@@ -116,12 +116,7 @@ Deno.test("sets security headers on every response, including errors and denials
       throw new Error("internal detail");
     },
     view: viewOf(() => []),
-    gate: {
-      guard: (handle) => (request) =>
-        request.url.endsWith("/metrics")
-          ? Promise.resolve(new Response("no\n", { status: 401 }))
-          : handle(request),
-    },
+    gate: { authorize: () => Promise.resolve("unauthenticated") },
   }, async (url) => {
     for (
       const [path, status] of [["/healthz", 200], ["/readyz", 500], ["/x", 404], ["/metrics", 401]] as const
@@ -165,23 +160,13 @@ Deno.test("formats ages like kubectl", () => {
   for (const [ms, text] of cases) assertEquals(formatDuration(ms), text);
 });
 
-Deno.test("counts open event streams", async () => {
-  await withServer(async ({ url, server }) => {
-    assertEquals(server.streams, 0);
-    const stream = await fetch(`${url}/api/stream`);
-    assertEquals([stream.status, server.streams], [200, 1]);
-    await stream.body?.cancel();
-    await eventually("the stream is closed", () => server.streams === 0);
-  });
-});
-
 const options = { view: viewOf(() => []), ready: () => ({ ready: false, reasons: ["db.internal:5432"] }) };
 const linux = { ignore: Deno.build.os !== "linux" };
 
-Deno.test("without authentication, a remote peer reads only probe results and metrics", linux, async () => {
+Deno.test("a remote peer reads only probe results and metrics", linux, async () => {
   await withOperatorServer(options, async (url) => {
     const spoofed = { host: "localhost", "x-forwarded-for": "127.0.0.1", forwarded: "for=127.0.0.1" };
-    for (const path of ["/", "/api/fleet", "/api/orphans", "/api/stream", "/api/databases/a/b"]) {
+    for (const path of ["/", "/api/fleet", "/api/orphans", "/api/databases", "/api/databases/a/b"]) {
       assertEquals((await getFrom(REMOTE_PEER, url + path, spoofed)).status, 403, path);
     }
     assertEquals((await getFrom(REMOTE_PEER, `${url}/metrics`)).status, 200);
@@ -190,9 +175,29 @@ Deno.test("without authentication, a remote peer reads only probe results and me
   });
 });
 
-Deno.test("an authorized remote peer reads the dashboard API", linux, async () => {
-  await withOperatorServer({ ...options, gate: { guard: (handle) => handle } }, async (url) => {
-    assertEquals((await getFrom(REMOTE_PEER, `${url}/api/fleet`)).status, 200);
-    assertEquals((await getFrom(REMOTE_PEER, `${url}/readyz`)).body, "not ok\n");
+const WILDCARD = { hostname: "0.0.0.0", port: 0 };
+
+Deno.test("on 0.0.0.0, probes and metrics accept any host name, but the dashboard does not", async () => {
+  await withOperatorServer({ ...options, listen: WILDCARD }, async (url) => {
+    const get = (path: string) => getFrom("127.0.0.1", url + path, { host: "evil.example" });
+    assertEquals([(await get("/healthz")).status, (await get("/metrics")).status], [200, 200]);
+    assertEquals(await get("/readyz"), { status: 503, body: "not ok\n" });
+    assertEquals([(await get("/")).status, (await get("/api/fleet")).status], [421, 421]);
+    for (const host of ["127.0.0.1", "[::1]"]) {
+      const response = await fetch(`${url.replace("127.0.0.1", host)}/api/fleet`);
+      await response.text();
+      assertEquals(response.status, 200, host);
+    }
+  });
+});
+
+Deno.test("without the dashboard, a local peer reads only probe results and metrics", async () => {
+  await withOperatorServer({ ...options, view: undefined }, async (url) => {
+    const get = (path: string) => getFrom("127.0.0.1", url + path);
+    for (const path of ["/", "/api/fleet", "/api/databases"]) {
+      assertEquals((await get(path)).status, 404, path);
+    }
+    assertEquals([(await get("/healthz")).status, (await get("/metrics")).status], [200, 200]);
+    assertEquals(await get("/readyz"), { status: 503, body: "not ok\n" });
   });
 });
