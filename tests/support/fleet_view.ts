@@ -10,14 +10,13 @@ const EMPTY_SUMMARY: OperatorSummary = {
   flow: [],
 };
 
-/** Returns a view of the given rows and orphans. It never reports changes. */
+/** Returns a view of the given rows and orphans. */
 export function viewOf(
   rows: () => readonly FleetRow[],
   orphans: () => readonly OrphanRow[] = () => [],
 ): FleetView {
   return {
     rows,
-    row: (uid) => rows().find((row) => row.uid === uid),
     find: (namespace, name) => rows().find((row) => row.namespace === namespace && row.name === name)?.uid,
     detail: () => undefined,
     history: () => undefined,
@@ -25,6 +24,5 @@ export function viewOf(
     summary: () => EMPTY_SUMMARY,
     orphans,
     kept: () => [],
-    listen: () => () => {},
   };
 }

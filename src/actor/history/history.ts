@@ -40,12 +40,6 @@ const DOMAIN_EVENTS = new Set(Object.keys(EVENTS)).difference(
   new Set(["resync", "resource.specChanged", "read.due"]),
 );
 
-/** Receives a notification when a resource changes or is deleted. */
-export interface HistoryListener {
-  changed(uid: string): void;
-  gone(uid: string): void;
-}
-
 type Microstep = Extract<InspectionEvent, { type: "@xstate.microstep" }>;
 
 /** The history recorder that all actors share. */
@@ -60,7 +54,6 @@ export class History {
   readonly #active: LRUCache<string, ResourceHistory>;
   readonly #transitions: Counts;
   readonly #tallies = new Map<string, { calls: Counts; failures: Counts }>();
-  readonly #listeners = new Set<HistoryListener>();
   readonly #maxTotalSteps: number;
   readonly #onFailure: ErrorHandler;
   /**
@@ -119,26 +112,14 @@ export class History {
     return this.#tallies.get(account)!;
   }
 
-  /** Adds a listener and returns a function that removes it. */
-  listen(listener: HistoryListener): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  }
-
-  /** Notifies listeners that a resource changed. */
-  touch(uid: string): void {
-    for (const listener of this.#listeners) this.#guarded(() => listener.changed(uid));
-  }
-
   /**
-   * Notifies listeners that the watch delivered a resource. If the history holds the same version, replaces
-   * that copy with `object` to save memory.
+   * Takes note of a resource that the watch delivered. If the history holds the same version, replaces that
+   * copy with `object` to save memory.
    */
   received(object: ExternalDatabase): void {
     const { uid, resourceVersion } = object.metadata;
     const history = this.#live.get(uid);
     if (history?.object.metadata.resourceVersion === resourceVersion) history.object = object;
-    this.touch(uid);
   }
 
   /** The XState inspector to pass to each actor. */
@@ -193,7 +174,6 @@ export class History {
         // so the waste would add up.
         step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice() });
         if (step === history.current) this.#append(history);
-        this.touch(object.metadata.uid);
       });
   }
 
@@ -212,7 +192,7 @@ export class History {
     this.#microsteps = [];
     this.#guarded(() => {
       const history = this.#live.get(uid);
-      if (history?.current === undefined) return this.touch(uid);
+      if (history?.current === undefined) return;
       const { route } = history.current;
       const crash = { ...route, event: "actor.crashed", guards: [], from: route.to, via: [] };
       this.#advance(history, crash, errorText(error));
@@ -222,15 +202,13 @@ export class History {
   /** Marks a resource as deleted or no longer reconciled. */
   retire(uid: string): void {
     const history = this.#live.get(uid);
-    if (history !== undefined) {
-      history.goneAt = this.clock.now();
-      this.#live.delete(uid);
-      this.#active.delete(uid);
-      this.#gone.set(uid, history);
-      if (this.#gone.size > MAX_GONE) this.#gone.delete(this.#gone.keys().next().value!);
-      this.#updateLimit();
-    }
-    for (const listener of this.#listeners) this.#guarded(() => listener.gone(uid));
+    if (history === undefined) return;
+    history.goneAt = this.clock.now();
+    this.#live.delete(uid);
+    this.#active.delete(uid);
+    this.#gone.set(uid, history);
+    if (this.#gone.size > MAX_GONE) this.#gone.delete(this.#gone.keys().next().value!);
+    this.#updateLimit();
   }
 
   /** Summarizes the transitions that one event caused, and counts those between top-level states. */
@@ -256,7 +234,7 @@ export class History {
   }
 
   #advance(history: ResourceHistory, route: Route, cause: string): void {
-    const { uid, generation } = history.object.metadata;
+    const { generation } = history.object.metadata;
     const now = this.clock.monotonic();
     // The previous step is complete now, so it can be merged with identical earlier steps.
     if (history.current?.n) history.mergeRepeats();
@@ -269,7 +247,6 @@ export class History {
     );
     if (route.from !== route.to) history.enteredAt = now;
     if (route.from !== route.to || cause !== "") this.#append(history);
-    this.touch(uid);
   }
 
   #append(history: ResourceHistory): void {

@@ -1,5 +1,5 @@
 /**
- * The dashboard's row types, and the filtering and paging of `/api/databases`.
+ * The dashboard's row types, and the condition that a row displays.
  *
  * @module
  */
@@ -76,71 +76,6 @@ export interface KeptRow extends OrphanRow {
   readonly purgeBlocked?: string | undefined;
 }
 
-/** Default page size. */
-export const DEFAULT_LIMIT = 200;
-/** Maximum page size. */
-export const MAX_LIMIT = 1_000;
-
-/** The query parameters of `/api/databases`. */
-export interface FleetQuery {
-  readonly namespace?: string | undefined;
-  readonly state?: string | undefined;
-  readonly ready?: string | undefined;
-  /** See {@linkcode hasReason}. */
-  readonly reason?: string | undefined;
-  /** The class name. `""` matches resources without a class. */
-  readonly className?: string | undefined;
-  /** Case-insensitive text to find in the namespace, name, endpoint, provider ID or messages. */
-  readonly q?: string | undefined;
-  /** Rows to skip. */
-  readonly offset: number;
-  readonly limit: number;
-}
-
-/** One page of query results. */
-export interface FleetPage {
-  readonly items: readonly FleetRow[];
-  /** Number of matching rows across all pages. */
-  readonly total: number;
-}
-
-/** Parses query parameters, using defaults for invalid values. */
-export function parseFleetQuery(parameters: URLSearchParams): FleetQuery {
-  const number = (name: string, fallback: number, max: number) => {
-    const text = parameters.get(name) ?? "";
-    return /^\d{1,9}$/.test(text) ? Math.min(Number(text), max) : fallback;
-  };
-  const text = (name: string) => parameters.get(name)?.slice(0, 253) || undefined;
-  return {
-    namespace: text("namespace"),
-    state: text("state"),
-    ready: text("ready"),
-    reason: text("reason"),
-    className: parameters.has("class") ? (parameters.get("class") ?? "").slice(0, 253) : undefined,
-    q: text("q"),
-    offset: number("offset", 0, 999_999_999),
-    limit: Math.max(1, number("limit", DEFAULT_LIMIT, MAX_LIMIT)),
-  };
-}
-
-/** Returns a page of matching rows, sorted by namespace and name. */
-export function selectFleet(rows: Iterable<FleetRow>, query: FleetQuery): FleetPage {
-  const search = query.q?.toLowerCase();
-  const matching: FleetRow[] = [];
-  for (const row of rows) {
-    if (
-      (query.namespace === undefined || row.namespace === query.namespace) &&
-      (query.state === undefined || row.state === query.state) &&
-      (query.ready === undefined || row.ready === query.ready) &&
-      (query.reason === undefined || hasReason(row, query.reason)) &&
-      (query.className === undefined || (row.className ?? "") === query.className) &&
-      (search === undefined || containsText(row, search))
-    ) matching.push(row);
-  }
-  matching.sort((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
-  return { items: matching.slice(query.offset, query.offset + query.limit), total: matching.length };
-}
-
 /** Whether a database that was in service is not ready, or can no longer be checked. */
 export function isDown({ state, ready, reason }: FleetRow): boolean {
   return ready !== "True" && (state === "Available" || state === "Drifted") &&
@@ -154,20 +89,6 @@ export function rowCondition(row: FleetRow): RowCondition {
     ? [ready, row.synced, row.overQuota].find((each) => each && needsUserAction(each.reason))
     : undefined;
   return urgent ?? primaryCondition(ready, row.synced);
-}
-
-/** Whether the row's displayed condition, or its exceeded quota, has this reason. */
-export function hasReason(row: FleetRow, reason: string): boolean {
-  return rowCondition(row).reason === reason || row.overQuota?.reason === reason;
-}
-
-function containsText(
-  { namespace, name, endpoint, providerId, message, synced }: FleetRow,
-  search: string,
-): boolean {
-  return [`${namespace}/${name}`, endpoint, providerId, message, synced?.message].some((text) =>
-    text?.toLowerCase().includes(search)
-  );
 }
 
 /** Compares strings by code unit, independent of the locale. */

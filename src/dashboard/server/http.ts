@@ -13,7 +13,6 @@ import type { AccessOutcome } from "../../telemetry/metrics.ts";
 import { hostOf } from "../../util/address.ts";
 import type { AccessGate } from "./access.ts";
 import { apiRoutes } from "./api/routes.ts";
-import { FleetStream } from "./api/stream.ts";
 import type { FleetView } from "./api/view.ts";
 import { assetRoutes } from "./assets.ts";
 import { throttled } from "./cpu_throttle.ts";
@@ -114,7 +113,7 @@ export function serveOperator(options: ServeOperatorOptions): Listener {
       return hasLoopbackHost(c) ? await next() : wrongHost();
     });
     app.use(compress());
-    app.route("/", apiRoutes(view, new FleetStream({ view, clock, onError })));
+    app.route("/", apiRoutes(view, clock));
     if (dashboardDir !== undefined) app.route("/", assetRoutes(dashboardDir));
   }
   return openListener({ ...options, handle: (request, peer) => app.fetch(request, { peer }) });

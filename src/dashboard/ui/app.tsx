@@ -109,7 +109,7 @@ function ConnectionStatus(): JSX.Element {
   const phase = summary.value?.phase;
   if (value.state === "lost") {
     return (
-      <p class="connection lost" role="status">
+      <p class="connection lost" role="status" title={value.error}>
         <i class="indicator" aria-hidden="true" />
         <span>
           Disconnected<span class="wide">

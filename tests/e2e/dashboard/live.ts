@@ -4,7 +4,7 @@ import type { Page } from "./vendor.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inOrder } from "../support/steps.ts";
 import { openPage, textOf, waitForFocus, waitForText } from "./browser.ts";
-import { type RunningOperator, startOperator, TIMEOUT_MS } from "./operator.ts";
+import { DATABASES, type RunningOperator, startOperator, TIMEOUT_MS } from "./operator.ts";
 import { browserTest } from "./suite.ts";
 
 /** Returns the highlighted top-level state. */
@@ -202,7 +202,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
     await page.goto(operator.url);
     await eventually(
       "the resource needs attention",
-      async () => (await operator.fleet()).rows.some((row) => row.attention),
+      async () => (await operator.rows()).some((row) => row.attention),
       TIMEOUT_MS,
       100,
     );
@@ -212,9 +212,15 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
     );
   });
 
-  // Only a full page load may fetch /api/fleet. Navigation within the app reuses the event stream.
-  const snapshots = requests.filter((url) => url.endsWith("/api/fleet")).length;
-  assert(snapshots <= 4, `${snapshots} snapshots`);
+  await step("an open database shows the last steps of its deletion", async () => {
+    await page.goto(`${operator.url}/databases/default/analytics`);
+    await page.waitForSelector(".history [data-step]");
+    operator.cloud.settings.deleteMs = 100;
+    await operator.kube("DELETE", `${DATABASES}/analytics`);
+    await waitForText(page, "deleted", ".status-line");
+    await waitForText(page, "Finalized", ".history");
+  });
+
   assertEquals(errors, []);
   assert(requests.length > 10 && requests.every((url) => url.startsWith(operator.url)), requests.join("\n"));
 });

@@ -1,4 +1,4 @@
-/** Tests help links, background tabs and large lists. */
+/** Tests help links, background tabs, disconnections and large lists. */
 import { assert, assertEquals } from "@std/assert";
 import { serveSamples } from "./sample_server.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
@@ -6,6 +6,7 @@ import { sampleFleet, sampleRow } from "../../unit/dashboard/ui/samples.ts";
 import { openPage, waitForFocus, waitForText } from "./browser.ts";
 import { browserTest } from "./suite.ts";
 import { LONG } from "../../support/long.ts";
+import { POLL_MS } from "../../../src/dashboard/ui/live/poller.ts";
 import { delay } from "@std/async";
 
 browserTest("reasons link to their help entries, and commands can be copied", async (browser) => {
@@ -74,7 +75,37 @@ browserTest("a hidden tab makes no API requests", async (browser) => {
   assertEquals(apiRequests(), []);
   await setVisibility("visible");
   await waitForText(page, "20 databases");
-  assert(apiRequests().some((url) => url.endsWith("/api/orphans")));
+  await setVisibility("hidden");
+  await page.waitForNetworkIdle({ idleTime: 3 * POLL_MS });
+  operator.update(sampleRow({ uid: "new" }));
+  await setVisibility("visible");
+  await waitForText(page, "21 databases");
+  assertEquals(errors, []);
+});
+
+browserTest("a page shows that it is disconnected, keeps its data, and recovers", async (browser) => {
+  await using first = serveSamples(sampleFleet(20, Date.now()));
+  const { page, errors } = await openPage(browser);
+  await page.goto(first.url);
+  await page.waitForSelector(".connection.live");
+  await first.close();
+  await page.waitForSelector(".connection.lost");
+  await waitForText(page, "20 databases");
+  await using _second = serveSamples(sampleFleet(30, Date.now()), [], {}, first.address.port);
+  await page.waitForSelector(".connection.live");
+  await waitForText(page, "30 databases");
+  assertEquals(errors, []);
+});
+
+browserTest("a long group of problems links to the filtered list", async (browser) => {
+  const problem = { ready: "False", reason: "DatabaseStopped", attention: true } as const;
+  const rows = sampleFleet(300, Date.now()).map((row, n) => n < 100 ? { ...row, ...problem } : row);
+  await using operator = serveSamples(rows);
+  const { page, errors } = await openPage(browser);
+  await page.goto(operator.url);
+  await page.locator('.attention article:has([href*="DatabaseStopped"]) .more').click();
+  await page.locator('.attention li a[href*="reason=DatabaseStopped"]').click();
+  await waitForText(page, "100 of 300", ".match-count");
   assertEquals(errors, []);
 });
 
@@ -103,6 +134,10 @@ browserTest("a list of 10,000 databases renders only the visible rows", async (b
   await page.focus(".tbody [role=row] a");
   await page.keyboard.press("End");
   await waitForFocus(page, 9_999);
+  // A search covers the rows that the page has not loaded, wherever the list is scrolled to.
+  await page.type("input[type=search]", "-04321");
+  await waitForText(page, "1 of 10,000", ".match-count");
+  await waitForText(page, "catalog-04321", ".tbody");
   assertEquals(errors, []);
 });
 

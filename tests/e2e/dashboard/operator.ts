@@ -13,7 +13,7 @@ import type { Operator } from "../../../src/controller/manager.ts";
 import { createProvider, PROVIDERS } from "../../../src/providers/index.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import type { DatabaseDetail, FleetSnapshot } from "../../../src/dashboard/server/api/types.ts";
+import type { DatabaseDetail, FleetRow } from "../../../src/dashboard/server/api/types.ts";
 import { eventually } from "../../support/eventually.ts";
 
 /** Timeout for waits, in milliseconds. */
@@ -24,8 +24,8 @@ export interface RunningOperator extends AsyncDisposable {
   /** The dashboard URL, without a trailing slash. */
   readonly url: string;
   readonly cloud: SimulatedCloud;
-  /** Fetches `/api/fleet`. */
-  fleet(): Promise<FleetSnapshot>;
+  /** Fetches the first page of `/api/databases`. */
+  rows(): Promise<readonly FleetRow[]>;
   detail(name: string): Promise<DatabaseDetail>;
   /** Sends a request to the Kubernetes API. */
   kube(method: "POST" | "PATCH" | "DELETE", path: string, body?: unknown): Promise<void>;
@@ -107,7 +107,7 @@ export async function startOperator(): Promise<RunningOperator> {
     cloud,
     kube,
     hibernate: (uid) => supervisor.runner(uid)?.hibernate(0) ?? false,
-    fleet: () => get("/api/fleet"),
+    rows: async () => (await get("/api/databases")).items,
     detail: (name) => get(`/api/databases/default/${name}`),
     patch: (name, change) => kube("PATCH", `${DATABASES}/${name}`, change),
     async [Symbol.asyncDispose]() {
@@ -120,7 +120,7 @@ export async function startOperator(): Promise<RunningOperator> {
   await eventually(
     "the samples are Ready",
     async () => {
-      const { rows } = await operator.fleet();
+      const rows = await operator.rows();
       return rows.length === Object.keys(SPECS).length && rows.every((row) => row.ready === "True");
     },
     TIMEOUT_MS,

@@ -99,7 +99,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
       ...spec,
     });
   const until = (what: string, holds: (rows: readonly FleetRow[]) => boolean) =>
-    eventually(what, async () => holds((await operator.fleet()).rows), TIMEOUT_MS, 100);
+    eventually(what, async () => holds(await operator.rows()), TIMEOUT_MS, 100);
   await operator.kube("POST", "/api/v1/namespaces/default/secrets", {
     apiVersion: "v1",
     kind: "Secret",

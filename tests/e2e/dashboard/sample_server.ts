@@ -10,29 +10,24 @@ export function serveSamples(
   rows: readonly FleetRow[],
   details: readonly DatabaseDetail[] = [],
   overrides: Partial<FleetView> = {},
+  port = 0,
 ) {
   const byUid = new Map([...rows, ...details.map(({ row }) => row)].map((row) => [row.uid, row]));
-  const listeners = new Set<Parameters<FleetView["listen"]>[0]>();
   const server = serveView({
+    listen: { hostname: "127.0.0.1", port },
     dashboardDir: new URL("../../../dist/page", import.meta.url).pathname,
     view: {
       ...viewOf(() => [...byUid.values()], () => sampleOrphans),
-      row: (uid) => byUid.get(uid),
       detail: (uid) => details.find(({ row }) => row.uid === uid),
       summary: () => sampleSummary([...byUid.values()], Date.now()),
       kept: () => sampleKept(Date.now()),
-      listen(listener) {
-        listeners.add(listener);
-        return () => listeners.delete(listener);
-      },
       ...overrides,
     },
   });
   return Object.assign(server, {
-    /** Adds or replaces a row and publishes the change. */
+    /** Adds or replaces a row. */
     update(row: FleetRow): void {
       byUid.set(row.uid, row);
-      for (const listener of listeners) listener.changed(row.uid);
     },
     [Symbol.asyncDispose]: () => server.close(),
   });

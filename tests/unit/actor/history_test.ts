@@ -187,7 +187,11 @@ Deno.test("history keeps only the most recently deleted resources", () =>
     await world.available(...Array.from({ length: MAX_GONE + 5 }, (_, i) => `db-${i}`));
     const names = new Map(world.cluster.all().map((o) => [o.metadata.uid, o.metadata.name]));
     const recorded: string[] = [];
-    history.listen({ changed: () => {}, gone: (gone) => recorded.push(gone) });
+    const retire = history.retire.bind(history);
+    history.retire = (uid) => {
+      recorded.push(uid);
+      retire(uid);
+    };
     for (const name of names.values()) world.cluster.delete("default", name);
     await world.until("all resources are deleted", () => recorded.length === names.size);
     assertEquals(history.of(recorded[0]!), undefined, "the oldest history must be evicted");
@@ -222,24 +226,6 @@ Deno.test("in a large fleet, only the most recently active resources keep their 
     await world.run(MINUTE);
     assertEquals(names.filter((name) => of(name).length > 0), ["a", "d"]);
     assert(names.flatMap(of).length <= 16);
-  }));
-
-Deno.test("listeners are notified about a resource whose actor crashes on startup", () =>
-  inWorld({}, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
-    world.cluster.create("default", "orders", {});
-    world.cluster.setStatus("default", "orders", { conditions: 7 } as never);
-    const uid = world.get("orders")!.metadata.uid;
-    const history = new History(world.clock);
-    const changed = new Set<string>();
-    const gone = new Set<string>();
-    history.listen({ changed: (of) => void changed.add(of), gone: (of) => void gone.add(of) });
-    world.start({ history });
-    await world.until("crashed", () => world.lines.some((l) => l.fields.code === "ActorCrashed"));
-    history.crashed("without-steps", new Error("crash"));
-    assertEquals([...changed], [uid, "without-steps"]);
-    world.cluster.vanish("default", "orders");
-    await world.until("the listener is notified", () => gone.has(uid), MINUTE);
   }));
 
 Deno.test("credentials in an error's URL are redacted at every truncation point", () => {
@@ -278,12 +264,9 @@ Deno.test("recording errors are counted, logged once and do not affect the actor
       metrics: { historyFailed: () => failures++ },
     });
     const { history, process, of } = withHistory(world, {}, { onFailure });
-    history.listen({
-      changed: () => {
-        throw new TypeError("listener failed");
-      },
-      gone: () => {},
-    });
+    history.tally = () => {
+      throw new TypeError("counting failed");
+    };
     await provision(world);
     assert(failures > 3, `${failures} failures`);
     const before = failures;

@@ -4,17 +4,38 @@
  * @module
  */
 import { Hono } from "hono";
+import type { Clock } from "../../../util/clock.ts";
 import { safeJson } from "../../../util/text.ts";
-import { parseFleetQuery, selectFleet } from "../fleet.ts";
-import { type FleetStream, MAX_CLIENTS } from "./stream.ts";
-import type { DatabaseList } from "./types.ts";
+import { compare, type KeptRow } from "../fleet.ts";
+import { pageOf, parseFilter, selectRows } from "../query.ts";
+import { excerptOf, type FleetSnapshot, recentSnapshots } from "./snapshot.ts";
+import type { ClassesOverview, FleetOverview, FleetSummary, KeptGroup } from "./types.ts";
 import type { FleetView } from "./view.ts";
 
 /** Creates the `/api` routes. */
-export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
+export function apiRoutes(view: FleetView, clock: Clock): Hono {
   const app = new Hono();
+  const snapshot = recentSnapshots(view, clock);
+  const summaryOf = ({ counts }: FleetSnapshot): FleetSummary => ({ ...view.summary(), ...counts });
 
-  app.get("/api/fleet", () => jsonText(stream.snapshot().join("")));
+  app.get("/api/summary", () => json(summaryOf(snapshot())));
+
+  app.get("/api/fleet", (c) => {
+    const { search } = new URL(c.req.url);
+    const fleet = snapshot();
+    const overview: FleetOverview = {
+      summary: summaryOf(fleet),
+      problems: fleet.problems,
+      orphans: excerptOf(view.orphans()),
+      list: pageOf(selectRows(fleet.rows, parseFilter(search)), search),
+    };
+    return json(overview);
+  });
+
+  app.get("/api/classes", () => {
+    const overview: ClassesOverview = { summary: summaryOf(snapshot()), kept: groupKept(view.kept()) };
+    return json(overview);
+  });
 
   // These responses have no field for the phase, so an empty one would look like a healthy fleet.
   app.on(
@@ -42,9 +63,8 @@ export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
   );
 
   app.get("/api/databases", (c) => {
-    const query = parseFleetQuery(new URL(c.req.url).searchParams);
-    const { items, total } = selectFleet(view.rows(), query);
-    return json({ total, offset: query.offset, limit: query.limit, items } satisfies DatabaseList);
+    const { search } = new URL(c.req.url);
+    return json(pageOf(selectRows(snapshot().rows, { sort: "name", ...parseFilter(search) }), search));
   });
 
   app.get("/api/databases/:namespace/:name", (c) => {
@@ -61,25 +81,20 @@ export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
     return history ? json(history) : c.notFound();
   });
 
-  app.get("/api/stream", (c) => {
-    const headers = { "content-type": "text/event-stream; charset=utf-8", "x-accel-buffering": "no" };
-    if (c.req.method === "HEAD") return new Response(null, { headers });
-    const [namespace, name, ...rest] = (c.req.query("database") ?? "").split("/");
-    const database = namespace && name && rest.length === 0 ? { namespace, name } : undefined;
-    const events = stream.connect(c.req.header("last-event-id") || c.req.query("cursor"), database);
-    if (events !== undefined) return new Response(events, { headers });
-    return c.text(`Too many event streams (limit ${MAX_CLIENTS}). Try again.\n`, 503, {
-      "retry-after": "10",
-    });
-  });
-
   return app;
 }
 
-function json(value: unknown): Response {
-  return jsonText(`${safeJson(value)}\n`);
+function groupKept(rows: readonly KeptRow[]): KeptGroup[] {
+  const sorted = rows.toSorted((a, b) => compare(a.purgeAt ?? "", b.purgeAt ?? ""));
+  const groups = Map.groupBy(sorted, (row) => `${row.class} ${row.purgeAt !== undefined}`);
+  return [...groups.values()].map((group) => {
+    const { class: name, purgeAt } = group[0]!;
+    return { class: name, locked: purgeAt !== undefined, ...excerptOf(group) };
+  });
 }
 
-function jsonText(text: string): Response {
-  return new Response(text, { headers: { "content-type": "application/json; charset=utf-8" } });
+function json(value: unknown): Response {
+  return new Response(`${safeJson(value)}\n`, {
+    headers: { "content-type": "application/json; charset=utf-8" },
+  });
 }

@@ -1,5 +1,5 @@
 /**
- * Response types of the read-only HTTP API, shared by the server, the dashboard and the CLI. See `routes.ts`
+ * Response types of the read-only HTTP API, shared by the server and the dashboard. See `routes.ts`
  * for the paths.
  *
  * Timestamps use RFC 3339 and durations are in milliseconds. Responses never contain secrets. Text from
@@ -10,29 +10,63 @@
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { ClassStatus } from "../../../api/class_schema.ts";
 import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
+import type { Health } from "../health.ts";
 
-/** Response of `/api/databases`: one page of rows, sorted by namespace and name. */
+/** Response of `/api/databases`: one page of rows. */
 export interface DatabaseList {
+  /** Number of matching rows across all pages. */
   readonly total: number;
   readonly offset: number;
   readonly limit: number;
   readonly items: readonly FleetRow[];
 }
 
-/** Response of `/api/fleet`: all resources at one point in time. */
-export interface FleetSnapshot {
-  /** Pass this to `/api/stream` to receive the changes made after the snapshot. */
-  readonly cursor: string;
-  readonly at: string;
-  readonly rows: readonly FleetRow[];
-  readonly summary: FleetSummary;
+/** The first items of a list that is too long to send with every poll. */
+export interface Excerpt<T> {
+  /** The length of the whole list. */
+  readonly total: number;
+  readonly items: readonly T[];
 }
 
-/** Aggregate counts for all resources and provider accounts. */
-export interface FleetSummary {
-  readonly at: string;
-  readonly phase: "leading" | "standby" | "starting" | "stopping";
+/** Response of `/api/fleet`: the data of the view at `/`. */
+export interface FleetOverview {
+  readonly summary: FleetSummary;
+  /** The problems of all resources, whatever the filter. */
+  readonly problems: readonly ProblemGroup[];
+  readonly orphans: Excerpt<OrphanRow>;
+  readonly list: DatabaseList;
+}
+
+/** The resources that have a problem of the same severity and reason, by name. */
+export interface ProblemGroup extends Excerpt<ResourceProblem> {
+  readonly level: Health;
+  readonly reason: string;
+}
+
+/** A condition's message, or the time at which a lost database was replaced. */
+export interface ResourceProblem {
+  readonly namespace: string;
+  readonly name: string;
+  readonly message?: string | undefined;
+  readonly replacedAt?: string;
+}
+
+/** Response of `/api/classes`: the data of the view at `/classes`. */
+export interface ClassesOverview {
+  readonly summary: FleetSummary;
+  readonly kept: readonly KeptGroup[];
+}
+
+/** The locked databases of one class, starting with the next to be purged, or its retained databases. */
+export interface KeptGroup extends Excerpt<KeptRow> {
+  readonly class: string;
+  readonly locked: boolean;
+}
+
+/** Counts of resources. Each record has only its 1,000 most frequent keys. */
+export interface FleetCounts {
   readonly total: number;
+  readonly namespaces: Readonly<Record<string, number>>;
   /** Resource counts by top-level state. */
   readonly states: Readonly<Record<string, number>>;
   /** Resource counts by the condition reason that the dashboard displays for them. */
@@ -41,6 +75,11 @@ export interface FleetSummary {
   readonly classes: Readonly<Record<string, number>>;
   /** Counts of resources that need manual intervention, by reason. */
   readonly attention: Readonly<Record<string, number>>;
+}
+
+/** Response of `/api/summary`: aggregate counts for all resources and provider accounts. */
+export interface FleetSummary extends FleetCounts {
+  readonly phase: "leading" | "standby" | "starting" | "stopping";
   readonly orphans: number;
   readonly accounts: readonly AccountSummary[];
   /** Resource counts by full state path, such as `Available.inSync`. */
@@ -157,23 +196,5 @@ export type {
   HistoryEntry,
   OperationRecord,
 } from "../../../actor/history/types.ts";
-
-/**
- * The events of `/api/stream` and their payloads.
- *
- * A client resumes with the `Last-Event-ID` header or the `cursor` parameter. If neither is given, or the
- * missed events are no longer buffered, it receives `reset` and must fetch `/api/fleet` again.
- */
-export interface StreamEvents {
-  /** New or changed rows, and the UIDs of deleted resources. */
-  readonly rows: { readonly changed: readonly FleetRow[]; readonly gone: readonly string[] };
-  readonly summary: FleetSummary;
-  /** The resource selected by the `database` parameter, or null if it does not exist. */
-  readonly database: DatabaseDetail | null;
-  readonly reset: Record<never, never>;
-}
-
-/** Minimum interval between batches of changes, in milliseconds. */
-export const STREAM_INTERVAL_MS = 250;
 
 export type { FleetRow, KeptRow, OrphanRow };

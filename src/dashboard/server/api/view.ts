@@ -4,19 +4,15 @@
  * @module
  */
 import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
-import type { DatabaseDetail, FleetSummary, HistoryAnswer } from "./types.ts";
+import type { DatabaseDetail, FleetCounts, FleetSummary, HistoryAnswer } from "./types.ts";
 
 /** The fields of {@linkcode FleetSummary} that are not computed from the rows. */
-export type OperatorSummary = Pick<
-  FleetSummary,
-  "phase" | "orphans" | "accounts" | "configurations" | "flow"
->;
+export type OperatorSummary = Omit<FleetSummary, keyof FleetCounts>;
 
 /** A read-only view of the fleet, meaning all resources that the operator manages. */
 export interface FleetView {
   /** Returns one row per resource. */
   rows(): Iterable<FleetRow>;
-  row(uid: string): FleetRow | undefined;
   /** Returns the UID of the named resource. */
   find(namespace: string, name: string): string | undefined;
   detail(uid: string): DatabaseDetail | undefined;
@@ -28,6 +24,4 @@ export interface FleetView {
   orphans(): readonly OrphanRow[];
   /** Returns the locked and retained databases. */
   kept(): readonly KeptRow[];
-  /** Subscribes to resource changes and deletions. Returns a function that unsubscribes. */
-  listen(listener: { changed(uid: string): void; gone(uid: string): void }): () => void;
 }

@@ -144,22 +144,9 @@ export function nextTryAt({ wakeAt }: RunnerView, clock: Clock): string | undefi
   return wakeAt < Infinity ? wallTime(wakeAt, clock) : undefined;
 }
 
-/**
- * The measured offset between the wall clock and the monotonic clock varies slightly. Only a change of more
- * than this many milliseconds counts as an adjustment of the system clock.
- */
-const ROUNDING_MS = 50;
-const OFFSETS = new WeakMap<Clock, number>();
-
-/**
- * Converts a monotonic time to RFC 3339. The same input gives the same result unless the system clock is
- * adjusted. Otherwise rounding would make unchanged rows look changed, and clients would receive them again.
- */
+/** Converts a monotonic time to RFC 3339. */
 export function wallTime(monotonic: number, clock: Clock): string {
-  const offset = Math.round(clock.now() - clock.monotonic());
-  const known = OFFSETS.get(clock);
-  if (known === undefined || Math.abs(offset - known) > ROUNDING_MS) OFFSETS.set(clock, offset);
-  return new Date(Math.round(monotonic) + (OFFSETS.get(clock) ?? offset)).toISOString();
+  return new Date(clock.now() - clock.monotonic() + monotonic).toISOString();
 }
 
 /** Returns the databases whose resource no longer exists, as of the last complete poll. */

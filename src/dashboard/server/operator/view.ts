@@ -13,9 +13,8 @@ import { maskUrls } from "../../../telemetry/mask.ts";
 import type { Phase } from "../../../controller/leader_runner.ts";
 import type { AccountSummary, DatabaseDetail } from "../api/types.ts";
 import type { FleetView, OperatorSummary } from "../api/view.ts";
-import type { FleetRow } from "../fleet.ts";
 import { detailOf } from "./detail.ts";
-import { fleetRows, keptRows, orphanRows, toRow, wallTime } from "./rows.ts";
+import { fleetRows, keptRows, orphanRows, wallTime } from "./rows.ts";
 
 /** Options for {@linkcode fleetView}. */
 export interface FleetViewOptions {
@@ -27,14 +26,9 @@ export interface FleetViewOptions {
 
 /** Creates a read-only view of the operator. */
 export function fleetView({ operator, history, clock, phase }: FleetViewOptions): FleetView {
-  const runner = (uid: string) => operator.supervisor.runner(uid);
   const findHistory = (uid: string) => history.of(uid)?.toJSON();
   return {
     rows: () => fleetRows(operator, clock),
-    row(uid): FleetRow | undefined {
-      const found = runner(uid);
-      return found && toRow(found, clock);
-    },
     find(namespace, name) {
       for (const { object: { metadata } } of operator.supervisor.runners) {
         if (metadata.name === name && metadata.namespace === namespace) return metadata.uid;
@@ -42,7 +36,7 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
       return undefined;
     },
     detail(uid): DatabaseDetail | undefined {
-      const found = runner(uid);
+      const found = operator.supervisor.runner(uid);
       if (found === undefined) return undefined;
       const { namespace, name } = found.object.metadata;
       return detailOf(found, findHistory(uid) ?? { namespace, name, uid, dropped: 0, entries: [] }, clock);
@@ -62,7 +56,6 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
     },
     orphans: () => orphanRows(operator),
     kept: () => [...operator.accounts()].flatMap(keptRows),
-    listen: (listener) => history.listen(listener),
   };
 }
 

@@ -6,7 +6,7 @@ import { type Arrow, type Box, type Diagram, WIDTH } from "../../chart/diagram.t
 import { Shapes } from "../../chart/shapes.tsx";
 import type { FleetSummary } from "../../server/api/types.ts";
 import type { Frame } from "../database/steps.ts";
-import { formatFilter } from "../fleet/query.ts";
+import { formatFilter } from "../../server/query.ts";
 import { Link } from "../link.tsx";
 import { chart, filter } from "../live/model.ts";
 import { stateColorClass } from "../state_color.ts";
@@ -21,7 +21,7 @@ interface Live {
 
 /** Shows the diagram that the URL's `state` parameter selects, with links to the others. */
 export function Statechart({ summary, frame }: Live): JSX.Element {
-  const request = chart.value;
+  const diagrams = chart.value;
   const selected = filter.value.state;
   const nav = useRef<HTMLElement>(null);
   const previous = useRef(selected);
@@ -31,9 +31,7 @@ export function Statechart({ summary, frame }: Live): JSX.Element {
     if (previous.current !== selected) nav.current?.querySelector<HTMLElement>("[aria-current]")?.focus();
     previous.current = selected;
   }, [selected]);
-  if (request.state === "loading") return <p class="muted">Loading chart…</p>;
-  if (request.state === "failed") return <p class="muted">Cannot load the chart: {request.error}</p>;
-  const diagrams = request.value;
+  if (diagrams === undefined) return <p class="muted">Loading chart…</p>;
   const diagram = diagrams.find(({ path }) => path === selected) ?? diagrams[0]!;
   const tabs = diagrams.filter(({ path }) => !path.includes(".") || topOf(path) === topOf(diagram.path));
   return (

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { AccountSummary } from "../../server/api/types.ts";
 import { compare } from "../../server/fleet.ts";
-import { formatFilter } from "../fleet/query.ts";
+import { formatFilter } from "../../server/query.ts";
 import { Link } from "../link.tsx";
 import { kept, summary } from "../live/model.ts";
 import { LongList } from "../long_list.tsx";
@@ -95,21 +95,18 @@ function Kept({ title, hint, account, locked = false }: {
   readonly account: AccountSummary;
   readonly locked?: boolean;
 }): JSX.Element {
-  const list = kept.value;
-  const items = (list.state === "loaded" ? list.value : []).filter((row) =>
-    row.class === account.class && (row.purgeAt !== undefined) === locked
-  )
-    .sort((a, b) => compare(a.purgeAt ?? "", b.purgeAt ?? ""));
-  const empty = list.state === "failed"
-    ? `Cannot load: ${list.error}`
-    : list.state === "loading" || account.lastListAt === undefined
+  const { total, items } =
+    kept.value?.find((group) => group.class === account.class && group.locked === locked) ??
+      { total: 0, items: [] };
+  const empty = kept.value === undefined || account.lastListAt === undefined
     ? "Not listed yet."
     : "None found.";
+  const all = <a href={locked ? "/api/recoverable" : "/api/retained"}>Show all as JSON</a>;
   return (
     <section class={title.toLowerCase()}>
-      <h3>{title} {items.length > 0 && <span class="number">{items.length}</span>}</h3>
-      <p class="muted">{items.length > 0 ? hint : empty}</p>
-      <LongList items={items} first={5}>
+      <h3>{title} {total > 0 && <span class="number">{total}</span>}</h3>
+      <p class="muted">{total > 0 ? hint : empty}</p>
+      <LongList items={items} total={total} all={all} first={5}>
         {({ providerId, namespace, name, engine, version, sizeGb, purgeAt, purgeBlocked }) => (
           <li key={providerId}>
             <b>{displayText(`${namespace}/${name}`)}</b>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { DatabaseDetail } from "../../server/api/types.ts";
 import { rowCondition } from "../../server/fleet.ts";
-import { healthOf } from "../health.ts";
+import { healthOf } from "../../server/health.ts";
 import { helpFor, ReasonHelpText, ReasonLink, type ResourceName } from "../reasons/help.tsx";
 import { displayText } from "../text/safe.ts";
 import { RelativeTime } from "../timestamps.tsx";

@@ -6,7 +6,7 @@ import { stepOf } from "../../../statechart/path.ts";
 import { Statechart } from "../chart/statechart.tsx";
 import { stateColorClass } from "../state_color.ts";
 import { Link } from "../link.tsx";
-import { announcement, database, now } from "../live/model.ts";
+import { announcement, database, finalHistory, now } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
 import { Conditions } from "./conditions.tsx";
 import { CopyButton } from "../copy.tsx";
@@ -44,7 +44,8 @@ export function DatabaseView({ namespace, name }: DatabaseViewProps): JSX.Elemen
       </section>
     );
   }
-  return <DatabaseContent detail={loaded} gone={detail === null} />;
+  const history = finalHistory.value?.uid === loaded.row.uid ? finalHistory.value : loaded.history;
+  return <DatabaseContent detail={{ ...loaded, history }} gone={detail === null} />;
 }
 
 /** Renders a loaded resource. `gone` is true if it was deleted while the view was open. */

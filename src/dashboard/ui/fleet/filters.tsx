@@ -1,10 +1,11 @@
 /** Search, filter and sort controls. Their values are stored in the URL. @module */
 import type { JSX } from "preact";
+import type { FleetCounts } from "../../server/api/types.ts";
+import { compare } from "../../server/fleet.ts";
 import { Icon } from "../icons.tsx";
 import { setFilter } from "../live/browser.ts";
-import { classes, namespaces, reasons } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
-import { type FleetFilter, isFiltered, type Sort, SORTS } from "./query.ts";
+import { type FleetFilter, isFiltered, type Sort, SORTS } from "../../server/query.ts";
 
 const SORT_LABELS: Readonly<Record<Sort, string>> = {
   attention: "Problems first",
@@ -15,7 +16,9 @@ const SORT_LABELS: Readonly<Record<Sort, string>> = {
 };
 
 /** The row of controls above the list. */
-export function Filters({ filter }: { readonly filter: FleetFilter }): JSX.Element {
+export function Filters(
+  { filter, counts }: { readonly filter: FleetFilter; readonly counts: FleetCounts },
+): JSX.Element {
   const set = (change: Partial<FleetFilter>) => setFilter({ ...filter, ...change });
   return (
     <form
@@ -38,21 +41,21 @@ export function Filters({ filter }: { readonly filter: FleetFilter }): JSX.Eleme
         name="Namespace"
         all="All namespaces"
         value={filter.namespace}
-        options={namespaces.value}
+        counts={counts.namespaces}
         onChange={(namespace) => set({ namespace })}
       />
       <FilterSelect
         name="Reason"
         all="All reasons"
         value={filter.reason}
-        options={reasons.value}
+        counts={counts.reasons}
         onChange={(reason) => set({ reason })}
       />
       <FilterSelect
         name="Class"
         all="All classes"
         value={filter.class}
-        options={classes.value}
+        counts={counts.classes}
         onChange={(chosen) => set({ class: chosen })}
       />
       <label class="choice">
@@ -99,13 +102,14 @@ export function Filters({ filter }: { readonly filter: FleetFilter }): JSX.Eleme
 /** Value of the "All" option. The control character prevents a collision with a real name. */
 const ALL = "\u0001all";
 
-function FilterSelect({ name, all, value, options, onChange }: {
+function FilterSelect({ name, all, value, counts, onChange }: {
   readonly name: string;
   readonly all: string;
   readonly value: string | undefined;
-  readonly options: readonly (readonly [string, number])[];
+  readonly counts: Readonly<Record<string, number>>;
   readonly onChange: (value: string | undefined) => void;
 }): JSX.Element {
+  const options = Object.entries(counts).sort(([a, m], [b, n]) => n - m || compare(a, b));
   // Keep the value from the URL selectable even if no row currently has it.
   const choices = value === undefined || options.some(([option]) => option === value)
     ? options

@@ -1,34 +1,33 @@
 /** Resource counts by state. @module */
 import type { JSX } from "preact";
-import type { FleetRow } from "../../server/api/types.ts";
+import type { FleetCounts } from "../../server/api/types.ts";
 import { TOP_STATES } from "../../../statechart/vocabulary.ts";
 import { stateColorClass } from "../state_color.ts";
 import { StackedBar } from "../stacked_bar.tsx";
 import { setFilter } from "../live/browser.ts";
 import { displayText } from "../text/safe.ts";
 import { count } from "../text/format.ts";
-import { countBy, type FleetFilter } from "./query.ts";
+import type { FleetFilter } from "../../server/query.ts";
 
 /** Props of {@linkcode States}. */
 export interface StatesProps {
-  readonly rows: readonly FleetRow[];
+  readonly counts: FleetCounts["states"];
   readonly filter: FleetFilter;
 }
 
 /** Shows a stacked bar of the states and a filter button for each. */
-export function States({ rows, filter }: StatesProps): JSX.Element {
-  const counts = new Map(countBy(rows, (row) => row.state));
+export function States({ counts, filter }: StatesProps): JSX.Element {
   const names = [
     ...TOP_STATES,
-    ...[...counts.keys()].filter((name) => !TOP_STATES.some((each) => each === name)),
+    ...Object.keys(counts).filter((name) => !TOP_STATES.some((each) => each === name)),
   ];
   return (
     <div class="states">
-      <StackedBar parts={names.map((name) => [stateColorClass(name), counts.get(name) ?? 0])} />
+      <StackedBar parts={names.map((name) => [stateColorClass(name), counts[name] ?? 0])} />
       <ul class="tiles" aria-label="By state">
         {names.map((name) => {
           const pressed = filter.state === name;
-          const number = counts.get(name) ?? 0;
+          const number = counts[name] ?? 0;
           return (
             <li key={name}>
               <button

@@ -1,5 +1,6 @@
 /**
- * The database table. It renders only the visible rows, so that it stays fast with thousands of resources.
+ * The database table. It loads only the page around the visible rows, so that it stays fast with thousands of
+ * resources.
  *
  * ARIA attributes give screen readers the full row count. The arrow keys, Page Up, Page Down, Home and End
  * move between rows.
@@ -8,16 +9,17 @@
  */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { FleetRow } from "../../server/api/types.ts";
+import type { DatabaseList, FleetRow } from "../../server/api/types.ts";
 import { stateColorClass } from "../state_color.ts";
-import { healthOf, isProblem } from "../health.ts";
+import { healthOf, isProblem } from "../../server/health.ts";
 import { Usage } from "../usage.tsx";
 import { follow } from "../link.tsx";
+import { setOffset } from "../live/browser.ts";
 import { databasePath } from "../route.ts";
 import { displayText } from "../text/safe.ts";
 import { Age, Countdown } from "../timestamps.tsx";
 import { rowCondition } from "../../server/fleet.ts";
-import { type RowWindow, rowWindow, Slots } from "./window.ts";
+import { pageOffset, type RowWindow, rowWindow, Slots } from "./window.ts";
 
 /** Row heights in pixels for wide and narrow screens. They must match fleet.css. */
 const ROW_HEIGHT = 60;
@@ -27,18 +29,17 @@ const PAGE_ROWS = 12;
 
 /** Props of {@linkcode Table}. */
 export interface TableProps {
-  readonly rows: readonly FleetRow[];
+  readonly list: DatabaseList;
 }
 
 /** A virtualized table that scrolls with the window. */
-export function Table({ rows }: TableProps): JSX.Element {
+export function Table({ list: { total: count, offset, items } }: TableProps): JSX.Element {
   const body = useRef<HTMLDivElement>(null);
   const [tall, setTall] = useState(() => globalThis.matchMedia?.(NARROW).matches ?? false);
   const height = tall ? TALL_ROW_HEIGHT : ROW_HEIGHT;
   const [range, setRange] = useState<RowWindow>({ first: 0, end: 40 });
   const [focused, setFocused] = useState(0);
   const pendingFocus = useRef<number | undefined>(undefined);
-  const count = rows.length;
   const slots = useMemo(() => new Slots(), []);
   useLayoutEffect(() => {
     const element = body.current;
@@ -64,6 +65,7 @@ export function Table({ rows }: TableProps): JSX.Element {
       query.removeEventListener("change", updateLayout);
     };
   }, [count, height]);
+  useEffect(() => setOffset(pageOffset(range)), [range]);
   useEffect(() => {
     if (pendingFocus.current === undefined) return;
     const link = body.current?.querySelector<HTMLElement>(`[data-row="${pendingFocus.current}"] a`);
@@ -97,9 +99,10 @@ export function Table({ rows }: TableProps): JSX.Element {
     event.preventDefault();
     moveTo(to);
   };
-  const first = Math.min(range.first, count);
-  const end = Math.min(range.end, count);
-  const visibleRows = rows.slice(first, end);
+  // After a jump, some rows of the range stay blank until their page arrives.
+  const first = Math.max(range.first, offset);
+  const visibleRows = items.slice(first - offset, Math.max(0, range.end - offset));
+  const end = first + visibleRows.length;
   slots.assign(visibleRows.map(({ uid }) => uid));
   const tabStop = focused >= first && focused < end ? focused : first;
   if (count === 0) return <p class="table muted no-results">No databases found.</p>;

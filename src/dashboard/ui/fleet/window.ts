@@ -24,6 +24,14 @@ export function rowWindow(total: number, rowHeight: number, top: number, height:
   return { first, end: Math.min(total, above + visible + OVERSCAN) };
 }
 
+/** Pages start at multiples of this many rows, so that scrolling seldom needs another page. */
+const PAGE_STEP = 50;
+
+/** Returns the offset of the page to load. It leaves rows to scroll to on both sides of the window. */
+export function pageOffset({ first }: RowWindow): number {
+  return Math.max(0, Math.floor(first / PAGE_STEP) - 1) * PAGE_STEP;
+}
+
 /**
  * Assigns reusable keys to visible rows, so that scrolling recycles DOM elements instead of creating them.
  */

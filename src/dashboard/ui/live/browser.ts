@@ -3,66 +3,41 @@
  *
  * @module
  */
-import { messageOf } from "../../../util/text.ts";
-import { formatFilter } from "../fleet/query.ts";
-import type { FleetFilter } from "../fleet/query.ts";
-import { parseRoute } from "../route.ts";
+import { systemClock } from "../../../util/clock.ts";
+import { systemRandom } from "../../../util/random.ts";
 import type { Diagram } from "../../chart/diagram.ts";
-import type { KeptRow, OrphanRow } from "../../server/api/types.ts";
-import { Feed } from "./feed.ts";
+import type {
+  ClassesOverview,
+  DatabaseDetail,
+  FleetOverview,
+  FleetSummary,
+  HistoryAnswer,
+} from "../../server/api/types.ts";
+import { type FleetFilter, formatFilter } from "../../server/query.ts";
+import { databasePath, parseRoute } from "../route.ts";
 import * as model from "./model.ts";
-import { NameOrder } from "./order.ts";
-import { PausableInterval } from "./interval.ts";
+import { Poller } from "./poller.ts";
 
 /** Request timeout in milliseconds. */
-const REQUEST_TIMEOUT_MS = 20_000;
-/** How often to fetch the databases that have no resource. The event stream omits them. */
-const ORPHANS_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 
-const order = new NameOrder();
-let feed: Feed | undefined;
-let orphanPoll: PausableInterval | undefined;
+const poller = new Poller({
+  clock: systemClock,
+  random: systemRandom,
+  poll: loadView,
+  onConnection: (connection) => model.connection.value = connection,
+});
+/** The index of the first row to load for the list. */
+let offset = 0;
 
-/** Fetches JSON. Rejects on an error status or a timeout. */
-async function getJson(path: string, signal?: AbortSignal): Promise<unknown> {
-  const response = await fetch(path, {
-    headers: { accept: "application/json" },
-    signal: AbortSignal.any([AbortSignal.timeout(REQUEST_TIMEOUT_MS), ...(signal ? [signal] : [])]),
-  });
-  if (!response.ok) throw new Error(`${path} returned HTTP ${response.status}`);
-  return await response.json();
-}
-
-/** Starts routing and live updates. Call it once. */
+/** Starts routing and polling. Call it once. */
 export function start(): void {
   model.now.value = Date.now();
   setInterval(() => model.now.value = Date.now(), 1_000);
   addEventListener("popstate", syncRoute);
   document.addEventListener("visibilitychange", syncVisibility);
-  addEventListener("pagehide", pause);
-  addEventListener("pageshow", syncVisibility);
-  const ports = {
-    now: () => Date.now(),
-    later: (work: () => void, ms: number) => {
-      const timer = setTimeout(work, ms);
-      return () => clearTimeout(timer);
-    },
-  };
-  feed = new Feed({
-    ...ports,
-    get: getJson,
-    open: (path) => new EventSource(path),
-    frame: (work) => requestAnimationFrame(work),
-    random: () => Math.random(),
-  }, {
-    rows: (rows) => model.rows.value = order.of(rows),
-    summary: (summary) => model.summary.value = summary,
-    database: (detail) => model.database.value = detail,
-    connection: (connection) => model.connection.value = connection,
-  });
-  orphanPoll = new PausableInterval(ports, () => void Promise.all([loadOrphans(), loadKept()]), ORPHANS_MS);
-  syncVisibility();
   syncRoute();
+  syncVisibility();
 }
 
 /** Navigates to a dashboard path and moves the focus to the new view's heading. */
@@ -86,60 +61,71 @@ export function setFilter(filter: FleetFilter, addToHistory = true): void {
   syncRoute();
 }
 
-/** Pauses network activity while the tab is hidden, and resumes it otherwise. */
-function syncVisibility(): void {
-  if (document.visibilityState === "hidden") return pause();
-  feed?.resume();
-  orphanPoll?.resume();
+/** Loads the page of the list that starts at this row, now and in later polls. */
+export function setOffset(row: number): void {
+  if (row === offset) return;
+  offset = row;
+  poller.refresh();
 }
 
-function pause(): void {
-  feed?.pause();
-  orphanPoll?.pause();
+function syncVisibility(): void {
+  poller.setPaused(document.visibilityState === "hidden");
 }
 
 function syncRoute(): void {
   const route = parseRoute(location.pathname);
-  const before = model.route.value;
   model.search.value = location.search;
-  if (JSON.stringify(route) !== JSON.stringify(before)) {
+  if (JSON.stringify(route) !== JSON.stringify(model.route.value)) {
     model.database.value = undefined;
     model.route.value = route;
-    if (document.visibilityState !== "hidden") void loadKept();
   }
-  if ((route.view === "chart" || route.view === "database") && !chartRequested) void loadChart();
-  feed?.follow(route.view === "database" ? `${route.namespace}/${route.name}` : undefined);
+  poller.refresh();
 }
 
-let chartRequested = false;
-
-async function loadChart(): Promise<void> {
-  chartRequested = true;
-  model.chart.value = { state: "loading" };
-  try {
-    const value = await getJson("/assets/diagrams.json") as Diagram[];
-    model.chart.value = { state: "loaded", value };
-  } catch (error) {
-    model.chart.value = { state: "failed", error: messageOf(error) };
-    setTimeout(() => void loadChart(), REQUEST_TIMEOUT_MS);
+/** Loads what the current view shows. */
+async function loadView(): Promise<void> {
+  const route = model.route.value;
+  if (route.view === "fleet") {
+    const query = new URLSearchParams(formatFilter(model.filter.value));
+    query.set("offset", String(offset));
+    const overview = await getJson<FleetOverview>(`/api/fleet?${query}`);
+    model.summary.value = overview.summary;
+    model.overview.value = overview;
+  } else if (route.view === "classes") {
+    const { summary, kept } = await getJson<ClassesOverview>("/api/classes");
+    model.summary.value = summary;
+    model.kept.value = kept;
+  } else {
+    model.summary.value = await getJson<FleetSummary>("/api/summary");
+  }
+  if (route.view === "chart" || route.view === "database") {
+    model.chart.value ??= await getJson<Diagram[]>("/assets/diagrams.json");
+  }
+  if (route.view === "database" && model.summary.value.phase === "leading") {
+    const path = `/api${databasePath(route.namespace, route.name)}`;
+    const detail = await findJson<DatabaseDetail>(path);
+    const finalHistory = detail === null ? await findJson<HistoryAnswer>(`${path}/history`) : null;
+    if (route !== model.route.value) return; // The user has opened another view in the meantime.
+    model.database.value = detail;
+    model.finalHistory.value = finalHistory;
   }
 }
 
-async function loadOrphans(): Promise<void> {
-  try {
-    const { items } = await getJson("/api/orphans") as { items: OrphanRow[] };
-    model.orphans.value = items;
-  } catch {
-    // Keep the previous list of orphans. The header already shows when the operator is unreachable.
-  }
+async function getJson<T>(path: string): Promise<T> {
+  return await bodyOf<T>(await get(path));
 }
 
-async function loadKept(): Promise<void> {
-  if (model.route.value.view !== "classes") return;
-  try {
-    const lists = await Promise.all([getJson("/api/recoverable"), getJson("/api/retained")]);
-    model.kept.value = { state: "loaded", value: (lists as { items: KeptRow[] }[]).flatMap((l) => l.items) };
-  } catch (error) {
-    model.kept.value = { state: "failed", error: messageOf(error) };
-  }
+/** Like {@linkcode getJson}, but returns null for "not found". */
+async function findJson<T>(path: string): Promise<T | null> {
+  const response = await get(path);
+  return response.status === 404 ? null : await bodyOf<T>(response);
+}
+
+function get(path: string): Promise<Response> {
+  return fetch(path, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+}
+
+async function bodyOf<T>(response: Response): Promise<T> {
+  if (!response.ok) throw new Error(`${response.url} returned HTTP ${response.status}`);
+  return await response.json();
 }

@@ -3,9 +3,9 @@ import { useEffect } from "preact/hooks";
 import type { JSX } from "preact";
 import { type ActionOwner, REASON_MEANINGS } from "../../../statechart/conditions/reasons.ts";
 import { type Reason, REASONS } from "../../../statechart/vocabulary.ts";
-import { formatFilter } from "../fleet/query.ts";
+import { formatFilter } from "../../server/query.ts";
 import { Link } from "../link.tsx";
-import { reasons as counted } from "../live/model.ts";
+import { summary } from "../live/model.ts";
 import { reasonPath } from "../route.ts";
 import { count, plural } from "../text/format.ts";
 import { ACTION_LABELS, ReasonHelpText } from "./help.tsx";
@@ -30,7 +30,7 @@ export function ReasonsView({ reason }: { readonly reason: string | undefined })
     );
     return () => cancelAnimationFrame(frame);
   }, [selected]);
-  const counts = new Map(counted.value);
+  const counts = new Map(Object.entries(summary.value?.reasons ?? {}));
   return (
     <>
       <div class="view-header">

@@ -61,7 +61,7 @@ Deno.test("the data for the view of classes costs no provider call", () =>
   withApi(async ({ world, get }) => {
     await fleet(world, 2);
     const before = world.cloud.ledger.calls().length;
-    const { summary } = await get("/api/fleet");
+    const { summary } = await get("/api/classes");
     for (const path of ["/api/recoverable", "/api/retained"]) await get(path);
     await world.run(1);
     assertEquals([summary.accounts.length, world.cloud.ledger.calls().length], [1, before]);
@@ -86,8 +86,8 @@ Deno.test("reports drift in the detail, the row and the summary", () =>
     );
     assertEquals([row.attention, row.ready, row.synced.reason], [true, "True", "DriftReported"]);
     assertEquals(row.synced.message, conditions[1].message);
-    const { summary, rows } = await get("/api/fleet");
-    assertEquals(rows.length, 3);
+    const { summary, list } = await get("/api/fleet");
+    assertEquals(list.items.length, 3);
     assertEquals([summary.attention, summary.reasons], [{ DriftReported: 1 }, {
       Available: 2,
       DriftReported: 1,
@@ -115,39 +115,12 @@ Deno.test("filters rows by reason, class and text", () =>
     assertEquals(await names("q=default/db-001"), ["db-001"]);
   }));
 
-Deno.test("streams actor changes", async () => {
-  await withApi(async ({ world, url }) => {
-    await fleet(world, 1);
-    const response = await fetch(`${url}/api/stream?database=default/db-000`);
-    assertEquals(response.headers.get("content-type"), "text/event-stream; charset=utf-8");
-    assertEquals([response.headers.get("cache-control"), response.headers.get("content-encoding")], [
-      "no-store",
-      null,
-    ]);
-    const chunks: string[] = [];
-    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-    const until = async (pattern: RegExp) => {
-      while (!pattern.test(chunks.join(""))) {
-        const { value, done } = await reader.read();
-        assert(!done, `the stream ended before ${pattern}`);
-        chunks.push(value);
-      }
-    };
-    await until(/event: reset/);
-    world.cluster.edit("default", "db-000", { sizeGb: 33 });
-    await world.run(60_000);
-    await until(/event: rows\ndata: \{"changed":\[\{"namespace":"default","name":"db-000"[^\n]*"sizeGb":33/);
-    await until(/event: database\ndata: [^\n]*"cause":"[^"]*sizeGb[^"]*33/);
-    await reader.cancel();
-  });
-});
-
 Deno.test("compresses large responses only if the client accepts gzip", () =>
   withApi(async ({ world, url }) => {
     await fleet(world, 40);
     const compressed = await fetch(`${url}/api/fleet`, { headers: { "accept-encoding": "br, gzip;q=0.5" } });
     assertEquals(compressed.headers.get("vary"), "Accept-Encoding");
-    assertEquals((await compressed.json()).rows.length, 40);
+    assertEquals((await compressed.json()).list.items.length, 40);
     const size = async (encoding: string) => {
       const response = await rawGet(url, "/api/fleet", { "Accept-Encoding": encoding });
       return (await response.arrayBuffer()).byteLength;

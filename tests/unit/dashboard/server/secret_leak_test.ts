@@ -39,17 +39,10 @@ async function paths(folder = SERVER): Promise<string[]> {
   return [...found].toSorted();
 }
 
-/** Returns the status, headers and body of a response. An event stream is read up to its first `database` event. */
+/** Returns the status, headers and body of a response. */
 async function read(url: string): Promise<string> {
   const response = await fetch(url);
-  let text = `${response.status} ${[...response.headers].flat().join(" ")}\n`;
-  const decoder = new TextDecoder();
-
-  for await (const chunk of response.body ?? []) {
-    text += decoder.decode(chunk);
-    if (/^event: database\n.*\n\n/m.test(text)) break;
-  }
-  return text;
+  return `${response.status} ${[...response.headers].flat().join(" ")}\n${await response.text()}`;
 }
 
 /**
@@ -174,9 +167,7 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
       const all = await paths();
       const capture = async (when = "") => {
         await Promise.all(
-          all.map(async (path) =>
-            outputs[`${path}${when}`] = await read(`${url}${path}?database=default/orders`)
-          ),
+          all.map(async (path) => outputs[`${path}${when}`] = await read(`${url}${path}`)),
         );
         for (const plural of ["externaldatabases", "externaldatabaseclasses"]) {
           outputs[`${plural}${when}`] = JSON.stringify((await kube("GET", `${GROUP}/${plural}`)).body);
@@ -225,7 +216,12 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
       }
       await capture();
       for (
-        const path of ["/api/fleet", "/api/stream", "/api/databases", "/api/databases/default/orders/history"]
+        const path of [
+          "/api/fleet",
+          "/api/databases/default/orders",
+          "/api/databases",
+          "/api/databases/default/orders/history",
+        ]
       ) {
         assert(outputs[path]?.includes("orders"), `${path}: ${outputs[path]}`);
       }

@@ -1,16 +1,13 @@
 import { assert, assertEquals } from "@std/assert";
-import {
-  byName,
-  displayedReason,
-  formatFilter,
-  isFiltered,
-  parseFilter,
-  selectRows,
-} from "../../../../src/dashboard/ui/fleet/query.ts";
+import { formatFilter, isFiltered, parseFilter, selectRows } from "../../../../src/dashboard/server/query.ts";
+import { rowCondition } from "../../../../src/dashboard/server/fleet.ts";
 import { OVERSCAN, rowWindow, Slots } from "../../../../src/dashboard/ui/fleet/window.ts";
-import { NameOrder } from "../../../../src/dashboard/ui/live/order.ts";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { count, duration, relative, roundedDuration } from "../../../../src/dashboard/ui/text/format.ts";
+import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
+import type { FleetOverview } from "../../../../src/dashboard/server/api/types.ts";
+import { systemClock } from "../../../../src/util/clock.ts";
+import { viewOf } from "../../../support/fleet_view.ts";
 import { at, NOW, sampleFleet, sampleRow } from "./samples.ts";
 
 Deno.test("filters round-trip through the URL, and invalid values are ignored", () => {
@@ -30,7 +27,7 @@ Deno.test("filters round-trip through the URL, and invalid values are ignored", 
   assert(isFiltered(parseFilter("?class=")));
 });
 
-Deno.test("sorts by urgency and then by name", () => {
+Deno.test("sorts by urgency and then by name", async () => {
   const rows = [
     sampleRow({ name: "d" }),
     sampleRow({ name: "c", ready: "Unknown" }),
@@ -38,7 +35,9 @@ Deno.test("sorts by urgency and then by name", () => {
     sampleRow({ name: "z", attention: true }),
     sampleRow({ name: "a" }),
   ];
-  assertEquals(selectRows(byName(rows), {}).map((row) => row.name), ["b", "c", "z", "a", "d"]);
+  const response = await apiRoutes(viewOf(() => rows), systemClock).request("/api/fleet");
+  const { list }: FleetOverview = await response.json();
+  assertEquals(list.items.map((row) => row.name), ["b", "c", "z", "a", "d"]);
   assertEquals(rows[0]?.name, "d");
 });
 
@@ -51,7 +50,7 @@ Deno.test("each filter matches its field, and a search requires every word", () 
       ["?state=Deleting", (row) => row.state === "Deleting"],
       ["?class=europe", (row) => row.className === "europe"],
       ["?class=", (row) => row.className === undefined],
-      ["?reason=ImmutableFieldChanged", (row) => displayedReason(row) === "ImmutableFieldChanged"],
+      ["?reason=ImmutableFieldChanged", (row) => rowCondition(row).reason === "ImmutableFieldChanged"],
       ["?attention=true", (row) => row.attention === true],
       [
         "?q=BILLING%2Forders+postgres",
@@ -110,22 +109,6 @@ Deno.test("formats durations, relative times and counts", () => {
     "–",
   ]);
   assertEquals([count(0), count(999), count(1_234_567)], ["0", "999", "1,234,567"]);
-});
-
-Deno.test("keeps rows sorted as they are added, changed and removed", () => {
-  const order = new NameOrder();
-  const rows = new Map([..."dbca"].map((name) => [name, sampleRow({ uid: name, name })]));
-  const names = () => order.of(rows).map((row) => row.name + row.state.charAt(0)).join(" ");
-  assertEquals(names(), "aA bA cA dA");
-  rows.set("c", sampleRow({ uid: "c", name: "c", state: "Drifted" }));
-  assertEquals(names(), "aA bA cD dA");
-  rows.delete("b");
-  assertEquals(names(), "aA cD dA");
-  rows.set("bb", sampleRow({ uid: "bb", name: "bb" }));
-  assertEquals(names(), "aA bbA cD dA");
-  rows.delete("a");
-  rows.set("e", sampleRow({ uid: "e", name: "e" }));
-  assertEquals(names(), "bbA cD dA eA");
 });
 
 Deno.test("visible rows keep their slots, and freed slots are reused", () => {

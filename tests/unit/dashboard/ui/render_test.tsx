@@ -4,7 +4,11 @@ import { App } from "../../../../src/dashboard/ui/app.tsx";
 import { commandsFor } from "../../../../src/dashboard/ui/reasons/help.tsx";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { allDiagrams } from "../../../../src/dashboard/chart/layout.ts";
-import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.ts";
+import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
+import type { DatabaseDetail, FleetOverview } from "../../../../src/dashboard/server/api/types.ts";
+import type { FleetView } from "../../../../src/dashboard/server/api/view.ts";
+import { systemClock } from "../../../../src/util/clock.ts";
+import { viewOf } from "../../../support/fleet_view.ts";
 import { REASON_MEANINGS } from "../../../../src/statechart/conditions/reasons.ts";
 import { REASONS, TOP_STATES } from "../../../../src/statechart/vocabulary.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
@@ -17,21 +21,27 @@ import { oneLine } from "../../../../src/statechart/conditions/condition.ts";
 
 const chart = allDiagrams();
 
-function show(path: string, detail?: DatabaseDetail | null): string {
+/** The operator that {@linkcode show} reads from. */
+let view: FleetView;
+
+/** Renders a path with the API's answers for it. */
+async function show(path: string, detail?: DatabaseDetail | null): Promise<string> {
   const { pathname, search } = new URL(path, "http://localhost");
+  const api = apiRoutes(view, systemClock);
+  const overview: FleetOverview = await (await api.request(`/api/fleet${search}`)).json();
+  model.overview.value = overview;
+  model.summary.value = overview.summary;
+  model.kept.value = (await (await api.request("/api/classes")).json()).kept;
   model.route.value = parseRoute(pathname);
   model.search.value = search;
   model.now.value = NOW;
-  model.chart.value = { state: "loaded", value: chart };
+  model.chart.value = chart;
   model.database.value = detail;
   return renderToString(<App />);
 }
 
-function fleet(rows = sampleFleet(500)): void {
-  model.rows.value = rows;
-  model.summary.value = sampleSummary(rows);
-  model.orphans.value = sampleOrphans;
-  model.search.value = "";
+function fleet(rows = sampleFleet(500), overrides: Partial<FleetView> = {}): void {
+  view = { ...viewOf(() => rows, () => sampleOrphans), summary: () => sampleSummary(rows), ...overrides };
 }
 
 const EVIL = `"><img src=x onerror=alert(1)><script>alert(2)</script>'&\u202e`;
@@ -73,29 +83,30 @@ function assertHarmless(html: string): void {
   assertStringIncludes(html, "&lt;script>alert(2)&lt;/script>");
 }
 
-Deno.test("escapes every field of rows, orphans and accounts", () => {
+Deno.test("escapes every field of rows, orphans and accounts", async () => {
   const rows = sampleFleet(3).map((row, index) => ({
     ...poisoned(row),
     uid: String(index),
     attention: true,
   }));
-  fleet(rows);
-  model.summary.value = poisoned(sampleSummary(rows));
-  model.orphans.value = poisoned(sampleOrphans);
-  assertHarmless(show("/"));
-  model.kept.value = { state: "loaded", value: poisoned(sampleKept()) };
-  assertHarmless(show("/classes"));
+  fleet(rows, {
+    summary: () => poisoned(sampleSummary(rows)),
+    orphans: () => poisoned(sampleOrphans),
+    kept: () => poisoned(sampleKept()),
+  });
+  assertHarmless(await show("/"));
+  assertHarmless(await show("/classes"));
 });
 
-Deno.test("escapes every field of a database and its history", () => {
+Deno.test("escapes every field of a database and its history", async () => {
   fleet();
-  assertHarmless(show("/databases/shop/orders", poisoned(sampleDetail())));
-  assertHarmless(show(`/databases/${encodeURIComponent(EVIL)}/x`, null));
+  assertHarmless(await show("/databases/shop/orders", poisoned(sampleDetail())));
+  assertHarmless(await show(`/databases/${encodeURIComponent(EVIL)}/x`, null));
 });
 
-Deno.test("the overview shows problems before the list and renders only visible rows", () => {
+Deno.test("the overview shows problems before the list and renders only visible rows", async () => {
   fleet(sampleFleet(10_000));
-  const html = show("/");
+  const html = await show("/");
   assertStringIncludes(html, "10,000 databases");
   assertMatch(html, /attention-heading.*role="table"/s);
   assertStringIncludes(html, "DeletionProtected");
@@ -105,41 +116,41 @@ Deno.test("the overview shows problems before the list and renders only visible 
   assert(drawn > 10 && drawn < 100, `${drawn} rows`);
 });
 
-Deno.test("the chart links each state to the filtered database list", () => {
+Deno.test("the chart links each state to the filtered database list", async () => {
   fleet(sampleFleet(2_000));
-  const html = show("/chart");
+  const html = await show("/chart");
   for (const state of TOP_STATES) assertStringIncludes(html, `href="/?state=${state}"`);
   assertStringIncludes(html, 'href="?state=Deleting"');
 });
 
-Deno.test("an opened state counts and lists the databases in its nested states", () => {
+Deno.test("an opened state counts and lists the databases in its nested states", async () => {
   fleet(
     ["Drifted.spec.updating", "Drifted.spec.reported", "Drifted.unhealthy"].map((detail) =>
       sampleRow({ uid: detail, state: "Drifted", detail })
     ),
   );
-  assertStringIncludes(show("/chart?state=Drifted"), '"2 databases in Drifted.spec"');
-  assertStringIncludes(show("/?state=Drifted&detail=Drifted.spec"), "2 of 3");
+  assertStringIncludes(await show("/chart?state=Drifted"), '"2 databases in Drifted.spec"');
+  assertStringIncludes(await show("/?state=Drifted&detail=Drifted.spec"), "2 of 3");
 });
 
-Deno.test("a choice that has its own diagram counts and highlights the states drawn there", () => {
+Deno.test("a choice that has its own diagram counts and highlights the states drawn there", async () => {
   const row = sampleRow({ state: "Deleting", detail: "Deleting.blocked" });
   fleet([row]);
-  assertStringIncludes(show("/chart?state=Deleting"), '"1 database in Deleting.present"');
-  assertStringIncludes(show("/chart?state=Deleting.present"), '"1 database in Deleting.blocked"');
+  assertStringIncludes(await show("/chart?state=Deleting"), '"1 database in Deleting.present"');
+  assertStringIncludes(await show("/chart?state=Deleting.present"), '"1 database in Deleting.blocked"');
   assertStringIncludes(
-    show("/databases/shop/orders?state=Deleting", sampleDetail(row)),
+    await show("/databases/shop/orders?state=Deleting", sampleDetail(row)),
     'data-state="Deleting.present" class="active"',
   );
 });
 
-Deno.test("the database view shows the active state, fields, conditions, next action and history", () => {
+Deno.test("the database view shows the active state, fields, conditions, next action and history", async () => {
   fleet();
   const row = sampleRow({ state: "Drifted", detail: "Drifted.spec.updating" });
-  const html = show("/databases/shop/orders", sampleDetail(row));
+  const html = await show("/databases/shop/orders", sampleDetail(row));
   const active = /(?<=data-state=")[\w.]+(?=" class="active")/g;
   assertEquals(html.match(active), ["Drifted"]);
-  assertEquals(show("/databases/shop/orders?state=Drifted.spec", sampleDetail(row)).match(active), [
+  assertEquals((await show("/databases/shop/orders?state=Drifted.spec", sampleDetail(row))).match(active), [
     "Drifted.spec.updating",
   ]);
   for (
@@ -159,9 +170,9 @@ Deno.test("the database view shows the active state, fields, conditions, next ac
   }
 });
 
-Deno.test("every reason has a linkable help entry", () => {
+Deno.test("every reason has a linkable help entry", async () => {
   fleet(sampleFleet(4_000));
-  const html = show("/reasons/Conflict");
+  const html = await show("/reasons/Conflict");
   for (const reason of Object.keys(REASONS)) {
     assertStringIncludes(html, `id="reason-${reason}"`);
     assertStringIncludes(html, `href="/reasons/${reason}"`);
@@ -169,10 +180,10 @@ Deno.test("every reason has a linkable help entry", () => {
   assertEquals(html.match(/class="panel entry selected"/g)?.length, 1);
   assertStringIncludes(html, 'href="/?reason=DeletionProtected"');
   assert(!html.includes("`"), "backticks are rendered as code");
-  assertStringIncludes(show("/reasons/Nosuch"), '<p class="danger">');
+  assertStringIncludes(await show("/reasons/Nosuch"), '<p class="danger">');
 });
 
-Deno.test("a known reason links to its help and shows commands for the resource", () => {
+Deno.test("a known reason links to its help and shows commands for the resource", async () => {
   fleet();
   const detail = sampleDetail();
   const [ready] = detail.conditions;
@@ -182,7 +193,7 @@ Deno.test("a known reason links to its help and shows commands for the resource"
     { ...ready, type: "Theirs", reason: "constructor" },
   ];
   const row = { ...detail.row, namespace: "team-a", name: "ledger" };
-  const html = show("/databases/team-a/ledger", { ...detail, row, conditions });
+  const html = await show("/databases/team-a/ledger", { ...detail, row, conditions });
   assertStringIncludes(html, 'href="/reasons/SecretConflict"');
   assertStringIncludes(html, "kubectl -n team-a patch edb ledger --type=merge");
   assertStringIncludes(html, "ledger-login");
@@ -200,35 +211,35 @@ Deno.test("never inserts a shell-unsafe name into a command", () => {
   }
 });
 
-Deno.test("shows a not-found message for an unknown database or path", () => {
+Deno.test("shows a not-found message for an unknown database or path", async () => {
   fleet();
-  assertStringIncludes(show("/databases/shop/none", null), "not found");
-  assertStringIncludes(show("/nowhere"), "not found");
+  assertStringIncludes(await show("/databases/shop/none", null), "not found");
+  assertStringIncludes(await show("/nowhere"), "not found");
 });
 
-Deno.test("shows how long the connection has been lost", () => {
+Deno.test("shows how long the connection has been lost", async () => {
   fleet();
-  model.connection.value = { state: "lost", since: NOW - 75_000 };
-  assertStringIncludes(show("/"), "75 s");
+  model.connection.value = { state: "lost", since: NOW - 75_000, error: "Failed to fetch" };
+  assertStringIncludes(await show("/"), "75 s");
   model.connection.value = { state: "live" };
 });
 
-Deno.test("the dashboard shows a replaced database and its copies", () => {
+Deno.test("the dashboard shows a replaced database and its copies", async () => {
   const row = sampleRow({ replaced: { providerId: "db-lost", at: new Date(NOW).toISOString() } });
   fleet([row]);
-  assertStringIncludes(show("/"), "Replaced");
-  const html = show(databasePath(row.namespace, row.name), {
+  assertStringIncludes(await show("/"), "Replaced");
+  const html = await show(databasePath(row.namespace, row.name), {
     ...sampleDetail(row, NOW),
     copies: ["db-copy"],
   });
   for (const id of ["db-lost", "db-copy"]) assertStringIncludes(html, id);
 });
 
-Deno.test("a drifted database shows its Synced message as the problem, and can be found by it", () => {
+Deno.test("a drifted database shows its Synced message as the problem, and can be found by it", async () => {
   const synced = { status: "False", reason: "DriftReported", message: "synced-message" } as const;
   fleet([sampleRow({ state: "Drifted", attention: true, message: "ready-message", synced })]);
-  model.search.value = "?q=synced-mess";
-  const [attentionPanel = "", table = ""] = show("/").split('role="table"');
+  const page = await show("/?q=synced-mess");
+  const [attentionPanel = "", table = ""] = page.split('role="table"');
   for (const html of [attentionPanel, table]) {
     assertStringIncludes(html, "synced-message");
     assert(!html.includes("ready-message"));
@@ -249,16 +260,17 @@ Deno.test("escapes invisible and bidirectional characters in the dashboard, cond
   assertEquals(withoutUnsafe("a\r\n\u202eb"), "a b");
 });
 
-Deno.test("only a running leader shows an all-clear or reports a resource as missing", () => {
-  fleet([]);
-  model.orphans.value = [];
+Deno.test("only a running leader shows an all-clear or reports a resource as missing", async () => {
   for (const phase of ["standby", "starting", "stopping", "leading"] as const) {
-    model.summary.value = { ...sampleSummary([]), orphans: 0, accounts: [], phase };
+    fleet([], {
+      summary: () => ({ ...sampleSummary([]), orphans: 0, accounts: [], phase }),
+      orphans: () => [],
+    });
     const claims = [
-      /attention healthy/.test(show("/")),
-      /not found/.test(show(databasePath("a", "b"), null)),
-      /No class exists/.test(show("/classes")),
-      /Databases by state/.test(show("/chart")),
+      /attention healthy/.test(await show("/")),
+      /not found/.test(await show(databasePath("a", "b"), null)),
+      /No class exists/.test(await show("/classes")),
+      /Databases by state/.test(await show("/chart")),
     ];
     assertEquals(claims, claims.map(() => phase === "leading"), phase);
   }

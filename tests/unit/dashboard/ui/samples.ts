@@ -1,9 +1,8 @@
 /** Sample API responses for dashboard tests. @module */
-import { countBy } from "../../../../src/dashboard/ui/fleet/query.ts";
+import type { OperatorSummary } from "../../../../src/dashboard/server/api/view.ts";
 import type {
   AccountSummary,
   FleetRow,
-  FleetSummary,
   KeptRow,
   OrphanRow,
 } from "../../../../src/dashboard/server/api/types.ts";
@@ -166,25 +165,14 @@ function sampleAccounts(now = NOW): AccountSummary[] {
   ];
 }
 
-/** The summary of `rows`. */
-export function sampleSummary(
-  rows: readonly FleetRow[],
-  now = NOW,
-  change: Partial<FleetSummary> = {},
-): FleetSummary {
-  const counted = (rows: readonly FleetRow[], key: (row: FleetRow) => string) =>
-    Object.fromEntries(countBy(rows, key));
+/** The summary of an operator that manages `rows`. */
+export function sampleSummary(rows: readonly FleetRow[], now = NOW): OperatorSummary {
+  const byState = [...Map.groupBy(rows, (row) => row.detail ?? row.state)];
   return {
-    at: at(0, now),
     phase: "leading",
-    total: rows.length,
-    states: counted(rows, (row) => row.state),
-    reasons: counted(rows, (row) => row.reason),
-    classes: counted(rows, (row) => row.className ?? ""),
-    attention: counted(rows.filter((row) => row.attention), (row) => row.reason),
     orphans: 1,
     accounts: sampleAccounts(now),
-    configurations: counted(rows, (row) => row.detail ?? row.state),
+    configurations: Object.fromEntries(byState.map(([path, { length }]) => [path, length])),
     flow: [
       { from: "Pending", to: "Creating", total: 311, lastMinute: 4 },
       { from: "Creating", to: "Available", total: 309, lastMinute: 7 },
@@ -193,7 +181,6 @@ export function sampleSummary(
       { from: "Available", to: "Deleting", total: 44, lastMinute: 2 },
       { from: "Deleting", to: "Finalized", total: 40, lastMinute: 1 },
     ],
-    ...change,
   };
 }
 

@@ -1,11 +1,17 @@
 /**
- * Filters and sorts the database list according to the URL's query string.
+ * Filters, sorts and pages the database list. The dashboard's address and the API share the query string.
  *
  * @module
  */
-import { isWithin } from "../../../statechart/path.ts";
-import { compare, type FleetRow, hasReason, rowCondition } from "../../server/fleet.ts";
-import { healthOf, isProblem } from "../health.ts";
+import { isWithin } from "../../statechart/path.ts";
+import type { DatabaseList } from "./api/types.ts";
+import { compare, type FleetRow, rowCondition } from "./fleet.ts";
+import { healthOf, isProblem } from "./health.ts";
+
+/** Default page size. */
+export const DEFAULT_LIMIT = 200;
+/** Maximum page size. */
+const MAX_LIMIT = 1_000;
 
 /** The available sort orders. */
 export const SORTS = ["attention", "name", "state", "next", "age"] as const;
@@ -14,11 +20,15 @@ export type Sort = (typeof SORTS)[number];
 
 /** The user's filters. An unset field matches every row. */
 export interface FleetFilter {
+  /** Words that must all appear in the name, engine, messages, endpoint or IDs, in any case. */
   readonly q?: string | undefined;
   readonly namespace?: string | undefined;
   readonly state?: string | undefined;
   /** The full path of a state, such as `Available.inSync`. */
   readonly detail?: string | undefined;
+  /** The status of the `Ready` condition. */
+  readonly ready?: string | undefined;
+  /** The reason of the displayed condition, or of an exceeded quota. */
   readonly reason?: string | undefined;
   /** The class name. `""` matches resources without a class. */
   readonly class?: string | undefined;
@@ -26,7 +36,7 @@ export interface FleetFilter {
   readonly sort?: Sort | undefined;
 }
 
-const TEXT_FILTERS = ["q", "namespace", "state", "detail", "reason"] as const;
+const TEXT_FILTERS = ["q", "namespace", "state", "detail", "ready", "reason"] as const;
 
 /** Parses a query string, ignoring invalid values. */
 export function parseFilter(search: string): FleetFilter {
@@ -40,7 +50,7 @@ export function parseFilter(search: string): FleetFilter {
   if (className !== null) filter.class = className.slice(0, 253);
   if (parameters.get("attention") === "true") filter.attention = true;
   const sort = SORTS.find((each) => each === parameters.get("sort"));
-  if (sort !== undefined && sort !== "attention") filter.sort = sort;
+  if (sort !== undefined) filter.sort = sort;
   return filter;
 }
 
@@ -55,19 +65,21 @@ export function formatFilter(filter: FleetFilter): string {
   return text === "" ? "" : `?${text}`;
 }
 
-/** Returns the reason that the dashboard shows for a row. */
-export function displayedReason(row: FleetRow): string {
-  return rowCondition(row).reason;
-}
-
 /** Whether any filter other than the sort order is set. */
 export function isFiltered(filter: FleetFilter): boolean {
   return formatFilter({ ...filter, sort: undefined }) !== "";
 }
 
-/** Returns the rows sorted by namespace and name. */
-export function byName(rows: readonly FleetRow[]): FleetRow[] {
-  return rows.toSorted((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
+/** Returns the page that the parameters `offset` and `limit` select, using defaults for invalid values. */
+export function pageOf(rows: readonly FleetRow[], search: string): DatabaseList {
+  const parameters = new URLSearchParams(search);
+  const number = (name: string) => {
+    const text = parameters.get(name) ?? "";
+    return /^\d{1,9}$/.test(text) ? Number(text) : undefined;
+  };
+  const offset = number("offset") ?? 0;
+  const limit = Math.max(1, Math.min(number("limit") ?? DEFAULT_LIMIT, MAX_LIMIT));
+  return { total: rows.length, offset, limit, items: rows.slice(offset, offset + limit) };
 }
 
 /** Returns the matching rows in the requested order. `rows` must already be sorted by name. */
@@ -77,10 +89,11 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
     (filter.namespace === undefined || row.namespace === filter.namespace) &&
     (filter.state === undefined || row.state === filter.state) &&
     (filter.detail === undefined || isWithin(row.detail ?? "", filter.detail)) &&
+    (filter.ready === undefined || row.ready === filter.ready) &&
     (filter.reason === undefined || hasReason(row, filter.reason)) &&
     (filter.class === undefined || (row.className ?? "") === filter.class) &&
     (!filter.attention || isProblem(healthOf(row))) &&
-    words.every((word) => matches(row, word))
+    (words.length === 0 || containsAll(row, words))
   );
   switch (filter.sort ?? "attention") {
     case "attention":
@@ -97,20 +110,14 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
   }
 }
 
-function matches(row: FleetRow, word: string): boolean {
-  const { namespace, name, engine, version, endpoint = "", providerId = "", uid } = row;
-  const message = `${row.message}\n${row.synced?.message ?? ""}`;
-  return `${namespace}/${name}\n${engine} ${version}\n${message}\n${endpoint}\n${providerId}\n${uid}`
-    .toLowerCase()
-    .includes(word);
+function hasReason(row: FleetRow, reason: string): boolean {
+  return rowCondition(row).reason === reason || row.overQuota?.reason === reason;
 }
 
-/** Counts rows by `key`, most frequent first. */
-export function countBy(
-  rows: readonly FleetRow[],
-  key: (row: FleetRow) => string,
-): readonly (readonly [string, number])[] {
-  const counts = new Map<string, number>();
-  for (const row of rows) counts.set(key(row), (counts.get(key(row)) ?? 0) + 1);
-  return [...counts].sort(([a, m], [b, n]) => n - m || compare(a, b));
+function containsAll(row: FleetRow, words: readonly string[]): boolean {
+  const { namespace, name, engine, version, endpoint = "", providerId = "", uid } = row;
+  const message = `${row.message}\n${row.synced?.message ?? ""}`;
+  const text = `${namespace}/${name}\n${engine} ${version}\n${message}\n${endpoint}\n${providerId}\n${uid}`
+    .toLowerCase();
+  return words.every((word) => text.includes(word));
 }

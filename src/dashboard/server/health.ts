@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type FleetRow, isDown } from "../server/fleet.ts";
+import { type FleetRow, isDown } from "./fleet.ts";
 
 /** The levels of health, worst first. `tone` is a CSS class. */
 export const HEALTH = {
