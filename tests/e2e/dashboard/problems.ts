@@ -40,7 +40,7 @@ browserTest("one outage is listed before many lesser problems, and none is left 
     row("unreachable", { ready: "Unknown", reason: "ProviderUnavailable" }),
     row("stopped", { ready: "False", reason: "DatabaseStopped", attention: true }),
   ];
-  await using operator = await serveSamples(rows, [], { summary: () => QUIET, orphans: () => [] });
+  await using operator = serveSamples(rows, [], { summary: () => QUIET, orphans: () => [] });
   const { page, errors } = await openPage(browser, PHONE);
   await page.goto(operator.url);
   await page.waitForSelector(".attention article");
@@ -55,7 +55,7 @@ browserTest("one outage is listed before many lesser problems, and none is left 
 browserTest("a database's page opens with the progress that its Ready condition reports", async (browser) => {
   const message = "Copying staging/orders: 120Mi of about 200Mi.";
   const row = sampleRow({ state: "Creating", ready: "False", reason: "Copying", message });
-  await using operator = await serveSamples([], [sampleDetail(row)]);
+  await using operator = serveSamples([], [sampleDetail(row)]);
   const { page } = await openPage(browser, PHONE);
   await page.goto(`${operator.url}/databases/shop/orders`);
   await waitForText(page, message, ".lead");
@@ -63,7 +63,7 @@ browserTest("a database's page opens with the progress that its Ready condition 
 });
 
 browserTest("a standby shows no all-clear in any view", async (browser) => {
-  await using operator = await serveSamples([], [], { summary: () => ({ ...QUIET, phase: "standby" }) });
+  await using operator = serveSamples([], [], { summary: () => ({ ...QUIET, phase: "standby" }) });
   const { page } = await openPage(browser);
   for (const path of ["/", "/classes", "/chart"]) {
     await page.goto(operator.url + path);
@@ -99,7 +99,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
       ...spec,
     });
   const until = (what: string, holds: (rows: readonly FleetRow[]) => boolean) =>
-    eventually(what, async () => holds((await operator.fleet()).rows), TIMEOUT_MS, 100);
+    eventually(what, async () => holds(await operator.rows()), TIMEOUT_MS, 100);
   await operator.kube("POST", "/api/v1/namespaces/default/secrets", {
     apiVersion: "v1",
     kind: "Secret",

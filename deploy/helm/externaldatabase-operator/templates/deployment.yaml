@@ -137,6 +137,10 @@ spec:
               value: /etc/externaldatabase/token
             {{- end }}
             {{- end }}
+            {{- if not .Values.dashboard.enabled }}
+            - name: EDB_DASHBOARD
+              value: "false"
+            {{- end }}
             {{- if .Values.httpAuth.enabled }}
             - name: EDB_HTTP_AUTH
               value: kubernetes

@@ -4,18 +4,38 @@
  * @module
  */
 import { Hono } from "hono";
+import type { Clock } from "../../../util/clock.ts";
 import { safeJson } from "../../../util/text.ts";
-import { textBody } from "../body.ts";
-import { parseFleetQuery, selectFleet } from "../fleet.ts";
-import { type FleetStream, MAX_CLIENTS } from "./stream.ts";
-import type { DatabaseList } from "./types.ts";
+import { compare, type KeptRow } from "../fleet.ts";
+import { pageOf, parseFilter, selectRows } from "../query.ts";
+import { excerptOf, type FleetSnapshot, recentSnapshots } from "./snapshot.ts";
+import type { ClassesOverview, FleetOverview, FleetSummary, KeptGroup } from "./types.ts";
 import type { FleetView } from "./view.ts";
 
 /** Creates the `/api` routes. */
-export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
+export function apiRoutes(view: FleetView, clock: Clock): Hono {
   const app = new Hono();
+  const snapshot = recentSnapshots(view, clock);
+  const summaryOf = ({ counts }: FleetSnapshot): FleetSummary => ({ ...view.summary(), ...counts });
 
-  app.get("/api/fleet", (c) => jsonText(c.req.raw, stream.snapshot()));
+  app.get("/api/summary", () => json(summaryOf(snapshot())));
+
+  app.get("/api/fleet", (c) => {
+    const { search } = new URL(c.req.url);
+    const fleet = snapshot();
+    const overview: FleetOverview = {
+      summary: summaryOf(fleet),
+      problems: fleet.problems,
+      orphans: excerptOf(view.orphans()),
+      list: pageOf(selectRows(fleet.rows, parseFilter(search)), search),
+    };
+    return json(overview);
+  });
+
+  app.get("/api/classes", () => {
+    const overview: ClassesOverview = { summary: summaryOf(snapshot()), kept: groupKept(view.kept()) };
+    return json(overview);
+  });
 
   // These responses have no field for the phase, so an empty one would look like a healthy fleet.
   app.on(
@@ -30,58 +50,51 @@ export function apiRoutes(view: FleetView, stream: FleetStream): Hono {
     },
   );
 
-  app.get("/api/orphans", (c) => json(c.req.raw, { items: view.orphans() }));
+  app.get("/api/orphans", () => json({ items: view.orphans() }));
 
   app.get(
     "/api/recoverable",
-    (c) => json(c.req.raw, { items: view.kept().filter(({ state }) => state === "Locked") }),
+    () => json({ items: view.kept().filter(({ state }) => state === "Locked") }),
   );
 
   app.get(
     "/api/retained",
-    (c) => json(c.req.raw, { items: view.kept().filter(({ purgeAt }) => purgeAt === undefined) }),
+    () => json({ items: view.kept().filter(({ purgeAt }) => purgeAt === undefined) }),
   );
 
   app.get("/api/databases", (c) => {
-    const query = parseFleetQuery(new URL(c.req.url).searchParams);
-    const { items, total } = selectFleet(view.rows(), query);
-    return json(c.req.raw, { total, offset: query.offset, limit: query.limit, items } satisfies DatabaseList);
+    const { search } = new URL(c.req.url);
+    return json(pageOf(selectRows(snapshot().rows, { sort: "name", ...parseFilter(search) }), search));
   });
 
   app.get("/api/databases/:namespace/:name", (c) => {
     const { namespace, name } = c.req.param();
     const uid = view.find(namespace, name);
     const detail = uid === undefined ? undefined : view.detail(uid);
-    return detail ? json(c.req.raw, detail) : c.notFound();
+    return detail ? json(detail) : c.notFound();
   });
 
   app.get("/api/databases/:namespace/:name/history", (c) => {
     const { namespace, name } = c.req.param();
     const uid = view.find(namespace, name);
     const history = uid === undefined ? view.lastDeleted(namespace, name) : view.history(uid);
-    return history ? json(c.req.raw, history) : c.notFound();
-  });
-
-  app.get("/api/stream", (c) => {
-    const headers = { "content-type": "text/event-stream; charset=utf-8", "x-accel-buffering": "no" };
-    if (c.req.method === "HEAD") return new Response(null, { headers });
-    const [namespace, name, ...rest] = (c.req.query("database") ?? "").split("/");
-    const database = namespace && name && rest.length === 0 ? { namespace, name } : undefined;
-    const events = stream.connect(c.req.header("last-event-id") || c.req.query("cursor"), database);
-    if (events !== undefined) return new Response(events, { headers });
-    return c.text(`Too many event streams (limit ${MAX_CLIENTS}). Try again.\n`, 503, {
-      "retry-after": "10",
-    });
+    return history ? json(history) : c.notFound();
   });
 
   return app;
 }
 
-function json(request: Request, value: unknown): Response {
-  return jsonText(request, `${safeJson(value)}\n`);
+function groupKept(rows: readonly KeptRow[]): KeptGroup[] {
+  const sorted = rows.toSorted((a, b) => compare(a.purgeAt ?? "", b.purgeAt ?? ""));
+  const groups = Map.groupBy(sorted, (row) => `${row.class} ${row.purgeAt !== undefined}`);
+  return [...groups.values()].map((group) => {
+    const { class: name, purgeAt } = group[0]!;
+    return { class: name, locked: purgeAt !== undefined, ...excerptOf(group) };
+  });
 }
 
-function jsonText(request: Request, content: string | readonly string[]): Response {
-  const { body, headers } = textBody(request, content);
-  return new Response(body, { headers: { ...headers, "content-type": "application/json; charset=utf-8" } });
+function json(value: unknown): Response {
+  return new Response(`${safeJson(value)}\n`, {
+    headers: { "content-type": "application/json; charset=utf-8" },
+  });
 }
