@@ -2,6 +2,7 @@
 import mysql, { type ConnectionOptions } from "mysql2/promise";
 import { waitFor } from "../../support/provider_calls.ts";
 import { makeCertificates } from "./certificates.ts";
+import { prepared } from "./prepared.ts";
 import {
   cleanUpOnExit,
   freePorts,
@@ -38,6 +39,35 @@ export async function setupSql(engine: Engine, optional = false): Promise<string
     .join("\n").replace("…", OPERATOR_PASSWORD);
 }
 
+function serverProgram(engine: Engine): string {
+  return engine === "mysql" ? Deno.env.get("MYSQLD") ?? "mysqld" : "/usr/sbin/mariadbd";
+}
+
+function commonFlags(dir: string): string[] {
+  return [
+    "--no-defaults",
+    `--datadir=${dir}/data`,
+    // A starting MariaDB server deletes the temporary tables that it finds, even those of another server.
+    `--tmpdir=${dir}`,
+    "--innodb-flush-log-at-trx-commit=2",
+    ...(Deno.uid() === 0 ? ["--user=root"] : []),
+  ];
+}
+
+/** Returns a folder with a new data directory in `data`. */
+async function initialized(engine: Engine): Promise<string> {
+  const [installer, ...flags] = engine === "mysql"
+    ? [serverProgram(engine), "--initialize-insecure"]
+    : ["mariadb-install-db", "--auth-root-authentication-method=normal", "--skip-test-db", "--force"];
+  // The output starts with the program's path, which does not matter.
+  const version = (await runOrThrow(serverProgram(engine), ["--version"])).replace(/^\S+/, "");
+  return await prepared(engine, [version, ...commonFlags(""), ...flags], async (dir) => {
+    await runOrThrow(installer!, [...commonFlags(dir), ...flags], { timeoutMs: 240_000 });
+    // Without this file, each server generates its own server_uuid.
+    if (engine === "mysql") await Deno.remove(`${dir}/data/auto.cnf`);
+  });
+}
+
 /** Starts a server whose certificate names 127.0.0.1 and localhost, unless `extra` turns TLS off. */
 export async function startMysql(engine: Engine, extra: readonly string[] = []) {
   const dir = await Deno.makeTempDir({ prefix: `edb-${engine}-` });
@@ -45,19 +75,10 @@ export async function startMysql(engine: Engine, extra: readonly string[] = []) 
   await makeCertificates(dir);
   const port = freePorts(1)[0]!;
   const socketPath = `${dir}/socket`;
-  const command = engine === "mysql" ? Deno.env.get("MYSQLD") ?? "mysqld" : "/usr/sbin/mariadbd";
-  const common = [
-    "--no-defaults",
-    `--datadir=${dir}/data`,
-    "--innodb-flush-log-at-trx-commit=2",
-    ...(Deno.uid() === 0 ? ["--user=root"] : []),
-  ];
-  const [installer, ...flags] = engine === "mysql"
-    ? [command, "--initialize-insecure"]
-    : ["mariadb-install-db", "--auth-root-authentication-method=normal", "--skip-test-db", "--force"];
-  await runOrThrow(installer!, [...common, ...flags], { timeoutMs: 240_000 });
+  const command = serverProgram(engine);
+  await runOrThrow("cp", ["-a", "--sparse=always", `${await initialized(engine)}/data`, dir]);
   const args = [
-    ...common,
+    ...commonFlags(dir),
     ...[`--port=${port}`, `--socket=${socketPath}`, "--skip-log-bin", "--performance-schema=OFF"],
     ...[`--ssl-cert=${dir}/server.crt`, `--ssl-key=${dir}/server.key`, "--bind-address=127.0.0.1,127.0.0.2"],
     ...["--skip-name-resolve", ...(engine === "mysql" ? ["--mysqlx=OFF"] : []), ...extra],

@@ -6,6 +6,8 @@
 import { delay } from "@std/async";
 import { type Build, buildOf, installBinaries } from "../../../src/demo/postgres/binaries.ts";
 import { formatVersion } from "../../../src/providers/postgres/versions.ts";
+import { renewSystemIdentifier } from "./postgres_identifier.ts";
+import { prepared } from "./prepared.ts";
 import { cleanUpOnExit, freePorts, stopBackground } from "./process.ts";
 
 export type PostgresMajor = 14 | 15 | 16 | 17 | 18;
@@ -52,7 +54,18 @@ export function olderBuild(version = OLDER): Build {
   };
 }
 
-/** Initializes and starts a server, by default with the newest minor version. */
+/** Returns a folder with the programs in `native`, a new data directory in `data`, and the superuser's `password`. */
+function initialized(build: Build): Promise<string> {
+  const flags = ["-U", "admin", "-A", "scram-sha-256", "--no-locale", "-E", "UTF8", "--no-sync"];
+  return prepared("postgres", [build.specifier, ...flags], async (dir) => {
+    await installBinaries(build, `${dir}/native`);
+    await Deno.writeTextFile(`${dir}/password`, crypto.randomUUID());
+    await chown(dir);
+    await asServer(`${dir}/native/bin/initdb`, ["-D", `${dir}/data`, `--pwfile=${dir}/password`, ...flags]);
+  });
+}
+
+/** Starts a new server, by default with the newest minor version. */
 export async function startPostgres(
   major: PostgresMajor,
   build: Build | undefined = buildOf(String(major)),
@@ -62,14 +75,13 @@ export async function startPostgres(
   try {
     let native = `${dir}/native`;
     if (build === undefined) throw new Error(`npm has no PostgreSQL ${major} for this machine`);
-    await installBinaries(build, native);
-    const password = crypto.randomUUID();
-    await Deno.writeTextFile(`${dir}/password`, password);
+    // The programs are linked if the file system allows it. The server runs as a user who cannot read the cache.
+    const script = `cp -al "$0/native" . 2> /dev/null || { rm -rf native; cp -a "$0/native" .; }
+      cp -a "$0/data" "$0/password" .`;
+    await must("sh", ["-ec", script, await initialized(build)], { cwd: dir });
     await chown(dir);
-    await asServer(`${native}/bin/initdb`, [
-      ...["-D", `${dir}/data`, "-U", "admin", "-A", "scram-sha-256", `--pwfile=${dir}/password`],
-      ...["--no-locale", "-E", "UTF8", "--no-sync", "--no-instructions"],
-    ]);
+    await renewSystemIdentifier(`${dir}/data`);
+    const password = await Deno.readTextFile(`${dir}/password`);
     let port = await launch(native, dir);
     const urlOf: PostgresServer["urlOf"] = (part) => {
       const credentials = `${encodeURIComponent(part.user ?? "admin")}:${

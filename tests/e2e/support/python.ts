@@ -1,21 +1,20 @@
 /** Installs pinned Python packages into virtual environments in the user's cache folder. */
 import { checksum } from "../../../src/util/checksum.ts";
+import { CACHE } from "./prepared.ts";
 import { run, runOrThrow } from "./process.ts";
 
 const INSTALL_MS = 600_000;
 
 /** Returns the path of an interpreter that has the packages, each given as `name==version`. Installs them on first use. */
 export async function pythonWith(...packages: string[]): Promise<string> {
-  const home = Deno.env.get("XDG_CACHE_HOME") || `${Deno.env.get("HOME") || "/tmp"}/.cache`;
-  const parent = `${home}/externaldatabase-operator`;
   const name = /^\w+/.exec(packages[0]!)![0];
-  const target = `${parent}/${name}-${checksum(packages.join())}`;
+  const target = `${CACHE}/${name}-${checksum(packages.join())}`;
   const python = `${target}/bin/python`;
   const works = () => run(python, ["-c", `import ${name}`]).then(({ code }) => code === 0, () => false);
   if (await works()) return python;
-  await Deno.mkdir(parent, { recursive: true });
+  await Deno.mkdir(CACHE, { recursive: true });
   // Install into a temporary folder, so that concurrent tests never see a partial installation.
-  const temporary = await Deno.makeTempDir({ dir: parent, prefix: `${name}-` });
+  const temporary = await Deno.makeTempDir({ dir: CACHE, prefix: `${name}-` });
   try {
     await runOrThrow("python3", ["-m", "venv", temporary], { timeoutMs: INSTALL_MS });
     const pip = [
