@@ -7,7 +7,25 @@ on:
 permissions:
   contents: read
 jobs:
-  checks:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      groups: ${{ steps.list.outputs.groups }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: .ci/run --list | jq -Rnr '"groups=\([inputs])"' >> "$GITHUB_OUTPUT"
+  run:
+    name: ${{ matrix.group }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        group: ${{ fromJSON(needs.list.outputs.groups) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     # .ci/run installs Debian packages, and the test node creates namespaces, mounts and cgroups.
@@ -20,8 +38,6 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/ci
         with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
-      - run: .ci/run
+          group: ${{ matrix.group }}

@@ -11,7 +11,7 @@ import { run } from "../support/process.ts";
 Deno.test("actionlint accepts the workflows", async () => {
   const files = globSync(`${ROOT}.github/workflows/*`);
   const { code, stdout, stderr } = await run(await findBinary("actionlint"), files, { cwd: ROOT });
-  assertEquals([files.length, code, stdout + stderr], [2, 0, ""]);
+  assertEquals([files.length, code, stdout + stderr], [3, 0, ""]);
 });
 
 Deno.test("the released chart and install.yaml run the published image, and need the version's tag", async () => {
