@@ -20,6 +20,7 @@ import type { Observed } from "../simulation/harness/oracles/observed.ts";
 import { Oracles } from "../simulation/harness/oracles/oracles.ts";
 import { type CrashPoint, EMPTY_PLAN } from "../simulation/harness/plans/plan.ts";
 import { type ProcessOptions, SimulatedProcess } from "../simulation/harness/world/process.ts";
+import { waitFailed } from "./conditions.ts";
 import { ManualClock, settle } from "./manual_clock.ts";
 import { FakeKube } from "./kube/api.ts";
 import { FakeClasses } from "./kube/classes.ts";
@@ -208,9 +209,7 @@ export class World implements Observed {
   async until(what: string, condition: () => boolean, limitMs = 120_000, stepMs = 100): Promise<void> {
     for (let passed = 0; !condition(); passed += stepMs) {
       if (passed > limitMs) {
-        throw new Error(
-          `Timed out after ${limitMs} ms of virtual time waiting for: ${what}\n${this.describe()}`,
-        );
+        throw waitFailed(`${what} (${limitMs} ms of virtual time)`, this.cluster.all(), this.describe());
       }
       await this.run(stepMs);
     }

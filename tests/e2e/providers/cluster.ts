@@ -11,6 +11,7 @@ import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
 import { secretTexts } from "../../../src/kube/secrets_port.ts";
 import { equal } from "../../../src/util/equal.ts";
+import { waitFailed } from "../../support/conditions.ts";
 import { type Cut, FaultProxy } from "../../support/fault_proxy.ts";
 import { waitFor } from "../../support/provider_calls.ts";
 import { Child } from "../../unit/cli/support.ts";
@@ -289,10 +290,9 @@ export class TestCluster {
   async until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
     await waitFor(what, holds, () => delay(100)).catch(async (cause: unknown) => {
       const list = await this.request<{ items: ExternalDatabase[] }>("GET", RESOURCES);
-      throw new Error(
-        `${JSON.stringify(list?.items.map(({ status }) => status))}\n${this.operator?.err ?? ""}`,
-        { cause },
-      );
+      const items = list?.items ?? [];
+      const statuses = JSON.stringify(items.map(({ status }) => status));
+      throw waitFailed(what, items, `${statuses}\n${this.operator?.err ?? ""}`, cause);
     });
   }
 }

@@ -2,6 +2,7 @@
 import { assert } from "@std/assert";
 import { API_VERSION } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { waitFailed } from "../../support/conditions.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
 import { type Manifest, succeeds } from "./helm.ts";
@@ -33,10 +34,13 @@ export function classManifest(name: string, spec: object, annotations = {}) {
 
 /** Waits until a condition of a class has the expected `status/reason`. */
 export function classReaches(kube: Kube, name: string, type: string, expected: string, timeoutMs?: number) {
-  return until(`class ${name} has ${type} ${expected}`, async () => {
-    const { body } = await request(kube, "GET", `${CLASSES}/${name}`);
-    return conditionOf(body as ExternalDatabase, type) === expected;
-  }, timeoutMs);
+  const what = `class ${name} has ${type} ${expected}`;
+  let found: ExternalDatabase | undefined;
+  return until(what, async () => {
+    const { status, body } = await request(kube, "GET", `${CLASSES}/${name}`);
+    found = status === 200 ? body as ExternalDatabase : undefined;
+    return conditionOf(found, type) === expected;
+  }, timeoutMs).catch((cause) => Promise.reject(waitFailed(what, [found], "", cause)));
 }
 
 function isCurrent({ metadata, status }: ExternalDatabase): boolean {
@@ -133,7 +137,11 @@ export class Namespace {
   }
 
   /** Waits until a resource matches, and returns it. A timeout reports the last status. */
-  async waitFor(name: string, matches: (resource: ExternalDatabase) => boolean): Promise<ExternalDatabase> {
+  async waitFor(
+    name: string,
+    matches: (resource: ExternalDatabase) => boolean,
+    what = String(matches),
+  ): Promise<ExternalDatabase> {
     let resource: ExternalDatabase | undefined;
     try {
       await until(`${this.name}/${name}`, async () => {
@@ -141,7 +149,7 @@ export class Namespace {
         return resource !== undefined && matches(resource);
       });
     } catch (cause) {
-      throw new Error(`Unexpected status of ${name}: ${JSON.stringify(resource?.status)}`, { cause });
+      throw waitFailed(what, [resource], JSON.stringify(resource?.status), cause);
     }
     return resource!;
   }
@@ -151,37 +159,41 @@ export class Namespace {
     return this.waitFor(
       name,
       (resource) => isCurrent(resource) && conditionOf(resource, type).startsWith(expected),
+      `${type}=${expected}`,
     );
   }
 
   /** Waits until the current generation is Ready and Synced. */
   ready(name: string): Promise<ExternalDatabase> {
-    return this.waitFor(name, isReady);
+    return this.waitFor(name, isReady, "Ready and Synced");
   }
 
   gone(name: string): Promise<void> {
-    return until(`${name} is gone`, async () => await this.get(name) === undefined);
+    return until(`${name} is gone`, async () => await this.get(name) === undefined)
+      .catch(async (cause) =>
+        Promise.reject(waitFailed(`${name} is gone`, [await this.get(name)], "", cause))
+      );
   }
 
   /** Waits until all resources are ready and report the size in their spec. */
   allReady(): Promise<void> {
-    const converged = (each: ExternalDatabase) =>
-      isReady(each) && each.status?.observed?.sizeGb === each.spec.sizeGb;
-    return eventually(
+    return this.#untilAll(
       "all resources are ready",
-      async () => (await this.list()).every(converged),
-      FLEET_TIMEOUT_MS,
-      500,
+      (each) => isReady(each) && each.status?.observed?.sizeGb === each.spec.sizeGb,
     );
   }
 
   allGone(): Promise<void> {
-    return eventually(
-      "all resources are gone",
-      async () => (await this.list()).length === 0,
-      FLEET_TIMEOUT_MS,
-      500,
-    );
+    return this.#untilAll("all resources are gone", () => false);
+  }
+
+  /** Waits until every resource that exists matches. A timeout reports the others. */
+  async #untilAll(what: string, matches: (resource: ExternalDatabase) => boolean): Promise<void> {
+    let others: ExternalDatabase[] = [];
+    const isDone = async () => (others = (await this.list()).filter((each) => !matches(each))).length === 0;
+    await eventually(what, isDone, FLEET_TIMEOUT_MS, 500).catch((cause) => {
+      throw waitFailed(what, others, "", cause);
+    });
   }
 
   async #send<T>(method: string, path: string, payload?: unknown): Promise<T> {
