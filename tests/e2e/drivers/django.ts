@@ -3,6 +3,7 @@ import { assert, assertNotEquals, assertRejects } from "@std/assert";
 import { SECRET_ANNOTATION } from "../../../src/api/constants.ts";
 import { SECRETS } from "../providers/cluster.ts";
 import { isRunning, runOrThrow, startBackground, stopBackground } from "../support/process.ts";
+import { PYTHON_ENV } from "../support/python.ts";
 import { type Engine, python } from "./drivers.ts";
 import { defaultServer, operatorFor } from "./servers.ts";
 
@@ -19,7 +20,7 @@ export async function rotateUnderDjango(engine: Engine): Promise<void> {
   });
   const manage = async ({ uri }: Record<string, string>, command: string) => {
     await Deno.writeTextFile(`${dir}/job`, uri!);
-    await runOrThrow(interpreter, [SHOP, `${dir}/job`, ...command.split(" ")]);
+    await runOrThrow(interpreter, [SHOP, `${dir}/job`, ...command.split(" ")], { env: PYTHON_ENV });
   };
   const mount = async ({ uri }: Record<string, string>) => {
     await Deno.writeTextFile(`${dir}/next`, uri!);
@@ -37,6 +38,7 @@ export async function rotateUnderDjango(engine: Engine): Promise<void> {
     dir,
     command: interpreter,
     args: [SHOP, `${dir}/web`, "serve"],
+    env: PYTHON_ENV,
   });
   stack.defer(() => stopBackground(dir, "shop"));
 

@@ -9,7 +9,7 @@ import { Sequelize } from "npm:sequelize@^6.37.8";
 import { read } from "../../docs/support.ts";
 import { LONG } from "../../support/long.ts";
 import { runOrThrow } from "../support/process.ts";
-import { pythonWith } from "../support/python.ts";
+import { PYTHON_ENV, pythonWith } from "../support/python.ts";
 
 export type Engine = "postgres" | "mysql" | "mariadb";
 
@@ -65,8 +65,7 @@ function inJavaScript(variable: string, close: string): Driver["run"] {
 function inPython(before: string, after: string): Driver["run"] {
   return async (line, { uri, ca }) => {
     const script = ["import sys", "_, uri, ca = sys.argv", before, line, after].join("\n");
-    // Cached bytecode makes later starts much faster.
-    await runOrThrow(await python(), ["-c", script, uri, ca], { env: { PYTHONDONTWRITEBYTECODE: "" } });
+    await runOrThrow(await python(), ["-c", script, uri, ca], { env: PYTHON_ENV });
   };
 }
 

@@ -5,12 +5,16 @@ import { run, runOrThrow } from "./process.ts";
 
 const INSTALL_MS = 600_000;
 
+/** Lets Python cache bytecode even if the machine turns that off. Otherwise, every start compiles every module. */
+export const PYTHON_ENV = { PYTHONDONTWRITEBYTECODE: "" };
+
 /** Returns the path of an interpreter that has the packages, each given as `name==version`. Installs them on first use. */
 export async function pythonWith(...packages: string[]): Promise<string> {
   const name = /^\w+/.exec(packages[0]!)![0];
   const target = `${CACHE}/${name}-${checksum(packages.join())}`;
   const python = `${target}/bin/python`;
-  const works = () => run(python, ["-c", `import ${name}`]).then(({ code }) => code === 0, () => false);
+  const works = () =>
+    run(python, ["-c", `import ${name}`], { env: PYTHON_ENV }).then(({ code }) => code === 0, () => false);
   if (await works()) return python;
   await Deno.mkdir(CACHE, { recursive: true });
   // Install into a temporary folder, so that concurrent tests never see a partial installation.

@@ -6,7 +6,7 @@
  */
 import { delay } from "@std/async";
 import { backgroundPid, cleanUpOnExit, startBackground, stopBackground } from "./process.ts";
-import { pythonWith } from "./python.ts";
+import { PYTHON_ENV, pythonWith } from "./python.ts";
 
 const MOTO = "5.2.5";
 const AWS_CLI = "1.45.11";
@@ -73,13 +73,9 @@ export async function startRds(timing: Readonly<Record<string, number>> = {}): P
     await startBackground({
       name: "rds",
       dir,
-      command: "env",
-      args: [
-        "PYTHONDONTWRITEBYTECODE=", // Cached bytecode makes later starts much faster.
-        `RDS_TIMING=${JSON.stringify(timing)}`,
-        python,
-        new URL("../rds/server.py", import.meta.url).pathname,
-      ],
+      command: python,
+      args: [new URL("../rds/server.py", import.meta.url).pathname],
+      env: { ...PYTHON_ENV, RDS_TIMING: JSON.stringify(timing) },
     });
     const { api, admin } = await ready(dir);
     const request = async <T>(path: string, body?: unknown): Promise<T> => {
@@ -133,5 +129,9 @@ async function ready(dir: string): Promise<{ readonly api: number; readonly admi
 /** Writes an `aws` executable into `dir` that runs the AWS CLI. */
 export async function installAwsCli(dir: string): Promise<void> {
   const python = await pythonWith(`awscli==${AWS_CLI}`);
-  await Deno.writeTextFile(`${dir}/aws`, `#!/bin/sh\nexec "${python}" -m awscli "$@"\n`, { mode: 0o755 });
+  await Deno.writeTextFile(
+    `${dir}/aws`,
+    `#!/bin/sh\nPYTHONDONTWRITEBYTECODE= exec "${python}" -m awscli "$@"\n`,
+    { mode: 0o755 },
+  );
 }
