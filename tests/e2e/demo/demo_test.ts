@@ -5,6 +5,7 @@ import { runTool as runConsole } from "../../../src/demo/tools/console.ts";
 import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
 import { type Child, tempDirectory } from "../../unit/cli/support.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import { inOrder } from "../support/steps.ts";
@@ -114,7 +115,7 @@ Deno.test("the demo on PostgreSQL", async (t) => {
 
 Deno.test("a killed demo leaves no server behind", async () => {
   await using cwd = await tempDirectory();
-  for (const signal of ["SIGKILL", "SIGHUP"] as const) {
+  for (const signal of LONG ? ["SIGKILL", "SIGHUP"] as const : ["SIGKILL"] as const) {
     await using demo = demoIn(cwd.path, ["--samples=1"]);
     const server = await serverOf(demo);
     demo.kill(signal);

@@ -1,6 +1,7 @@
 /** Follows the quickstart and the upgrade guide in real pods. The images are already loaded, which replaces `docker build`. */
 import { assert, assertEquals, assertNotEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { readFile } from "../../../tools/release/packages.ts";
+import { LONG } from "../../support/long.ts";
 import { client, documentedCommands, shell } from "../deploy/support.ts";
 import { applyAll, helm, type Manifest, renderChart, ROOT, succeeds } from "../support/helm.ts";
 import { NAME, PERMISSION_ERROR, SYSTEM } from "../support/installed.ts";
@@ -140,7 +141,10 @@ Deno.test("the quickstart", async (t) => {
   });
 });
 
-Deno.test("after helm template, the quickstart's server runs under the restricted Pod Security Standard", async () => {
+Deno.test({
+  name: "after helm template, the quickstart's server runs under the restricted Pod Security Standard",
+  ignore: !LONG,
+}, async () => {
   await using kube = await connect();
   await uninstall(kube);
   const values = `--values=${ROOT}examples/quickstart/values.yaml`;
