@@ -8,13 +8,13 @@ import { type Build, buildOf, installBinaries } from "../../../src/demo/postgres
 import { formatVersion } from "../../../src/providers/postgres/versions.ts";
 import { renewSystemIdentifier } from "./postgres_identifier.ts";
 import { prepared } from "./prepared.ts";
-import { cleanUpOnExit, freePorts, stopBackground } from "./process.ts";
+import { cleanUpOnExit, freePorts, isRunning, stopBackground } from "./process.ts";
 
 export type PostgresMajor = 14 | 15 | 16 | 17 | 18;
 
 /** The user ID of `nobody`. PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
-const START_MS = 20_000;
+const START_MS = 60_000;
 
 /** A running server. */
 export interface PostgresServer extends AsyncDisposable {
@@ -133,8 +133,12 @@ export async function startPostgres(
   }
 }
 
-/** Starts the server and waits until it accepts connections. Retries in case the port was taken. */
+/**
+ * Starts the server and waits until it accepts connections. Retries if it exits, because the port may be taken,
+ * or the processes of a killed server may still exist.
+ */
 async function launch(native: string, dir: string, fixed?: number): Promise<number> {
+  const end = performance.now() + START_MS;
   for (let tries = 1;; tries++) {
     const port = fixed ?? freePorts(1)[0]!;
     const settings = {
@@ -161,9 +165,9 @@ async function launch(native: string, dir: string, fixed?: number): Promise<numb
       ...args,
     ]);
     await Deno.writeTextFile(`${dir}/postgres.pid`, pid);
-    if (await isReady(`${dir}/data/postmaster.pid`, pid.trim())) return port;
+    if (await isReady(`${dir}/data/postmaster.pid`, pid.trim(), end)) return port;
     await stopBackground(dir, "postgres");
-    if (tries === 3) {
+    if (performance.now() > end) {
       throw new Error(
         `Starting PostgreSQL failed ${tries} times: ${(await Deno.readTextFile(log)).slice(-500)}`,
       );
@@ -171,12 +175,12 @@ async function launch(native: string, dir: string, fixed?: number): Promise<numb
   }
 }
 
-/** Waits for postmaster.pid to report `ready`. */
-async function isReady(file: string, pid: string): Promise<boolean> {
-  const end = performance.now() + START_MS;
-  while (performance.now() < end) {
+/** Waits for postmaster.pid to report `ready`. Gives up if the server exits, or when `performance.now()` is `end`. */
+async function isReady(file: string, pid: string, end: number): Promise<boolean> {
+  for (let polls = 1; performance.now() < end; polls++) {
     const lines = await Deno.readTextFile(file).then((text) => text.split("\n"), () => []);
     if (lines[0] === pid && lines[7]?.trim() === "ready") return true;
+    if (polls % 10 === 0 && !await isRunning(Number(pid))) return false;
     await delay(20);
   }
   return false;
