@@ -30,6 +30,10 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   const server = await emptyServer("mysql");
   await server.sql("SET GLOBAL require_secure_transport = 1");
   stack.defer(async () => void await server.sql("SET GLOBAL require_secure_transport = 0"));
+  const { version } = server;
+  const mysqlExample = parseManifests(
+    (await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)).replace('"9"', `"${version}"`),
+  );
   const address = `localhost:${server.port}`;
   const kube = stack.use(await startKube());
   await installCrd(kube);
@@ -45,7 +49,7 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   };
   await applyAll(kube, [
     { apiVersion: "v1", kind: "Secret", metadata: { name: "mysql-servers", namespace: SYSTEM }, stringData },
-    ...parseManifests(await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)),
+    ...mysqlExample,
   ]);
 
   const operator = stack.use(await startDeployed(kube, SYSTEM, "externaldatabase-operator"));
@@ -70,7 +74,7 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
     const [{ spec }] = parseManifests(await Deno.readTextFile(`${ROOT}examples/${example}.yaml`)) as [
       Manifest,
     ];
-    await ns.patch("shop", { spec: { ...spec, engine: "mysql", version: "9" } });
+    await ns.patch("shop", { spec: { ...spec, engine: "mysql", version } });
   }
   await ns.waitFor("shop", ({ status }) => status?.userBindings?.[0]?.nextRotationTime !== undefined);
   await ns.annotate("shop", ANNOTATION.rotatePassword, "2");
@@ -92,7 +96,7 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   await ns.delete("shop");
   await ns.gone("shop");
   await assertRejects(() => write(kube.dir, last));
-  await applyAll(kube, parseManifests(await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)));
+  await applyAll(kube, mysqlExample);
   await ns.ready("shop");
   await ns.events("shop", "Recovered");
   assertEquals(await server.sql("SELECT * FROM db_shop.t"), []);
@@ -107,7 +111,7 @@ Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret",
   await ns.provision("shop", {
     className: "mysql",
     engine: "mysql",
-    version: "9",
+    version,
     databaseName: "db_shop",
     deletionPolicy: "Delete",
   });
