@@ -6,13 +6,15 @@
 import { delay } from "@std/async";
 import { type Build, buildOf, installBinaries } from "../../../src/demo/postgres/binaries.ts";
 import { formatVersion } from "../../../src/providers/postgres/versions.ts";
-import { cleanUpOnExit, freePorts, stopBackground } from "./process.ts";
+import { renewSystemIdentifier } from "./postgres_identifier.ts";
+import { prepared } from "./prepared.ts";
+import { cleanUpOnExit, freePorts, isRunning, stopBackground } from "./process.ts";
 
 export type PostgresMajor = 14 | 15 | 16 | 17 | 18;
 
 /** The user ID of `nobody`. PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
-const START_MS = 20_000;
+const START_MS = 60_000;
 
 /** A running server. */
 export interface PostgresServer extends AsyncDisposable {
@@ -52,7 +54,18 @@ export function olderBuild(version = OLDER): Build {
   };
 }
 
-/** Initializes and starts a server, by default with the newest minor version. */
+/** Returns a folder with the programs in `native`, a new data directory in `data`, and the superuser's `password`. */
+function initialized(build: Build): Promise<string> {
+  const flags = ["-U", "admin", "-A", "scram-sha-256", "--no-locale", "-E", "UTF8", "--no-sync"];
+  return prepared("postgres", [build.specifier, ...flags], async (dir) => {
+    await installBinaries(build, `${dir}/native`);
+    await Deno.writeTextFile(`${dir}/password`, crypto.randomUUID());
+    await chown(dir);
+    await asServer(`${dir}/native/bin/initdb`, ["-D", `${dir}/data`, `--pwfile=${dir}/password`, ...flags]);
+  });
+}
+
+/** Starts a new server, by default with the newest minor version. */
 export async function startPostgres(
   major: PostgresMajor,
   build: Build | undefined = buildOf(String(major)),
@@ -62,14 +75,13 @@ export async function startPostgres(
   try {
     let native = `${dir}/native`;
     if (build === undefined) throw new Error(`npm has no PostgreSQL ${major} for this machine`);
-    await installBinaries(build, native);
-    const password = crypto.randomUUID();
-    await Deno.writeTextFile(`${dir}/password`, password);
+    // The programs are linked if the file system allows it. The server runs as a user who cannot read the cache.
+    const script = `cp -al "$0/native" . 2> /dev/null || { rm -rf native; cp -a "$0/native" .; }
+      cp -a "$0/data" "$0/password" .`;
+    await must("sh", ["-ec", script, await initialized(build)], { cwd: dir });
     await chown(dir);
-    await asServer(`${native}/bin/initdb`, [
-      ...["-D", `${dir}/data`, "-U", "admin", "-A", "scram-sha-256", `--pwfile=${dir}/password`],
-      ...["--no-locale", "-E", "UTF8", "--no-sync", "--no-instructions"],
-    ]);
+    await renewSystemIdentifier(`${dir}/data`);
+    const password = await Deno.readTextFile(`${dir}/password`);
     let port = await launch(native, dir);
     const urlOf: PostgresServer["urlOf"] = (part) => {
       const credentials = `${encodeURIComponent(part.user ?? "admin")}:${
@@ -121,8 +133,12 @@ export async function startPostgres(
   }
 }
 
-/** Starts the server and waits until it accepts connections. Retries in case the port was taken. */
+/**
+ * Starts the server and waits until it accepts connections. Retries if it exits, because the port may be taken,
+ * or the processes of a killed server may still exist.
+ */
 async function launch(native: string, dir: string, fixed?: number): Promise<number> {
+  const end = performance.now() + START_MS;
   for (let tries = 1;; tries++) {
     const port = fixed ?? freePorts(1)[0]!;
     const settings = {
@@ -149,9 +165,9 @@ async function launch(native: string, dir: string, fixed?: number): Promise<numb
       ...args,
     ]);
     await Deno.writeTextFile(`${dir}/postgres.pid`, pid);
-    if (await isReady(`${dir}/data/postmaster.pid`, pid.trim())) return port;
+    if (await isReady(`${dir}/data/postmaster.pid`, pid.trim(), end)) return port;
     await stopBackground(dir, "postgres");
-    if (tries === 3) {
+    if (performance.now() > end) {
       throw new Error(
         `Starting PostgreSQL failed ${tries} times: ${(await Deno.readTextFile(log)).slice(-500)}`,
       );
@@ -159,12 +175,12 @@ async function launch(native: string, dir: string, fixed?: number): Promise<numb
   }
 }
 
-/** Waits for postmaster.pid to report `ready`. */
-async function isReady(file: string, pid: string): Promise<boolean> {
-  const end = performance.now() + START_MS;
-  while (performance.now() < end) {
+/** Waits for postmaster.pid to report `ready`. Gives up if the server exits, or when `performance.now()` is `end`. */
+async function isReady(file: string, pid: string, end: number): Promise<boolean> {
+  for (let polls = 1; performance.now() < end; polls++) {
     const lines = await Deno.readTextFile(file).then((text) => text.split("\n"), () => []);
     if (lines[0] === pid && lines[7]?.trim() === "ready") return true;
+    if (polls % 10 === 0 && !await isRunning(Number(pid))) return false;
     await delay(20);
   }
   return false;
