@@ -68,9 +68,9 @@ spec:
                     - mysql
                     - aws-rds
                   x-kubernetes-validations:
-                    - rule: self == oldSelf
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!oldSelf.hasValue())
                       message: provider is immutable; create a new class to use a different provider
-                      reason: FieldValueForbidden
+                      optionalOldSelf: true
                   description: Provider that hosts the databases. Immutable.
                 parameters:
                   description: Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.
@@ -86,14 +86,18 @@ spec:
                     namespace:
                       description: "Namespace of the Secret. Default: the operator's namespace."
                       type: string
-                      minLength: 1
                       maxLength: 63
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+                          message: must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
+                          optionalOldSelf: true
                     name:
                       type: string
-                      minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                          message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                          optionalOldSelf: true
                       description: Name of the Secret.
                   required:
                     - name
@@ -139,9 +143,18 @@ spec:
                                 items:
                                   type: string
                                   maxLength: 63
+                                x-kubernetes-list-type: atomic
                             required:
                               - key
                               - operator
+                          x-kubernetes-list-type: atomic
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.matchLabels) || self.matchLabels.all(key, key.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$") && self.matchLabels[key].matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$")))
+                          message: "must have valid label keys and values in matchLabels, such as example.com/team: team-a"
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.matchExpressions) || self.matchExpressions.all(e, (e.operator in ['In', 'NotIn']) == (has(e.values) && size(e.values) > 0)))
+                          message: must have values for the operators In and NotIn, and none for Exists and DoesNotExist
+                          optionalOldSelf: true
                     deletionPolicies:
                       description: "Deletion policies that a resource may set. If a resource that sets any other policy is deleted, the deletion waits until its policy is allowed. Default: all policies."
                       minItems: 1
@@ -153,6 +166,7 @@ spec:
                           - Delete
                           - Retain
                           - Snapshot
+                      x-kubernetes-list-type: atomic
                     engines:
                       description: "Allowed engines. Default: all engines that the provider supports."
                       maxItems: 32
@@ -161,6 +175,11 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[A-Za-z][A-Za-z0-9-]*$")))
+                          message: must start with a letter and have only letters, digits and hyphens, such as postgres
+                          optionalOldSelf: true
+                      x-kubernetes-list-type: atomic
                     versions:
                       description: "Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."
                       maxItems: 64
@@ -169,6 +188,11 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[0-9A-Za-z][0-9A-Za-z._+-]*$")))
+                          message: must start with a digit or letter and have only digits, letters and ._+-, such as "16" or "8.0.36"
+                          optionalOldSelf: true
+                      x-kubernetes-list-type: atomic
                     extensions:
                       description: "PostgreSQL extensions that a resource may request. Default: none."
                       maxItems: 128
@@ -177,6 +201,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
+                      x-kubernetes-list-type: atomic
                     instanceClasses:
                       description: "Values that spec.instanceClass may have. An empty list forbids the field. Default: any value."
                       maxItems: 64
@@ -185,6 +210,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 63
+                      x-kubernetes-list-type: atomic
                     parameters:
                       description: "Parameters that a resource may override in spec.parameters. Default: none."
                       maxItems: 16
@@ -205,6 +231,7 @@ spec:
                             items:
                               type: string
                               maxLength: 255
+                            x-kubernetes-list-type: atomic
                         required:
                           - name
                       x-kubernetes-list-type: map
@@ -224,11 +251,18 @@ spec:
                           type: integer
                           minimum: 1
                           maximum: 65536
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.min) || !has(self.max) || self.min <= self.max)
+                          message: min must not be greater than max
+                          optionalOldSelf: true
                     minRotationInterval:
                       description: "Shortest rotation.interval. A resource that sets a shorter one reports NotAllowed, and rotates at this interval. Default: 1h."
                       type: string
                       maxLength: 32
-                      pattern: ^([0-9]{1,5}[smhd])+$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                          message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
                     recoveryWindow:
                       description: Allowed range of recoveryWindow. A resource outside it reports NotAllowed, and the nearest allowed value applies.
                       type: object
@@ -237,19 +271,42 @@ spec:
                           description: "Shortest window. Default: 0s."
                           type: string
                           maxLength: 32
-                          pattern: ^([0-9]{1,5}[smhd])+$
+                          x-kubernetes-validations:
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                              message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                              optionalOldSelf: true
                         max:
                           description: "Longest window. Default: 30d, or defaults.recoveryWindow if that is longer."
                           type: string
                           maxLength: 32
-                          pattern: ^([0-9]{1,5}[smhd])+$
+                          x-kubernetes-validations:
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                              message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                              optionalOldSelf: true
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.min) || !self.min.matches("^([0-9]{1,5}[smhd]){1,5}$") || !has(self.max) || !self.max.matches("^([0-9]{1,5}[smhd]){1,5}$") || 24 * duration(self.min.replace('d', 'h')).getSeconds() - 23 * duration(self.min.replace('d', 'ns')).getSeconds() <= 24 * duration(self.max.replace('d', 'h')).getSeconds() - 23 * duration(self.max.replace('d', 'ns')).getSeconds())
+                          message: min must not be longer than max
+                          optionalOldSelf: true
                 tags:
                   description: Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.
                   type: object
+                  maxProperties: 16
                   additionalProperties:
                     type: string
+                    maxLength: 256
+                    x-kubernetes-validations:
+                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,256}$"))
+                        message: a value must have at most 256 letters, digits, spaces and _.:/=+-@, such as Team A
+                        optionalOldSelf: true
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(?i)^(db\\.my\\.domain\\/|kubernetes\\.io\\/|aws:|rds:|__proto__$)")))
+                      message: "keys that start with db.my.domain/, kubernetes.io/, aws: or rds: are reserved"
+                      optionalOldSelf: true
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\p{L}\\p{N}_.:/=+@-]([\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,126}[\\p{L}\\p{N}_.:/=+@-])?$")))
+                      message: a key must have 1 to 128 letters, digits, inner spaces and _.:/=+-@, such as cost-center
+                      optionalOldSelf: true
                 adoption:
-                  description: Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A database that another resource in this cluster still owns cannot be adopted or observed.
+                  description: Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A namespace can have one entry. A database that another resource in this cluster still owns cannot be adopted or observed.
                   maxItems: 256
                   type: array
                   items:
@@ -257,8 +314,11 @@ spec:
                     properties:
                       namespace:
                         type: string
-                        minLength: 1
                         maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+                            message: must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
+                            optionalOldSelf: true
                         description: Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.
                       providerIds:
                         description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
@@ -268,6 +328,7 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
+                        x-kubernetes-list-type: set
                       fromCluster:
                         description: Limits access to databases and snapshots that are tagged with this cluster ID. If providerIds is unset, the namespace gets access to all that belonged to a namespace of the same name in that cluster.
                         type: string
@@ -276,8 +337,13 @@ spec:
                     required:
                       - namespace
                     x-kubernetes-validations:
-                      - rule: has(self.providerIds) || has(self.fromCluster)
+                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (has(self.providerIds) || has(self.fromCluster))
                         message: a grant needs providerIds, fromCluster or both
+                        optionalOldSelf: true
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - namespace
+                  default: []
                 copyGrants:
                   description: Each entry lets other namespaces copy databases of this class with spec.restoreFrom.database. It gives them no other access.
                   maxItems: 256
@@ -298,6 +364,7 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
+                        x-kubernetes-list-type: atomic
                       targetNamespaceSelector:
                         type: object
                         properties:
@@ -335,13 +402,30 @@ spec:
                                   items:
                                     type: string
                                     maxLength: 63
+                                  x-kubernetes-list-type: atomic
                               required:
                                 - key
                                 - operator
-                        description: Selects the namespaces that may receive a copy, and so read all of its data. An empty selector matches every namespace.
+                            x-kubernetes-list-type: atomic
+                        description: Selects the namespaces that may receive a copy, and so read all of its data. It must not be empty.
                     required:
                       - namespace
                       - targetNamespaceSelector
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.__namespace__.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")))
+                      message: each namespace must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
+                      optionalOldSelf: true
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, has(item.targetNamespaceSelector.matchLabels) && size(item.targetNamespaceSelector.matchLabels) > 0 || has(item.targetNamespaceSelector.matchExpressions) && size(item.targetNamespaceSelector.matchExpressions) > 0))
+                      message: 'each targetNamespaceSelector must not be empty, because every namespace could then read the data. Select a label, such as matchLabels: {preview: "true"}'
+                      optionalOldSelf: true
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !has(item.targetNamespaceSelector.matchLabels) || item.targetNamespaceSelector.matchLabels.all(key, key.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$") && item.targetNamespaceSelector.matchLabels[key].matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))))
+                      message: "each targetNamespaceSelector must have valid label keys and values in matchLabels, such as example.com/team: team-a"
+                      optionalOldSelf: true
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !has(item.targetNamespaceSelector.matchExpressions) || item.targetNamespaceSelector.matchExpressions.all(e, (e.operator in ['In', 'NotIn']) == (has(e.values) && size(e.values) > 0))))
+                      message: each targetNamespaceSelector must have values for the operators In and NotIn, and none for Exists and DoesNotExist
+                      optionalOldSelf: true
+                  default: []
+                  x-kubernetes-list-type: atomic
                 defaults:
                   description: Defaults for fields that a resource does not set.
                   type: object
@@ -369,7 +453,10 @@ spec:
                       description: "Default recoveryWindow, for the postgres and mysql providers. Default: 7d."
                       type: string
                       maxLength: 32
-                      pattern: ^([0-9]{1,5}[smhd])+$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                          message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
                     ifExists:
                       description: Default ifExists policy.
                       type: string
@@ -378,12 +465,13 @@ spec:
                         - Adopt
                         - Create
                     pollInterval:
-                      x-kubernetes-validations:
-                        - rule: self == '1d' || size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
-                          message: pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
                       description: "How often to poll the databases of this class, from 10s to 24h. Default: the operator's --poll-interval flag."
                       type: string
                       maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 10 && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() <= 86400)
+                          message: must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
+                          optionalOldSelf: true
                 rateLimit:
                   description: Limits on calls to this class's provider account.
                   type: object
@@ -400,6 +488,34 @@ spec:
                       maximum: 100000
               required:
                 - provider
+              x-kubernetes-validations:
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'simulated' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in []))
+                  message: with provider simulated, allowed.parameters must be empty
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'simulated' || !has(self.tags))
+                  message: provider simulated does not support tags; remove spec.tags
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'http' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in []))
+                  message: with provider http, allowed.parameters must be empty
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'http' || !has(self.tags))
+                  message: provider http does not support tags; remove spec.tags
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'postgres' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["encoding","locale","collation"]))
+                  message: with provider postgres, allowed.parameters can list only encoding, locale, collation
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'postgres' || !has(self.tags))
+                  message: provider postgres does not support tags; remove spec.tags
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'mysql' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["encoding","collation"]))
+                  message: with provider mysql, allowed.parameters can list only encoding, collation
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'mysql' || !has(self.tags))
+                  message: provider mysql does not support tags; remove spec.tags
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'aws-rds' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["multiAz","backupRetentionDays","storageType","maxAllocatedStorage","parameterGroup"]))
+                  message: with provider aws-rds, allowed.parameters can list only multiAz, backupRetentionDays, storageType, maxAllocatedStorage, parameterGroup
+                  optionalOldSelf: true
               description: Provider, credentials, limits and defaults of the class.
             status:
               type: object
@@ -442,6 +558,7 @@ spec:
                     required:
                       - address
                       - reachable
+                  x-kubernetes-list-type: atomic
                 observedGeneration:
                   description: The metadata.generation that the operator last reconciled.
                   type: integer
@@ -475,6 +592,7 @@ spec:
                         type: string
                         format: date-time
                         description: When the condition's status last changed.
+                        maxLength: 64
                       reason:
                         type: string
                         minLength: 1

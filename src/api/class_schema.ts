@@ -4,8 +4,19 @@
  * @module
  */
 import { z } from "zod";
-import { conditionSchema, durationSchema, type ObjectMeta, specSchema } from "./schema.ts";
-import type { Settings } from "./settings.ts";
+import {
+  COPY_GRANT_RULES,
+  providerRules,
+  type ProviderSummary,
+  RECOVERY_RANGE,
+  SELECTOR_RULES,
+  SIZE_RANGE,
+} from "./class_rules.ts";
+import { durationSchema } from "./duration_schema.ts";
+import { ENGINE, ENGINE_VERSION, NAMESPACE, OBJECT_NAME } from "./formats.ts";
+import { eachItem, mapList, text, withRules } from "./rules.ts";
+import { conditionSchema, type ObjectMeta, specSchema } from "./schema.ts";
+import { tagsSchema } from "./tags.ts";
 
 const { deletionPolicy, driftPolicy, ifExists, onMissing, pollInterval } = specSchema.shape;
 
@@ -22,31 +33,36 @@ const labelSelectorSchema = z.object({
   })).max(64).optional().describe("Requirements that the namespace's labels must all meet."),
 });
 
-const adoptionGrantSchema = z.object({
-  namespace: z.string().min(1).max(63).describe(
-    "Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.",
-  ),
-  providerIds: z.array(z.string().min(1).max(253)).max(256).optional().describe(
-    "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
-  ),
-  fromCluster: z.string().min(1).max(256).optional().describe(
-    "Limits access to databases and snapshots that are tagged with this cluster ID. If providerIds is unset, the namespace gets access to all that belonged to a namespace of the same name in that cluster.",
-  ),
-}).meta({
-  "x-kubernetes-validations": [{
-    rule: "has(self.providerIds) || has(self.fromCluster)",
+const adoptionGrantSchema = withRules(
+  z.object({
+    namespace: text(63, { cel: NAMESPACE.cel, message: NAMESPACE.message }).describe(
+      "Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.",
+    ),
+    providerIds: z.array(z.string().min(1).max(253)).max(256).meta({ "x-kubernetes-list-type": "set" })
+      .optional().describe(
+        "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
+      ),
+    fromCluster: z.string().min(1).max(256).optional().describe(
+      "Limits access to databases and snapshots that are tagged with this cluster ID. If providerIds is unset, the namespace gets access to all that belonged to a namespace of the same name in that cluster.",
+    ),
+  }),
+  {
+    cel: (grant) => `has(${grant}.providerIds) || has(${grant}.fromCluster)`,
     message: "a grant needs providerIds, fromCluster or both",
-  }],
-});
+  },
+);
 
 const copyGrantSchema = z.object({
   namespace: z.string().min(1).max(63).describe("Namespace of the resources that may be copied."),
   names: z.array(z.string().min(1).max(253)).max(256).optional()
     .describe("Names of the resources that may be copied. Default: all in the namespace."),
   targetNamespaceSelector: labelSelectorSchema.describe(
-    "Selects the namespaces that may receive a copy, and so read all of its data. An empty selector matches every namespace.",
+    "Selects the namespaces that may receive a copy, and so read all of its data. It must not be empty.",
   ),
 });
+
+/** Makes a list always exist, so that a JSON patch can append to it without replacing other teams' entries. */
+const APPENDABLE = { default: [] };
 
 /** Schema of a class's `spec`, without the parts that {@linkcode classSpecSchemaFor} adds. */
 const classSpecSchema = z.object({
@@ -56,22 +72,22 @@ const classSpecSchema = z.object({
       "Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.",
     ),
   credentialsSecretRef: z.object({
-    namespace: z.string().min(1).max(63).regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/).optional()
+    namespace: text(63, NAMESPACE).optional()
       .describe("Namespace of the Secret. Default: the operator's namespace."),
-    name: z.string().min(1).max(253).regex(/^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/).describe(
+    name: text(253, OBJECT_NAME).describe(
       "Name of the Secret.",
     ),
   }).optional(),
   allowed: z.object({
-    namespaceSelector: labelSelectorSchema.optional().describe(
+    namespaceSelector: withRules(labelSelectorSchema, ...SELECTOR_RULES).optional().describe(
       "Selects the namespaces that may use this class. Default: all namespaces.",
     ),
     deletionPolicies: z.array(deletionPolicy.unwrap()).min(1).max(3).optional().describe(
       "Deletion policies that a resource may set. If a resource that sets any other policy is deleted, the deletion waits until its policy is allowed. Default: all policies.",
     ),
-    engines: z.array(z.string().min(1).max(63)).max(32).optional()
+    engines: withRules(z.array(z.string().min(1).max(63)).max(32), eachItem(ENGINE)).optional()
       .describe("Allowed engines. Default: all engines that the provider supports."),
-    versions: z.array(z.string().min(1).max(63)).max(64).optional()
+    versions: withRules(z.array(z.string().min(1).max(63)).max(64), eachItem(ENGINE_VERSION)).optional()
       .describe("Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."),
     extensions: z.array(z.string().min(1).max(63)).max(128).optional()
       .describe("PostgreSQL extensions that a resource may request. Default: none."),
@@ -85,35 +101,43 @@ const classSpecSchema = z.object({
       ),
       values: z.array(z.string().max(255)).min(1).max(64).optional()
         .describe("Values that a resource may set. Default: any valid value."),
-    })).max(16).meta({ "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"] }).optional()
+    })).max(16).meta(mapList("name")).optional()
       .describe("Parameters that a resource may override in spec.parameters. Default: none."),
-    sizeGb: z.object({
-      min: z.int32().min(1).max(65536).optional().describe("Minimum size in GiB."),
-      max: z.int32().min(1).max(65536).optional().describe("Maximum size in GiB."),
-    }).optional().describe("Allowed range of storage sizes."),
+    sizeGb: withRules(
+      z.object({
+        min: z.int32().min(1).max(65536).optional().describe("Minimum size in GiB."),
+        max: z.int32().min(1).max(65536).optional().describe("Maximum size in GiB."),
+      }),
+      SIZE_RANGE,
+    ).optional().describe("Allowed range of storage sizes."),
     minRotationInterval: durationSchema.optional().describe(
       "Shortest rotation.interval. A resource that sets a shorter one reports NotAllowed, and rotates at this interval. Default: 1h.",
     ),
-    recoveryWindow: z.object({
-      min: durationSchema.optional().describe("Shortest window. Default: 0s."),
-      max: durationSchema.optional().describe(
-        "Longest window. Default: 30d, or defaults.recoveryWindow if that is longer.",
-      ),
-    }).optional().describe(
+    recoveryWindow: withRules(
+      z.object({
+        min: durationSchema.optional().describe("Shortest window. Default: 0s."),
+        max: durationSchema.optional().describe(
+          "Longest window. Default: 30d, or defaults.recoveryWindow if that is longer.",
+        ),
+      }),
+      RECOVERY_RANGE,
+    ).optional().describe(
       "Allowed range of recoveryWindow. A resource outside it reports NotAllowed, and the nearest allowed value applies.",
     ),
   }).optional().describe(
     "Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.",
   ),
-  tags: z.record(z.string(), z.string()).optional().describe(
+  tags: tagsSchema.optional().describe(
     "Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.",
   ),
-  adoption: z.array(adoptionGrantSchema).max(256).optional().describe(
-    "Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A database that another resource in this cluster still owns cannot be adopted or observed.",
-  ),
-  copyGrants: z.array(copyGrantSchema).max(256).optional().describe(
-    "Each entry lets other namespaces copy databases of this class with spec.restoreFrom.database. It gives them no other access.",
-  ),
+  adoption: z.array(adoptionGrantSchema).max(256).meta({ ...mapList("namespace"), ...APPENDABLE }).optional()
+    .describe(
+      "Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A namespace can have one entry. A database that another resource in this cluster still owns cannot be adopted or observed.",
+    ),
+  copyGrants: withRules(z.array(copyGrantSchema).max(256), ...COPY_GRANT_RULES).meta(APPENDABLE).optional()
+    .describe(
+      "Each entry lets other namespaces copy databases of this class with spec.restoreFrom.database. It gives them no other access.",
+    ),
   defaults: z.object({
     deletionPolicy: deletionPolicy.describe(
       "Default deletionPolicy. Does not apply to adopted databases.",
@@ -140,28 +164,13 @@ const classSpecSchema = z.object({
   }).optional().describe("Limits on calls to this class's provider account."),
 });
 
-/** What the class API needs to know about a provider. */
-export interface ProviderSummary {
-  /** The name in `spec.provider`, `--provider`, logs and metrics. */
-  readonly name: string;
-  /** Describes the keys that the provider reads from the class's credentials Secret. */
-  readonly secretKeys?: string;
-  /** Whether a class can set `spec.tags`. */
-  readonly classTags?: true;
-  /** Never list credentials, roles, endpoints, regions, templates, prefixes, images or timing bounds. */
-  readonly settings?: Settings;
-}
-
 /** Returns the schema of a class's `spec` for an operator that has these providers. */
 export function classSpecSchemaFor(providers: readonly ProviderSummary[]) {
   const keys = providers.flatMap(({ name, secretKeys }) => secretKeys ? `For ${name}: ${secretKeys}.` : []);
-  return classSpecSchema.extend({
-    provider: z.enum(providers.map(({ name }) => name)).meta({
-      "x-kubernetes-validations": [{
-        rule: "self == oldSelf",
-        message: "provider is immutable; create a new class to use a different provider",
-        reason: "FieldValueForbidden",
-      }],
+  const schema = classSpecSchema.extend({
+    provider: withRules(z.enum(providers.map(({ name }) => name)), {
+      cel: () => "!oldSelf.hasValue()",
+      message: "provider is immutable; create a new class to use a different provider",
     }).describe("Provider that hosts the databases. Immutable."),
     credentialsSecretRef: classSpecSchema.shape.credentialsSecretRef.describe(
       `Secret that holds the provider credentials. Changes take effect without a restart. Its keys depend on the provider. ${
@@ -169,6 +178,7 @@ export function classSpecSchemaFor(providers: readonly ProviderSummary[]) {
       }`,
     ),
   });
+  return withRules(schema, ...providers.flatMap(providerRules));
 }
 
 const classConditionSchema = conditionSchema.extend({
@@ -201,10 +211,7 @@ export const classStatusSchema = z.object({
   })).max(1024).optional().describe("The servers of a postgres or mysql class, sorted by address."),
   observedGeneration: z.int32().min(0).optional()
     .describe("The metadata.generation that the operator last reconciled."),
-  conditions: z.array(classConditionSchema).max(16).meta({
-    "x-kubernetes-list-type": "map",
-    "x-kubernetes-list-map-keys": ["type"],
-  }).optional().describe(
+  conditions: z.array(classConditionSchema).max(16).meta(mapList("type")).optional().describe(
     "Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can reach the provider account.",
   ),
 });

@@ -4,12 +4,12 @@
  *
  * @module
  */
-import { type ClassSpec, classSpecSchemaFor, type ProviderSummary } from "./class_schema.ts";
+import type { ProviderSummary } from "./class_rules.ts";
+import { type ClassSpec, classSpecSchemaFor, type LabelSelector } from "./class_schema.ts";
 import { isDuration, parseDuration } from "./duration.ts";
-import { POLL_INTERVAL_MS } from "./schema.ts";
+import { POLL_INTERVAL, POLL_INTERVAL_MS } from "./duration_schema.ts";
 import { settingProblem } from "./settings.ts";
-import { tagsProblem } from "./tags.ts";
-import { invalidFieldMessage, valueAt } from "./validate.ts";
+import { invalidFieldMessage, issueMessage } from "./validate.ts";
 
 /** The result of validating a class. */
 export interface ClassCheck {
@@ -22,7 +22,7 @@ export interface ClassCheck {
   readonly spec?: ClassSpec | undefined;
   /** The poll interval in milliseconds, if the class sets a valid one. */
   readonly pollMs?: number | undefined;
-  /** Describes the out-of-range values that were replaced by the nearest limit. */
+  /** Describes the values that were replaced by the nearest limit, and the grants that are ignored. */
   readonly clamped?: string | undefined;
 }
 
@@ -45,32 +45,42 @@ export function checkClass(value: unknown, providers: readonly ProviderSummary[]
   if (draft === undefined) return { problem: `spec is missing, or is not an object${HINT}` };
   const clamped: string[] = [];
   const { pollMs, problem } = clamp(draft, clamped);
-  const adjusted = { pollMs, clamped: clamped.length === 0 ? undefined : clamped.join("; ") };
   const whole = schema.safeParse(draft);
-  if (whole.success) {
-    const provider = providers.find(({ name }) => name === whole.data.provider)!;
-    const badTags = classTagsProblem(whole.data, provider);
-    const invalid = badTags ?? overridesProblem(whole.data, provider);
-    const spec = badTags === undefined ? whole.data : { ...whole.data, tags: undefined };
-    return {
-      ...adjusted,
-      spec,
-      problem: invalid === undefined ? problem ?? recoveryWindowProblem(spec) : `${invalid}${HINT}`,
-    };
+  const issues = whole.error?.issues ?? [];
+  for (const field of issues.map(({ path }) => String(path[0]))) {
+    if (!ACCOUNT_FIELDS.has(field)) delete draft[field];
   }
-  const path = whole.error.issues[0]?.path ?? [];
-  const why = invalidFieldMessage(path.map(String), valueAt(value, path), whole.error.issues[0]?.message);
-  const broken = new Set(whole.error.issues.map((issue) => String(issue.path[0] ?? "")));
-  for (const field of broken) if (!ACCOUNT_FIELDS.has(field)) delete draft[field];
-  const rest = schema.safeParse(draft);
-  return { ...adjusted, spec: rest.success ? rest.data : undefined, problem: `${why}${HINT}` };
+  const spec = whole.data ?? schema.safeParse(draft).data;
+  let invalid = issues[0] && issueMessage(value, issues[0]);
+  if (spec !== undefined) {
+    const provider = providers.find(({ name }) => name === spec.provider)!;
+    if (spec.tags !== undefined && !provider.classTags) {
+      invalid ??= `spec.tags is not supported by provider "${provider.name}"`;
+      delete spec.tags;
+    }
+    invalid ??= overridesProblem(spec, provider);
+    dropOpenGrants(spec, clamped);
+  }
+  return {
+    spec,
+    pollMs,
+    clamped: clamped.join("; ") || undefined,
+    problem: invalid === undefined ? problem : `${invalid}${HINT}`,
+  };
 }
 
-function recoveryWindowProblem({ allowed }: ClassSpec): string | undefined {
-  const { min = "0s", max = min } = allowed?.recoveryWindow ?? {};
-  return parseDuration(min) > parseDuration(max)
-    ? `spec.allowed.recoveryWindow.min (${min}) is longer than max (${max})${HINT}`
-    : undefined;
+/** Returns whether a selector has no requirement, or only `NotIn` with no values. */
+function selectsAll({ matchLabels = {}, matchExpressions = [] }: LabelSelector): boolean {
+  return Object.keys(matchLabels).length === 0 &&
+    matchExpressions.every(({ operator, values = [] }) => operator === "NotIn" && values.length === 0);
+}
+
+/** Removes the copy grants that would let every namespace read a database. The class stays usable. */
+function dropOpenGrants(spec: ClassSpec, notes: string[]): void {
+  const kept = spec.copyGrants?.filter((grant) => !selectsAll(grant.targetNamespaceSelector));
+  if (kept?.length === spec.copyGrants?.length) return;
+  notes.push("spec.copyGrants has an empty targetNamespaceSelector, so that grant is ignored");
+  spec.copyGrants = kept;
 }
 
 function overridesProblem({ allowed }: ClassSpec, { settings }: ProviderSummary): string | undefined {
@@ -81,12 +91,6 @@ function overridesProblem({ allowed }: ClassSpec, { settings }: ProviderSummary)
     }
   }
   return undefined;
-}
-
-function classTagsProblem({ tags }: ClassSpec, { name, classTags }: ProviderSummary): string | undefined {
-  return tags === undefined || classTags
-    ? tagsProblem(tags)
-    : `spec.tags is not supported by provider "${name}"`;
 }
 
 /**
@@ -108,8 +112,9 @@ function clamp(draft: Draft, clamped: string[]): Pick<ClassCheck, "pollMs" | "pr
   delete defaults["pollInterval"];
   draft["defaults"] = defaults;
   if (typeof given !== "string" || !isDuration(given)) {
-    const why = "must be a duration from 10s to 24h, such as 30s, 5m or 1h30m";
-    return { problem: `${invalidFieldMessage(["defaults", "pollInterval"], given, why)}${HINT}` };
+    return {
+      problem: `${invalidFieldMessage(["defaults", "pollInterval"], given, POLL_INTERVAL.message)}${HINT}`,
+    };
   }
   const requested = parseDuration(given);
   const { min, max } = POLL_INTERVAL_MS;

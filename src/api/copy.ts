@@ -4,38 +4,37 @@
  * @module
  */
 import { z } from "zod";
+import { NAMESPACE, OBJECT_NAME } from "./formats.ts";
+import { matching, text } from "./rules.ts";
+
+const TIME = matching(
+  z.regexes.datetime({ offset: true }),
+  "must be a date and time with a time zone, such as 2026-03-01T09:30:00Z",
+);
+const SNAPSHOT = matching(
+  /^[A-Za-z][A-Za-z0-9:-]*$/,
+  "must start with a letter and have only letters, digits, hyphens and colons, such as orders-final",
+);
 
 /** Schema of `spec.restoreFrom`. */
 export const restoreFromSchema = z.object({
   database: z.object({
-    name: z.string().max(253).regex(/^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/)
+    name: text(253, OBJECT_NAME)
       .describe("Name of the ExternalDatabase."),
-    namespace: z.string().max(63).regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/).optional().describe(
+    namespace: text(63, NAMESPACE).optional().describe(
       "Its namespace. For another namespace, an administrator must allow the copy in spec.copyGrants of the source's class. Default: this resource's namespace.",
     ),
   }).optional().describe("The resource whose database is copied, on PostgreSQL and RDS."),
-  time: z.string().max(40).meta({ format: "date-time" }).optional().describe(
+  time: text(40, TIME).optional().describe(
     "Copies the database as it was at this time, such as 2026-03-01T09:30:00Z, on RDS only. Default: the latest restorable time.",
   ),
-  snapshot: z.string().max(253).regex(/^[A-Za-z][A-Za-z0-9:-]*$/).optional().describe(
+  snapshot: text(253, SNAPSHOT).optional().describe(
     "Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.",
   ),
 });
 
 /** The value of `spec.restoreFrom`. */
 export type RestoreFrom = z.infer<typeof restoreFromSchema>;
-
-/** Returns the problem with a combination of fields that the schema accepts. */
-export function restoreFromProblem({ database, snapshot, time }: RestoreFrom): string | undefined {
-  if ((database === undefined) === (snapshot === undefined)) {
-    return "spec.restoreFrom must have either database or snapshot";
-  }
-  if (time === undefined) return undefined;
-  if (database === undefined) return "spec.restoreFrom.time requires spec.restoreFrom.database";
-  return z.iso.datetime({ offset: true }).safeParse(time).success
-    ? undefined
-    : "spec.restoreFrom.time must be a time such as 2026-03-01T09:30:00Z";
-}
 
 /**
  * Returns the value of the tag that records where a database came from. It is cut to the 256 characters that

@@ -5,16 +5,17 @@
  * @module
  */
 import { z } from "zod";
-import { classSpecSchemaFor, classStatusSchema, type ProviderSummary } from "./class_schema.ts";
+import type { ProviderSummary } from "./class_rules.ts";
+import { classSpecSchemaFor, classStatusSchema } from "./class_schema.ts";
 import { CLASS_KIND, CLASS_PLURAL, GROUP, KIND, PLURAL, VERSION } from "./constants.ts";
-import { RULES, SPEC_RULES } from "./rules.ts";
+import { ROOT_VALIDATIONS } from "./creation_rules.ts";
 import { specSchema, statusSchema } from "./schema.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 
 /** Keywords that are valid in a structural schema and are copied unchanged. */
 const KEPT = new Set([
-  ...["type", "description", "enum", "required", "default", "format", "pattern", "minLength", "maxLength"],
+  ...["type", "description", "enum", "required", "default", "format", "minLength", "maxLength"],
   ...["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf", "minItems", "maxItems"],
   ...["minProperties", "maxProperties", "nullable"],
 ]);
@@ -26,8 +27,8 @@ const EMPTY_BOUNDS: ReadonlySet<unknown> = new Set([
 
 /**
  * Converts a Zod schema to a structural OpenAPI schema.
- * @throws If the schema uses a feature that the API server rejects, such as unions, strict objects or
- * lookaheads.
+ * @throws If the schema uses a feature that the API server rejects, such as unions or strict objects,
+ * or if it has a pattern.
  */
 export function structuralSchema(schema: z.ZodType): Json {
   const { $schema: _, ...root } = z.toJSONSchema(schema, { target: "openapi-3.0", io: "input" }) as Json;
@@ -54,14 +55,16 @@ function structural(node: Json, path: string): Json {
       result[key] = structural(value as Json, `${path}.*`);
     } else if ((key === "minimum" || key === "maximum") && EMPTY_BOUNDS.has(value)) {
       if (Math.abs(value as number) < 2 ** 32) result["format"] = "int32";
-    } else if (key === "pattern" && /\(\?[=!<]|\\[1-9]/.test(value as string)) {
-      refuse(`has the pattern ${value}, which RE2 does not support`);
+    } else if (key === "pattern") {
+      refuse(`has the pattern ${value}, which users would see in errors. Use a rule with a message`);
     } else if (KEPT.has(key) || key.startsWith("x-kubernetes-")) {
       result[key] = value;
     } else {
       refuse(`uses "${key}", which structural schemas do not allow`);
     }
   }
+  if (node["type"] === "array") result["x-kubernetes-list-type"] ??= "atomic";
+  if (node["format"] === "date-time") result["maxLength"] ??= 64;
   return result;
 }
 
@@ -138,6 +141,17 @@ function definition(
   };
 }
 
+/**
+ * Tells the API server how long a name is, which keeps the estimated cost of the rules that read it within the
+ * budget. The limit counts only if all of these fields are declared.
+ */
+const NAME = { type: "string", maxLength: 253 };
+const OBJECT_FIELDS = {
+  apiVersion: NAME,
+  kind: NAME,
+  metadata: { type: "object", properties: { name: NAME, generateName: NAME } },
+};
+
 /** Returns the ExternalDatabase CRD. */
 export function customResourceDefinition(): Json {
   return definition({
@@ -169,10 +183,10 @@ export function customResourceDefinition(): Json {
     description:
       "ExternalDatabase represents a database in a cloud or on a server outside the cluster. The operator creates the database, keeps it in sync with the spec, and applies the deletion policy when the resource is deleted.",
     properties: {
+      ...OBJECT_FIELDS,
       spec: {
         ...structuralSchema(specSchema),
         description: "Desired state of the database.",
-        "x-kubernetes-validations": SPEC_RULES,
       },
       status: {
         ...structuralSchema(statusSchema),
@@ -182,7 +196,7 @@ export function customResourceDefinition(): Json {
         default: { observedGeneration: 0 },
       },
     },
-    rules: RULES,
+    rules: ROOT_VALIDATIONS,
   });
 }
 

@@ -9,30 +9,28 @@
  */
 import { z } from "zod";
 import { copyStatusSchema, restoreFromSchema } from "./copy.ts";
+import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
+import { DATABASE_NAME, ENGINE, ENGINE_VERSION, OBJECT_NAME, OPTIONAL_NAME } from "./formats.ts";
+import { mapList, text } from "./rules.ts";
+import { annotationsSchema, extraKeysSchema, labelsSchema } from "./secret_template.ts";
+import { tagsSchema } from "./tags.ts";
 import { ACCESS_LEVELS, MAX_USERS, USER_NAME } from "./users.ts";
-
-/** Range of `spec.pollInterval` in milliseconds: 10 seconds to 24 hours. */
-export const POLL_INTERVAL_MS = { min: 10_000, max: 86_400_000 } as const;
-
-/** A duration in seconds, minutes, hours and days. */
-export const durationSchema = z.string().max(32).regex(/^([0-9]{1,5}[smhd])+$/);
 
 function secretRefSchema(suffix: string) {
   return z.object({
-    name: z.string().min(1).max(253)
-      .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/).optional()
+    name: text(253, OBJECT_NAME).optional()
       .describe(
         `Name of the Secret, in the resource's namespace. Default: the resource's name followed by ${suffix}.`,
       ),
-    labels: z.record(z.string(), z.string()).optional()
+    labels: labelsSchema.optional()
       .describe(
         "Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
       ),
-    annotations: z.record(z.string(), z.string()).optional()
+    annotations: annotationsSchema.optional()
       .describe(
         "Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.",
       ),
-    extraKeys: z.record(z.string(), z.string()).optional()
+    extraKeys: extraKeysSchema.optional()
       .describe(
         "Up to 32 additional keys for the Secret. A value can refer to the Secret's standard keys as $(NAME). For example, DATABASE_URL: $(uri) copies the connection URI.",
       ),
@@ -40,7 +38,7 @@ function secretRefSchema(suffix: string) {
 }
 
 const userSchema = z.object({
-  name: z.string().max(30).regex(USER_NAME)
+  name: text(30, USER_NAME)
     .describe("Unique name of the user in this resource. The username on the server is generated."),
   access: z.enum(ACCESS_LEVELS).describe(
     "What the user can do, including in tables that are created later. Owner: everything that the main user can. ReadWrite: read and change data, but not the schema. ReadOnly: read data.",
@@ -57,17 +55,17 @@ export type SecretRef = NonNullable<UserSpec["secretRef"]>;
 
 /** Schema of a resource's `spec`. */
 export const specSchema = z.object({
-  engine: z.string().min(1).max(63).regex(/^[A-Za-z][A-Za-z0-9-]*$/)
+  engine: text(63, ENGINE)
     .describe(
       "Database engine, such as postgres or mysql. If you change it after the database exists, the operator reports the change but does not apply it.",
     ),
-  version: z.string().min(1).max(63).regex(/^[0-9A-Za-z][0-9A-Za-z._+-]*$/)
+  version: text(63, ENGINE_VERSION)
     .describe(
       "Engine version, such as 14.2. A prefix such as 14 matches any 14.x version. The operator never downgrades a database.",
     ),
   sizeGb: z.int32().min(1).max(65536)
     .describe("Minimum storage size in GiB. A larger database is left at its size."),
-  databaseName: z.string().min(1).max(253).optional()
+  databaseName: text(63, DATABASE_NAME).optional()
     .describe(
       "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name.",
     ),
@@ -75,7 +73,7 @@ export const specSchema = z.object({
     .describe(
       "Extensions to install on a PostgreSQL server, in this order. The class must list them in allowed.extensions. Removing an entry does not drop the extension.",
     ),
-  instanceClass: z.string().max(63).regex(/^db\.[a-z0-9.-]+$/).optional()
+  instanceClass: z.string().max(63).optional()
     .describe(
       "RDS instance class, such as db.m7g.large. A change restarts the database. Default: the class's instanceClass parameter.",
     ),
@@ -83,7 +81,7 @@ export const specSchema = z.object({
     .describe(
       "Overrides class parameters for this database. The class must list them in allowed.parameters. After you remove an entry, the database is compared with the class's value again.",
     ),
-  tags: z.record(z.string(), z.string()).optional()
+  tags: tagsSchema.optional()
     .describe(
       "Up to 16 tags for the database, on RDS only. The class's tags take precedence. The prefixes db.my.domain/, kubernetes.io/, aws: and rds: are reserved.",
     ),
@@ -118,20 +116,11 @@ export const specSchema = z.object({
     .describe(
       "What to do when the provider account already holds a database from another resource with the same namespace and name, such as an earlier resource or one in another cluster. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Unless this is Create, a database that is within its recoveryWindow is recovered instead. Default: the class default, else Report.",
     ),
-  pollInterval: z.string().max(32).optional()
-    .meta({
-      "x-kubernetes-validations": [{
-        // Limit the length so that duration() cannot overflow. If a stored value made this rule fail with an
-        // error, the API server would reject every later patch to the resource. CEL has no unit for days.
-        rule:
-          "self == '1d' || size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')",
-        message: "pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m",
-      }],
-    })
+  pollInterval: text(32, POLL_INTERVAL).optional()
     .describe(
       "The longest time between two checks for drift, from 10s to 24h. All databases of a class are also checked at the class's interval, so a longer value does not delay repairs; use driftPolicy to stop them. Ready becomes Unknown after three of these intervals without a successful check. Default: the class default, else the operator's --poll-interval flag.",
     ),
-  className: z.string().max(253).regex(/^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$/).optional()
+  className: text(253, OPTIONAL_NAME).optional()
     .describe(
       "Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used. If there is no default class, the provider account configured by the operator's flags is used.",
     ),
@@ -143,12 +132,12 @@ export const specSchema = z.object({
     .describe(
       "Requests a connection Secret with the keys type, provider, host, port, database, username, password and uri, and where they apply, jdbc-uri, owner, sslmode and ca.crt. With providers that always require a password, the Secret is created even if this field is unset.",
     ),
-  users: z.array(userSchema).max(MAX_USERS).optional()
+  users: z.array(userSchema).max(MAX_USERS).meta(mapList("name")).optional()
     .describe(
       "Up to eight additional database users, each with its own connection Secret. Removing a user or changing its access disables its logins and ends its sessions, but drops no object. Only for the postgres and mysql providers.",
     ),
   rotation: z.object({
-    interval: durationSchema.describe(
+    interval: intervalSchema.describe(
       "How often to rotate the password, such as 30d, measured from when the current password appeared in the Secret. At least 1s, and at least the class's allowed.minRotationInterval.",
     ),
     overlap: durationSchema.optional().describe(

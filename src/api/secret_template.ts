@@ -3,8 +3,10 @@
  *
  * @module
  */
+import { z } from "zod";
 import { MANAGED_BY } from "./constants.ts";
-import type { SecretRef } from "./schema.ts";
+import { LABEL_KEY, LABEL_VALUE } from "./formats.ts";
+import { matching, notMatching, stringMap, text } from "./rules.ts";
 
 /**
  * The Secret keys that an `extraKeys` value can reference as `$(NAME)`. `ca.crt` is excluded, because a few
@@ -34,61 +36,66 @@ const MAX_REFERENCES = 16;
 const TOKEN = /\$\$\(|\$\((?:([^()]*)\))?/g;
 const ESCAPE = "$$(";
 
-const DATA_KEY = /^(?!\.$|\.\.)[\w.-]{1,253}$/;
-const LABEL_NAME = /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i;
-const DOMAIN = /^(?=.{1,253}$)[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
-const RESERVED_DOMAIN = /(^|\.)((db|crd)\.my\.domain|kubernetes\.io|k8s\.io)$/;
-
 /** Replaces each `$(name)` in one pass, so a value is never expanded again. A missing value becomes empty. */
 export function expand(template: string, values: Readonly<Record<string, string | undefined>>): string {
   return template.replace(TOKEN, (token, name: string) => token === ESCAPE ? "$(" : values[name] ?? "");
 }
 
-/** Returns the first invalid entry. The result never includes a value, which could be confidential. */
-export function templateProblem(
-  ref: SecretRef | undefined,
-): { readonly field: string; readonly key: string; readonly problem: string } | undefined {
-  const checks = [["labels", labelProblem], ["annotations", metadataKeyProblem], [
-    "extraKeys",
-    extraKeyProblem,
-  ]] as const;
-  for (const [field, check] of checks) {
-    for (const [index, [key, value]] of Object.entries(ref?.[field] ?? {}).entries()) {
-      const problem = check(key, value) ?? sizeProblem(index, value);
-      if (problem !== undefined) return { field, key, problem };
-    }
-  }
-  return undefined;
+/** Returns a pattern that matches exactly these names. */
+function oneOf(names: readonly string[]): RegExp {
+  return new RegExp(`^(${names.join("|").replaceAll(".", "\\.")})$`);
 }
 
-function sizeProblem(index: number, value: string): string | undefined {
-  if (index >= MAX_ENTRIES) return `exceeds the limit of ${MAX_ENTRIES} entries`;
-  return value.length > MAX_VALUE_LENGTH
-    ? `has a value longer than ${MAX_VALUE_LENGTH} characters`
-    : undefined;
-}
+const METADATA_KEYS = [
+  LABEL_KEY,
+  notMatching(/^[^/]{254,}\//, "the domain of a key must have at most 253 characters"),
+  notMatching(
+    /(^|\.)((db|crd)\.my\.domain|kubernetes\.io|k8s\.io)\//,
+    "keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io",
+    /^app\.kubernetes\.io\//,
+  ),
+  notMatching(oneOf([MANAGED_BY]), `the key ${MANAGED_BY} is reserved for the operator`),
+];
 
-function metadataKeyProblem(key: string): string | undefined {
-  const slash = key.indexOf("/");
-  const domain = key.slice(0, Math.max(slash, 0));
-  if (!LABEL_NAME.test(key.slice(slash + 1)) || (slash >= 0 && !DOMAIN.test(domain))) {
-    return "is not a valid key";
-  }
-  const reserved = domain === "app.kubernetes.io" ? key === MANAGED_BY : RESERVED_DOMAIN.test(domain);
-  return reserved ? "is reserved for the operator or Kubernetes" : undefined;
-}
+/** Schema of a Secret's additional labels. */
+export const labelsSchema = stringMap({
+  maxEntries: MAX_ENTRIES,
+  keys: METADATA_KEYS,
+  values: text(63, LABEL_VALUE),
+});
 
-function labelProblem(key: string, value: string): string | undefined {
-  return metadataKeyProblem(key) ??
-    (value === "" || LABEL_NAME.test(value) ? undefined : "has an invalid label value");
-}
+/** Schema of a Secret's additional annotations. */
+export const annotationsSchema = stringMap({
+  maxEntries: MAX_ENTRIES,
+  keys: METADATA_KEYS,
+  values: z.string().max(MAX_VALUE_LENGTH),
+});
 
-function extraKeyProblem(key: string, template: string): string | undefined {
-  if (!DATA_KEY.test(key)) return "is not a valid Secret key";
-  if (RESERVED_KEYS.includes(key)) return "is reserved for the operator";
-  const references = [...template.matchAll(TOKEN)].filter(([token]) => token !== ESCAPE);
-  if (references.length > MAX_REFERENCES) return `has more than ${MAX_REFERENCES} references`;
-  return references.every(([, name = ""]) => VARIABLES.includes(name))
-    ? undefined
-    : `has an invalid reference. Use $(NAME) with one of: ${VARIABLES.join(", ")}`;
-}
+/** Schema of a Secret's additional keys, whose values are templates for {@linkcode expand}. */
+export const extraKeysSchema = stringMap({
+  maxEntries: MAX_ENTRIES,
+  keys: [
+    matching(
+      /^[\w.-]{1,253}$/,
+      "a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL",
+    ),
+    notMatching(/^\.$|^\.\./, "a key must not be a dot or start with two dots"),
+    notMatching(
+      oneOf(RESERVED_KEYS),
+      `the keys ${RESERVED_KEYS.join(", ")} are reserved for the operator. Use another, such as DB_PASSWORD`,
+    ),
+  ],
+  values: text(
+    MAX_VALUE_LENGTH,
+    // A template consists of other characters, dollar signs that start nothing, escapes and references.
+    matching(
+      new RegExp(String.raw`^([^$]|\$+[^$(]|\$\$+\(|\$\((${VARIABLES.join("|")})\))*\$*$`),
+      `a reference must be $(NAME) with one of: ${VARIABLES.join(", ")}. Write $$( for a literal $(`,
+    ),
+    {
+      cel: (subject) => `size(${subject}.replace('${ESCAPE}', '_').split('$(')) <= ${MAX_REFERENCES + 1}`,
+      holds: (value) => value.replaceAll(ESCAPE, "_").split("$(").length <= MAX_REFERENCES + 1,
+      message: `a value can have at most ${MAX_REFERENCES} references`,
+    },
+  ),
+});

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { matching } from "./rules.ts";
 
 /**
  * What a user can do in its database, including in tables that are created later. `Owner` can do what the
@@ -17,7 +18,10 @@ export type Access = typeof ACCESS_LEVELS[number];
 export const MAX_USERS = 8;
 
 /** A user's name: a DNS label of at most 30 characters that starts with a letter. */
-export const USER_NAME = /^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/;
+export const USER_NAME = matching(
+  /^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/,
+  "must have at most 30 lowercase letters, digits and hyphens, start with a letter and not end with a hyphen, such as app-user",
+);
 
 /** Returns the name of a user's Secret if the spec chooses none. `user` is undefined for the main user. */
 export function defaultSecretName(resource: string, user = "connection"): string {

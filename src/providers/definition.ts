@@ -4,7 +4,7 @@
  * @module
  */
 import type { z } from "zod";
-import type { ProviderSummary } from "../api/class_schema.ts";
+import type { ProviderSummary } from "../api/class_rules.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Random } from "../util/random.ts";
 import { printable } from "./classify.ts";

@@ -12,7 +12,7 @@ export interface Schema {
   readonly required?: readonly string[];
   readonly items?: Schema;
   readonly enum?: readonly string[];
-  readonly pattern?: string;
+  readonly "x-kubernetes-validations"?: readonly { readonly rule: string }[];
   readonly format?: string;
   readonly minLength?: number;
   readonly maxLength?: number;
@@ -100,9 +100,10 @@ function validText(schema: Schema): fc.Arbitrary<string> {
   if (schema.format === "date-time") {
     return fc.constantFrom("2026-01-02T03:04:05Z", "2026-01-02T03:04:05.678+02:00");
   }
-  if (schema.pattern !== undefined) {
+  const source = /self\.matches\((".*?")\)/.exec(schema["x-kubernetes-validations"]?.[0]?.rule ?? "")?.[1];
+  if (source !== undefined) {
     const fits = (text: string) => text.length >= min && text.length <= max;
-    const pattern = new RegExp(schema.pattern);
+    const pattern = new RegExp(JSON.parse(source));
     return fc.oneof(
       fc.stringMatching(pattern).filter(fits),
       fc.constantFrom("a".repeat(Math.max(1, min)), "a".repeat(max)),

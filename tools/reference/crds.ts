@@ -22,7 +22,6 @@ interface Schema {
   readonly maxLength?: number;
   readonly maxItems?: number;
   readonly maxProperties?: number;
-  readonly pattern?: string;
   readonly format?: string;
   readonly "x-kubernetes-validations"?: readonly { readonly rule: string; readonly message?: string }[];
 }
@@ -56,7 +55,7 @@ export function crdsPage(): string {
     classResourceDefinition(PROVIDERS),
   ] as unknown as Definition[];
   return page(
-    generatedFrom("src/api/schema.ts, src/api/class_schema.ts and src/api/rules.ts"),
+    generatedFrom("src/api/"),
     "# API reference",
     "`kubectl explain` shows the same descriptions. For an introduction, see [Databases](../databases.md) and [Classes](../classes.md).",
     ...definitions.flatMap(kind),
@@ -126,7 +125,7 @@ function typeOf(schema: Schema): string {
 }
 
 function bounds(
-  { minimum, maximum, minLength = 0, maxLength, maxItems, maxProperties, pattern }: Schema,
+  { minimum, maximum, minLength = 0, maxLength, maxItems, maxProperties }: Schema,
 ): string {
   const parts: string[] = [];
   if (minimum !== undefined && maximum !== undefined) parts.push(`${minimum} to ${maximum}`);
@@ -135,7 +134,6 @@ function bounds(
   if (maxLength !== undefined) parts.push(`${minLength} to ${maxLength} characters`);
   const maxEntries = maxItems ?? maxProperties;
   if (maxEntries !== undefined) parts.push(`at most ${maxEntries} entries`);
-  if (pattern !== undefined) parts.push(`matching ${code(pattern)}`);
   return parts.length === 0 ? "" : `, ${parts.join(", ")}`;
 }
 
@@ -146,5 +144,6 @@ function rulesOf(schema: Schema, path: string): string[] {
   const nested = Object.entries(schema.properties ?? {}).flatMap(([name, field]) =>
     rulesOf(field, path === "" ? name : `${path}.${name}`)
   );
-  return [...own, ...nested];
+  const entry = schema.items ?? schema.additionalProperties;
+  return [...own, ...nested, ...(entry === undefined ? [] : rulesOf(entry, `${path}[]`))];
 }

@@ -57,10 +57,12 @@ export function requireValidTags(tags: TagPatch): void {
   for (const [key, value] of Object.entries(tags)) {
     if (value === null) continue;
     const problem = RESERVED.test(key) || RESERVED.test(encoded(key, value))
-      ? 'cannot have a key or value that starts with "aws:" or "rds:"'
+      ? 'a key or value cannot start with "aws:" or "rds:"'
       : tagSyntaxProblem(key, value);
     if (problem === undefined) continue;
-    throw new ProviderError("rejected", printable(`the tag "${key}" ${problem}`), { code: "InvalidTag" });
+    throw new ProviderError("rejected", printable(`the tag "${key}" is invalid: ${problem}`), {
+      code: "InvalidTag",
+    });
   }
 }
 

@@ -11,6 +11,7 @@
  * @module
  */
 import { createHash } from "node:crypto";
+import { DATABASE_NAME } from "../../api/formats.ts";
 import { printable } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 
@@ -52,9 +53,7 @@ export function isDerivedFrom(name: string, clientToken: string): boolean {
  * @throws {ProviderError} `rejected`, if the name is invalid or reserved.
  */
 export function checkChosenName(provider: string, name: string, problem: string | undefined): void {
-  const why = /^[a-z][a-z0-9_-]{0,62}$/.test(name)
-    ? problem
-    : "it must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -";
+  const why = DATABASE_NAME.holds(name) ? problem : `it ${DATABASE_NAME.message}`;
   if (why !== undefined) {
     throw new ProviderError(
       "rejected",

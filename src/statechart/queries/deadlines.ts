@@ -6,7 +6,7 @@
  * @module
  */
 import { isDuration, parseDuration } from "../../api/duration.ts";
-import { POLL_INTERVAL_MS } from "../../api/schema.ts";
+import { POLL_INTERVAL_MS } from "../../api/duration_schema.ts";
 import type { BackoffPolicy } from "../../util/backoff.ts";
 import type { Context } from "../context.ts";
 import { specOf } from "../model/spec.ts";

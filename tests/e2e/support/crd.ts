@@ -2,6 +2,8 @@
 import {
   API_VERSION,
   CLASS_CRD_NAME,
+  CLASS_KIND,
+  CLASS_PLURAL,
   CRD_NAME,
   GROUP,
   KIND,
@@ -28,15 +30,18 @@ export async function installCrd(kube: Kube, folder = CRDS): Promise<void> {
 }
 
 /** Installs a CRD that accepts any spec, to simulate an older schema. */
-export async function installLooseCrd(kube: Kube): Promise<void> {
+export async function installLooseCrd(kube: Kube, name: string = CRD_NAME): Promise<void> {
+  const [kind, plural, scope] = name === CRD_NAME
+    ? [KIND, PLURAL, "Namespaced"]
+    : [CLASS_KIND, CLASS_PLURAL, "Cluster"];
   const crd = {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
-    metadata: { name: CRD_NAME },
+    metadata: { name },
     spec: {
       group: GROUP,
-      names: { kind: KIND, listKind: `${KIND}List`, plural: PLURAL, singular: KIND.toLowerCase() },
-      scope: "Namespaced",
+      names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase() },
+      scope,
       versions: [{
         name: VERSION,
         served: true,
@@ -51,7 +56,7 @@ export async function installLooseCrd(kube: Kube): Promise<void> {
     ...["apply", "--server-side", "-f", "-"],
   );
   if (applied.code !== 0) throw new Error(`Installing the loose CRD failed: ${applied.stderr.trim()}`);
-  await kube.kubectl("wait", "--for=condition=Established", `crd/${CRD_NAME}`, "--timeout=30s");
+  await kube.kubectl("wait", "--for=condition=Established", `crd/${name}`, "--timeout=30s");
 }
 
 /** Longer than the API server's 5-second interval for checking whether a deleted CRD still has resources. */

@@ -175,7 +175,10 @@ Deno.test("a restored status does not complete a database that a later attempt e
 Deno.test("copies wait for their turn on a server, and one namespace leaves room for another", () =>
   inWorld({}, async (world) => {
     const { copies, classes, copy, ready } = await setUp(world);
-    classes.apply("gold", { ...GOLD, copyGrants: [{ namespace: "default", targetNamespaceSelector: {} }] });
+    classes.apply("gold", {
+      ...GOLD,
+      copyGrants: [{ namespace: "default", targetNamespaceSelector: PREVIEW }],
+    });
     copies.granted.add("preview");
     copies.fate = () => ["succeeds", 5 * MINUTE];
     const reasons = (namespace: string) =>
@@ -216,6 +219,7 @@ Deno.test("another namespace needs a grant, and cannot tell a refused source fro
       { adoption: [{ namespace: "preview", providerIds: [databaseOf(world, "source").id] }] },
       { copyGrants: [{ ...grant, namespace: "preview" }] },
       { copyGrants: [{ ...grant, names: ["other"] }] },
+      { copyGrants: [{ ...grant, targetNamespaceSelector: { matchLabels: {} } }] },
       { copyGrants: [{ ...grant, targetNamespaceSelector: selecting("staging") }] },
     ];
     copy("probe", { restoreFrom: { database: { name: "absent", namespace: "default" } } }, "preview");
@@ -248,7 +252,7 @@ Deno.test("another namespace needs a grant, and cannot tell a refused source fro
 Deno.test("a copy into another class needs the grant of the source's class and must fit its own", () =>
   inWorld({}, async (world) => {
     const { copies, classes, copy, ready } = await setUp(world);
-    const copyGrants = [{ namespace: "default", targetNamespaceSelector: {} }];
+    const copyGrants = [{ namespace: "default", targetNamespaceSelector: PREVIEW }];
     classes.apply("silver", { ...GOLD, copyGrants });
     copy("copy", { className: "silver", sizeGb: 10 }, "preview");
     await world.run(2 * MINUTE);

@@ -1,8 +1,16 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { z } from "zod";
 import { classResourceDefinition, customResourceDefinition, structuralSchema } from "../../../src/api/crd.ts";
-import { RULES, SPEC_RULES } from "../../../src/api/rules.ts";
 import { statusSchema } from "../../../src/api/schema.ts";
+import { ROOT_VALIDATIONS } from "../../../src/api/creation_rules.ts";
+import {
+  INVALID_CLASSES,
+  INVALID_COMBINATIONS,
+  INVALID_FIELDS,
+  RESOURCE,
+  VALID_CLASSES,
+  VALID_FIELDS,
+} from "../../support/invalid_specs.ts";
 import { CRD_FILES } from "../../../tools/crds.ts";
 import { API_VERSION, CLASS_KIND, CLASS_PLURAL, KIND, PLURAL } from "../../../src/api/constants.ts";
 import { createEmbeddedApi } from "../../../src/demo/kube_api/api.ts";
@@ -32,6 +40,7 @@ for (
     ["an untyped value", z.object({ a: z.any() }), '".a" has no single type'],
     ["an untyped list entry", z.object({ a: z.array(z.unknown()) }), '".a[]" has no single type'],
     ["two patterns", z.object({ a: z.string().regex(/a/).regex(/b/) }), '".a" uses "allOf"'],
+    ["a pattern", z.object({ a: z.string().regex(/^a$/) }), '".a" has the pattern ^a$'],
     ["a lookahead", z.object({ a: z.string().regex(/^(?!x)/) }), '".a" has the pattern ^(?!x)'],
     ["a back reference", z.object({ a: z.string().regex(/(a)\1/) }), '".a" has the pattern (a)\\1'],
     ["a read-only field", z.object({ a: z.string().readonly() }), '".a" uses "readOnly"'],
@@ -74,8 +83,8 @@ Deno.test("the CRD generator keeps string maps and Kubernetes extensions", () =>
 });
 
 Deno.test("every CEL rule's message starts with its field path", () => {
-  for (const rule of [...RULES, ...SPEC_RULES.map((r) => ({ ...r, fieldPath: `.spec${r.fieldPath}` }))]) {
-    assertEquals(rule.message.startsWith(`${rule.fieldPath.slice(1)} `), true, rule.message);
+  for (const rule of ROOT_VALIDATIONS) {
+    assertEquals(rule.message.startsWith(rule.fieldPath.slice(1)), true, rule.message);
   }
 });
 
@@ -110,6 +119,26 @@ Deno.test("every field has a description for kubectl explain", () => {
   assertEquals(undescribed, []);
 });
 
+Deno.test("every string, list and map of both CRDs is bounded, and every list has a list type", () => {
+  // deno-lint-ignore no-explicit-any
+  type Schema = Record<string, any>;
+  function faults(path: string, schema: Schema): string[] {
+    const needed = [
+      ...(schema.type === "string" && !schema.enum ? ["maxLength"] : []),
+      ...(schema.type === "array" ? ["maxItems", "x-kubernetes-list-type"] : []),
+      ...(schema.type === "object" && !schema.properties ? ["maxProperties"] : []),
+    ];
+    const children: Schema = { ...schema.properties, "[]": schema.items, "*": schema.additionalProperties };
+    return [
+      ...needed.filter((keyword) => !(keyword in schema)).map((keyword) => `${path} has no ${keyword}`),
+      ...Object.entries(children).flatMap(([name, child]) => child ? faults(`${path}.${name}`, child) : []),
+    ];
+  }
+  for (const { spec } of [customResourceDefinition(), classResourceDefinition(PROVIDERS)] as Schema[]) {
+    assertEquals(faults(spec.names.kind, spec.versions[0].schema.openAPIV3Schema), []);
+  }
+});
+
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
 /** Installs one CRD in the embedded API. Requests assert their HTTP status and return the response body. */
@@ -133,6 +162,27 @@ async function install(kind: typeof KIND | typeof CLASS_KIND) {
     patch: (name: string, patch: object, status = 200) => send("PATCH", `${path}/${name}`, patch, status),
   };
 }
+
+Deno.test("the embedded API refuses the same resources as a real API server", async () => {
+  const { create, patch } = await install(KIND);
+  for (const [field, fields] of [...INVALID_FIELDS, ...INVALID_COMBINATIONS]) {
+    assertStringIncludes(await create(RESOURCE, { ...SPEC, ...fields }, 422), field);
+  }
+  for (const fields of VALID_FIELDS) await (await install(KIND)).create(RESOURCE, { ...SPEC, ...fields });
+  await create(RESOURCE, SPEC);
+  for (const [, spec] of INVALID_FIELDS) await patch(RESOURCE, { spec }, 422);
+  for (const [, spec] of INVALID_COMBINATIONS) await patch(RESOURCE, { spec });
+});
+
+Deno.test("the embedded API refuses the same classes as a real API server", async () => {
+  const { create } = await install(CLASS_KIND);
+  for (const [field, fields] of INVALID_CLASSES) {
+    assertStringIncludes(await create("invalid", { provider: "aws-rds", ...fields }, 422), field);
+  }
+  for (const [n, fields] of VALID_CLASSES.entries()) {
+    await create(`valid-${n}`, { provider: "aws-rds", ...fields });
+  }
+});
 
 Deno.test("the class CRD rejects invalid specs and a change of provider", async () => {
   const { create, patch } = await install(CLASS_KIND);

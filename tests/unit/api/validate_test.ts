@@ -1,9 +1,17 @@
 import fc from "fast-check";
-import { assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { validateSpec } from "../../../src/api/validate.ts";
 import { checkClass as checkClassFor } from "../../../src/api/class_validate.ts";
 import { parseDuration } from "../../../src/api/duration.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
+import {
+  EMPTY_SELECTORS,
+  INVALID_COMBINATIONS,
+  INVALID_FIELDS,
+  RESOURCE,
+  VALID_CLASSES,
+  VALID_FIELDS,
+} from "../../support/invalid_specs.ts";
 
 const checkClass = (value: unknown) => checkClassFor(value, PROVIDERS);
 
@@ -44,6 +52,37 @@ for (
     assertEquals(validateSpec({ ...seed, pollInterval }).ok, ok);
   });
 }
+
+Deno.test("the operator refuses the stored specs that the API server would refuse", () => {
+  const problem = (fields: object) => {
+    const result = validateSpec({ ...seed, ...fields }, RESOURCE);
+    return result.ok ? "" : result.message;
+  };
+  for (const [field, fields] of [...INVALID_FIELDS, ...INVALID_COMBINATIONS]) {
+    assertStringIncludes(problem(fields), `spec.${field}`, JSON.stringify(fields));
+  }
+  for (const fields of VALID_FIELDS) assertEquals(problem(fields), "");
+});
+
+Deno.test("a stored class is invalid if a min is above its max", () => {
+  const problem = (fields: object) => checkClass({ provider: "aws-rds", ...fields }).problem ?? "";
+  assertMatch(problem({ allowed: { sizeGb: { min: 2, max: 1 } } }), /^spec\.allowed\.sizeGb/);
+  assertMatch(
+    problem({ allowed: { recoveryWindow: { min: "2d", max: "47h" } } }),
+    /^spec\.allowed\.recoveryWindow/,
+  );
+  for (const fields of VALID_CLASSES) assertEquals(problem(fields), "");
+});
+
+Deno.test("a stored copy grant with an empty selector is ignored and reported", () => {
+  const valid = { namespace: "a", targetNamespaceSelector: { matchLabels: { a: "b" } } };
+  for (const targetNamespaceSelector of EMPTY_SELECTORS) {
+    const copyGrants = [{ namespace: "a", targetNamespaceSelector }, valid];
+    const { spec, problem, clamped = "" } = checkClass({ provider: "postgres", copyGrants });
+    assertEquals([spec?.copyGrants, problem], [[valid], undefined]);
+    assertMatch(clamped, /spec\.copyGrants/);
+  }
+});
 
 Deno.test("reserved, malformed and excess tags are refused on resources and classes", () => {
   const check = (tags: object) => [

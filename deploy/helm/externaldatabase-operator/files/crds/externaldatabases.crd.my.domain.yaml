@@ -81,20 +81,39 @@ spec:
           type: object
           description: ExternalDatabase represents a database in a cloud or on a server outside the cluster. The operator creates the database, keeps it in sync with the spec, and applies the deletion policy when the resource is deleted.
           properties:
+            apiVersion:
+              type: string
+              maxLength: 253
+            kind:
+              type: string
+              maxLength: 253
+            metadata:
+              type: object
+              properties:
+                name:
+                  type: string
+                  maxLength: 253
+                generateName:
+                  type: string
+                  maxLength: 253
             spec:
               type: object
               properties:
                 engine:
                   type: string
-                  minLength: 1
                   maxLength: 63
-                  pattern: ^[A-Za-z][A-Za-z0-9-]*$
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[A-Za-z][A-Za-z0-9-]*$"))
+                      message: must start with a letter and have only letters, digits and hyphens, such as postgres
+                      optionalOldSelf: true
                   description: Database engine, such as postgres or mysql. If you change it after the database exists, the operator reports the change but does not apply it.
                 version:
                   type: string
-                  minLength: 1
                   maxLength: 63
-                  pattern: ^[0-9A-Za-z][0-9A-Za-z._+-]*$
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[0-9A-Za-z][0-9A-Za-z._+-]*$"))
+                      message: must start with a digit or letter and have only digits, letters and ._+-, such as "16" or "8.0.36"
+                      optionalOldSelf: true
                   description: Engine version, such as 14.2. A prefix such as 14 matches any 14.x version. The operator never downgrades a database.
                 sizeGb:
                   type: integer
@@ -104,8 +123,11 @@ spec:
                 databaseName:
                   description: "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name."
                   type: string
-                  minLength: 1
-                  maxLength: 253
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z][a-z0-9_-]{0,62}$"))
+                      message: must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -, such as my_orders
+                      optionalOldSelf: true
                 extensions:
                   description: Extensions to install on a PostgreSQL server, in this order. The class must list them in allowed.extensions. Removing an entry does not drop the extension.
                   maxItems: 32
@@ -114,11 +136,11 @@ spec:
                     type: string
                     minLength: 1
                     maxLength: 63
+                  x-kubernetes-list-type: atomic
                 instanceClass:
                   description: "RDS instance class, such as db.m7g.large. A change restarts the database. Default: the class's instanceClass parameter."
                   type: string
                   maxLength: 63
-                  pattern: ^db\.[a-z0-9.-]+$
                 parameters:
                   description: Overrides class parameters for this database. The class must list them in allowed.parameters. After you remove an entry, the database is compared with the class's value again.
                   type: object
@@ -129,8 +151,21 @@ spec:
                 tags:
                   description: "Up to 16 tags for the database, on RDS only. The class's tags take precedence. The prefixes db.my.domain/, kubernetes.io/, aws: and rds: are reserved."
                   type: object
+                  maxProperties: 16
                   additionalProperties:
                     type: string
+                    maxLength: 256
+                    x-kubernetes-validations:
+                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,256}$"))
+                        message: a value must have at most 256 letters, digits, spaces and _.:/=+-@, such as Team A
+                        optionalOldSelf: true
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(?i)^(db\\.my\\.domain\\/|kubernetes\\.io\\/|aws:|rds:|__proto__$)")))
+                      message: "keys that start with db.my.domain/, kubernetes.io/, aws: or rds: are reserved"
+                      optionalOldSelf: true
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\p{L}\\p{N}_.:/=+@-]([\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,126}[\\p{L}\\p{N}_.:/=+@-])?$")))
+                      message: a key must have 1 to 128 letters, digits, inner spaces and _.:/=+-@, such as cost-center
+                      optionalOldSelf: true
                 restoreFrom:
                   description: Creates the database as a copy of another resource's database, or from a snapshot. If you change it after the database exists, the operator reports the change but does not apply it.
                   type: object
@@ -142,25 +177,37 @@ spec:
                         name:
                           type: string
                           maxLength: 253
-                          pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                          x-kubernetes-validations:
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                              message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                              optionalOldSelf: true
                           description: Name of the ExternalDatabase.
                         namespace:
                           description: "Its namespace. For another namespace, an administrator must allow the copy in spec.copyGrants of the source's class. Default: this resource's namespace."
                           type: string
                           maxLength: 63
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          x-kubernetes-validations:
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+                              message: must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
+                              optionalOldSelf: true
                       required:
                         - name
                     time:
                       description: "Copies the database as it was at this time, such as 2026-03-01T09:30:00Z, on RDS only. Default: the latest restorable time."
                       type: string
                       maxLength: 40
-                      format: date-time
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^(?:(?:\\d\\d[2468][048]|\\d\\d[13579][26]|\\d\\d0[48]|[02468][048]00|[13579][26]00)-02-29|\\d{4}-(?:(?:0[13578]|1[02])-(?:0[1-9]|[12]\\d|3[01])|(?:0[469]|11)-(?:0[1-9]|[12]\\d|30)|(?:02)-(?:0[1-9]|1\\d|2[0-8])))T(?:(?:[01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(?:\\.\\d+)?(?:Z|([+-](?:[01]\\d|2[0-3]):[0-5]\\d)))$"))
+                          message: must be a date and time with a time zone, such as 2026-03-01T09:30:00Z
+                          optionalOldSelf: true
                     snapshot:
                       description: Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.
                       type: string
                       maxLength: 253
-                      pattern: ^[A-Za-z][A-Za-z0-9:-]*$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[A-Za-z][A-Za-z0-9:-]*$"))
+                          message: must start with a letter and have only letters, digits, hyphens and colons, such as orders-final
+                          optionalOldSelf: true
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it, on the postgres and mysql providers after recoveryWindow. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default applies. If the class has none, the default is Snapshot on RDS and Delete elsewhere."
                   type: string
@@ -172,7 +219,10 @@ spec:
                   description: "How long a deletion can be undone, such as 7d. The operator locks the database, and purges it after this time unless the resource is applied again. 0s drops it at once. Only for the postgres and mysql providers. Default: the class default, else 7d."
                   type: string
                   maxLength: 32
-                  pattern: ^([0-9]{1,5}[smhd])+$
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                      message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                      optionalOldSelf: true
                 deletionProtection:
                   description: If true, the operator does not delete the database, regardless of deletionPolicy. Set it to false to let a blocked deletion continue. The value is also applied to the provider's deletion protection, if supported. If unset, the provider's setting is left unchanged.
                   type: boolean
@@ -202,17 +252,21 @@ spec:
                     - Adopt
                     - Create
                 pollInterval:
-                  x-kubernetes-validations:
-                    - rule: self == '1d' || size(self) <= 32 && self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) >= duration('10s') && duration(self) <= duration('24h')
-                      message: pollInterval must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
                   description: "The longest time between two checks for drift, from 10s to 24h. All databases of a class are also checked at the class's interval, so a longer value does not delay repairs; use driftPolicy to stop them. Ready becomes Unknown after three of these intervals without a successful check. Default: the class default, else the operator's --poll-interval flag."
                   type: string
                   maxLength: 32
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 10 && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() <= 86400)
+                      message: must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
+                      optionalOldSelf: true
                 className:
                   description: Name of the ExternalDatabaseClass that selects the provider account. If you change it after provisioning starts, the operator reports the change but does not apply it. If unset or empty, the default class is used. If there is no default class, the provider account configured by the operator's flags is used.
                   type: string
                   maxLength: 253
-                  pattern: ^([a-z0-9]([-.a-z0-9]*[a-z0-9])?)?$
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$"))
+                      message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                      optionalOldSelf: true
                 providerId:
                   description: ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.
                   type: string
@@ -225,24 +279,79 @@ spec:
                     name:
                       description: "Name of the Secret, in the resource's namespace. Default: the resource's name followed by -connection."
                       type: string
-                      minLength: 1
                       maxLength: 253
-                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                          message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                          optionalOldSelf: true
                     labels:
                       description: Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
                       type: object
+                      maxProperties: 32
                       additionalProperties:
                         type: string
+                        maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))
+                            message: a label value must have up to 63 letters, digits, hyphens, underscores and dots, and start and end with a letter or digit, such as team-a
+                            optionalOldSelf: true
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                          message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                          message: the domain of a key must have at most 253 characters
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                          message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                          message: the key app.kubernetes.io/managed-by is reserved for the operator
+                          optionalOldSelf: true
                     annotations:
                       description: Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
                       type: object
+                      maxProperties: 32
                       additionalProperties:
                         type: string
+                        maxLength: 2048
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                          message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                          message: the domain of a key must have at most 253 characters
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                          message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                          message: the key app.kubernetes.io/managed-by is reserved for the operator
+                          optionalOldSelf: true
                     extraKeys:
                       description: "Up to 32 additional keys for the Secret. A value can refer to the Secret's standard keys as $(NAME). For example, DATABASE_URL: $(uri) copies the connection URI."
                       type: object
+                      maxProperties: 32
                       additionalProperties:
                         type: string
+                        maxLength: 2048
+                        x-kubernetes-validations:
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([^$]|\\$+[^$(]|\\$\\$+\\(|\\$\\((type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner)\\))*\\$*$"))
+                            message: "a reference must be $(NAME) with one of: type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner. Write $$( for a literal $("
+                            optionalOldSelf: true
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (size(self.replace('$$(', '_').split('$(')) <= 17)
+                            message: a value can have at most 16 references
+                            optionalOldSelf: true
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\w.-]{1,253}$")))
+                          message: a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^\\.$|^\\.\\.")))
+                          message: a key must not be a dot or start with two dots
+                          optionalOldSelf: true
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
+                          message: the keys type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner, ca.crt, pending-password, __proto__ are reserved for the operator. Use another, such as DB_PASSWORD
+                          optionalOldSelf: true
                 users:
                   description: Up to eight additional database users, each with its own connection Secret. Removing a user or changing its access disables its logins and ends its sessions, but drops no object. Only for the postgres and mysql providers.
                   maxItems: 8
@@ -253,7 +362,10 @@ spec:
                       name:
                         type: string
                         maxLength: 30
-                        pattern: ^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$"))
+                            message: must have at most 30 lowercase letters, digits and hyphens, start with a letter and not end with a hyphen, such as app-user
+                            optionalOldSelf: true
                         description: Unique name of the user in this resource. The username on the server is generated.
                       access:
                         type: string
@@ -269,27 +381,85 @@ spec:
                           name:
                             description: "Name of the Secret, in the resource's namespace. Default: the resource's name followed by a hyphen and the user's name."
                             type: string
-                            minLength: 1
                             maxLength: 253
-                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                                message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                                optionalOldSelf: true
                           labels:
                             description: Up to 32 labels for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
                             type: object
+                            maxProperties: 32
                             additionalProperties:
                               type: string
+                              maxLength: 63
+                              x-kubernetes-validations:
+                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))
+                                  message: a label value must have up to 63 letters, digits, hyphens, underscores and dots, and start and end with a letter or digit, such as team-a
+                                  optionalOldSelf: true
+                            x-kubernetes-validations:
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                                message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                                message: the domain of a key must have at most 253 characters
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                                message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                                message: the key app.kubernetes.io/managed-by is reserved for the operator
+                                optionalOldSelf: true
                           annotations:
                             description: Up to 32 annotations for the Secret. Keys that belong to the operator or Kubernetes are not allowed.
                             type: object
+                            maxProperties: 32
                             additionalProperties:
                               type: string
+                              maxLength: 2048
+                            x-kubernetes-validations:
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                                message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                                message: the domain of a key must have at most 253 characters
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                                message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                                message: the key app.kubernetes.io/managed-by is reserved for the operator
+                                optionalOldSelf: true
                           extraKeys:
                             description: "Up to 32 additional keys for the Secret. A value can refer to the Secret's standard keys as $(NAME). For example, DATABASE_URL: $(uri) copies the connection URI."
                             type: object
+                            maxProperties: 32
                             additionalProperties:
                               type: string
+                              maxLength: 2048
+                              x-kubernetes-validations:
+                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([^$]|\\$+[^$(]|\\$\\$+\\(|\\$\\((type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner)\\))*\\$*$"))
+                                  message: "a reference must be $(NAME) with one of: type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner. Write $$( for a literal $("
+                                  optionalOldSelf: true
+                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (size(self.replace('$$(', '_').split('$(')) <= 17)
+                                  message: a value can have at most 16 references
+                                  optionalOldSelf: true
+                            x-kubernetes-validations:
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\w.-]{1,253}$")))
+                                message: a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^\\.$|^\\.\\.")))
+                                message: a key must not be a dot or start with two dots
+                                optionalOldSelf: true
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
+                                message: the keys type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner, ca.crt, pending-password, __proto__ are reserved for the operator. Use another, such as DB_PASSWORD
+                                optionalOldSelf: true
                     required:
                       - name
                       - access
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
                 rotation:
                   description: Rotates the passwords in the resource's Secrets on a schedule.
                   type: object
@@ -297,13 +467,19 @@ spec:
                     interval:
                       type: string
                       maxLength: 32
-                      pattern: ^([0-9]{1,5}[smhd])+$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
+                          message: must be a duration of at least 1s, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
                       description: How often to rotate the password, such as 30d, measured from when the current password appeared in the Secret. At least 1s, and at least the class's allowed.minRotationInterval.
                     overlap:
                       description: How long the previous credentials keep working after the Secret gets new ones, such as 1h. If set, each rotation switches the Secret between two database users, and the next rotation waits until the overlap ends. Only for the postgres and mysql providers. If unset, the previous password stops working at once.
                       type: string
                       maxLength: 32
-                      pattern: ^([0-9]{1,5}[smhd])+$
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                          message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
                   required:
                     - interval
                 paused:
@@ -314,16 +490,6 @@ spec:
                 - version
                 - sizeGb
               description: Desired state of the database.
-              x-kubernetes-validations:
-                - rule: |-
-                    oldSelf.hasValue() ||
-                    !has(self.managementPolicy) ||
-                    self.managementPolicy != 'ObserveOnly' ||
-                    has(self.providerId)
-                  message: spec.providerId is required when managementPolicy is ObserveOnly; set it to the ID of the database to observe
-                  fieldPath: .providerId
-                  optionalOldSelf: true
-                  reason: FieldValueRequired
             status:
               type: object
               properties:
@@ -426,6 +592,7 @@ spec:
                       description: When the current attempt started, or the last one ended.
                       type: string
                       format: date-time
+                      maxLength: 64
                     failures:
                       description: Number of consecutive attempts that failed.
                       type: integer
@@ -450,6 +617,7 @@ spec:
                       items:
                         type: string
                         maxLength: 1024
+                      x-kubernetes-list-type: atomic
                   required:
                     - source
                 lostProviderId:
@@ -520,6 +688,7 @@ spec:
                       items:
                         type: string
                         maxLength: 253
+                      x-kubernetes-list-type: atomic
                 binding:
                   description: Reference to the connection Secret, following the Service Binding specification (servicebinding.io).
                   type: object
@@ -544,10 +713,12 @@ spec:
                       description: When the next rotation starts.
                       type: string
                       format: date-time
+                      maxLength: 64
                     overlapEndTime:
                       description: When the credentials from before the last rotation stop working. See spec.rotation.overlap.
                       type: string
                       format: date-time
+                      maxLength: 64
                   required:
                     - name
                 userBindings:
@@ -577,10 +748,12 @@ spec:
                         description: When the next rotation starts.
                         type: string
                         format: date-time
+                        maxLength: 64
                       overlapEndTime:
                         description: When the credentials from before the last rotation stop working. See spec.rotation.overlap.
                         type: string
                         format: date-time
+                        maxLength: 64
                       user:
                         type: string
                         maxLength: 30
@@ -588,6 +761,7 @@ spec:
                     required:
                       - name
                       - user
+                  x-kubernetes-list-type: atomic
                 lastHandledReconcile:
                   description: Last handled value of the db.my.domain/reconcile annotation.
                   type: string
@@ -620,6 +794,7 @@ spec:
                         type: string
                         format: date-time
                         description: When the condition's status last changed.
+                        maxLength: 64
                       reason:
                         type: string
                         minLength: 1
@@ -698,6 +873,7 @@ spec:
                       description: When the operator last started to recreate a missing database.
                       type: string
                       format: date-time
+                      maxLength: 64
                     updateAttempts:
                       description: Updates that were sent to the provider and have not taken effect yet.
                       maxItems: 32
@@ -722,6 +898,7 @@ spec:
                             type: string
                             format: date-time
                             description: When the last update was sent.
+                            maxLength: 64
                           failure:
                             description: What the provider logged about a disruptive update that it accepted but did not apply.
                             type: string
@@ -771,10 +948,42 @@ spec:
               default:
                 observedGeneration: 0
           x-kubernetes-validations:
-            - rule: |-
-                has(self.spec) ||
-                (oldSelf.hasValue() && !has(oldSelf.value().spec))
+            - rule: has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))
               message: spec is required; set at least engine, version and sizeGb
               fieldPath: .spec
               reason: FieldValueRequired
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.managementPolicy) ||
+                self.spec.managementPolicy != 'ObserveOnly' ||
+                has(self.spec.providerId)
+              message: spec.providerId is required when managementPolicy is ObserveOnly; set it to the ID of the database to observe
+              fieldPath: .spec.providerId
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.restoreFrom) ||
+                has(self.spec.restoreFrom.database) != has(self.spec.restoreFrom.snapshot)
+              message: "spec.restoreFrom must have either database or snapshot, such as database: {name: orders}"
+              fieldPath: .spec.restoreFrom
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.restoreFrom) ||
+                !has(self.spec.restoreFrom.time) ||
+                has(self.spec.restoreFrom.database)
+              message: spec.restoreFrom.time requires spec.restoreFrom.database
+              fieldPath: .spec.restoreFrom
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.users) ||
+                self.spec.users.all(a, (has(a.secretRef) && has(a.secretRef.name) ? a.secretRef.name : self.metadata.name + '-' + a.name) != (has(self.spec.connectionSecretRef) && has(self.spec.connectionSecretRef.name) ? self.spec.connectionSecretRef.name : self.metadata.name + '-' + 'connection') && self.spec.users.all(b, a.name == b.name || (has(a.secretRef) && has(a.secretRef.name) ? a.secretRef.name : self.metadata.name + '-' + a.name) != (has(b.secretRef) && has(b.secretRef.name) ? b.secretRef.name : self.metadata.name + '-' + b.name)))
+              message: spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name
+              fieldPath: .spec.users
               optionalOldSelf: true

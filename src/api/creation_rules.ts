@@ -1,0 +1,93 @@
+/**
+ * The rules that relate several fields of an ExternalDatabase.
+ *
+ * The API server applies them only when a resource is created. When it refuses an update as invalid,
+ * `kubectl apply --force` deletes and recreates the resource, which would delete the database. For the same
+ * reason, no rule makes a field immutable. The operator reports both kinds of problem instead.
+ *
+ * @module
+ */
+import type { ExternalDatabaseSpec } from "./schema.ts";
+import { defaultSecretName } from "./users.ts";
+
+/** A requirement on a whole resource. */
+interface CreationRule {
+  /** The field of the spec at which the API server reports a violation. */
+  readonly field: keyof ExternalDatabaseSpec;
+  /** CEL expressions, of which one must be true. `self` is the resource, and has a spec. */
+  readonly anyOf: readonly string[];
+  /** The operator's check. `resource` is the resource's name. */
+  readonly holds: (spec: ExternalDatabaseSpec, resource: string) => boolean;
+  readonly message: string;
+}
+
+/** Returns a CEL expression for the name of the Secret that `ref` configures. See {@linkcode defaultSecretName}. */
+function celSecretName(ref: string, user: string): string {
+  return `(has(${ref}) && has(${ref}.name) ? ${ref}.name : self.metadata.name + '-' + ${user})`;
+}
+
+const MAIN_SECRET = celSecretName("self.spec.connectionSecretRef", "'connection'");
+const [SECRET_A, SECRET_B] = ["a", "b"].map((user) => celSecretName(`${user}.secretRef`, `${user}.name`));
+
+/** The rules, in the order in which the operator checks them. */
+export const CREATION_RULES: readonly CreationRule[] = [{
+  field: "providerId",
+  anyOf: [
+    "!has(self.spec.managementPolicy)",
+    "self.spec.managementPolicy != 'ObserveOnly'",
+    "has(self.spec.providerId)",
+  ],
+  holds: ({ managementPolicy, providerId }) => managementPolicy !== "ObserveOnly" || providerId !== undefined,
+  message:
+    "spec.providerId is required when managementPolicy is ObserveOnly; set it to the ID of the database to observe",
+}, {
+  field: "restoreFrom",
+  anyOf: [
+    "!has(self.spec.restoreFrom)",
+    "has(self.spec.restoreFrom.database) != has(self.spec.restoreFrom.snapshot)",
+  ],
+  holds: ({ restoreFrom: from }) => !from || (from.database === undefined) !== (from.snapshot === undefined),
+  message: "spec.restoreFrom must have either database or snapshot, such as database: {name: orders}",
+}, {
+  field: "restoreFrom",
+  anyOf: [
+    "!has(self.spec.restoreFrom)",
+    "!has(self.spec.restoreFrom.time)",
+    "has(self.spec.restoreFrom.database)",
+  ],
+  holds: ({ restoreFrom: from }) => from?.time === undefined || from.database !== undefined,
+  message: "spec.restoreFrom.time requires spec.restoreFrom.database",
+}, {
+  field: "users",
+  anyOf: [
+    "!has(self.spec.users)",
+    `self.spec.users.all(a, ${SECRET_A} != ${MAIN_SECRET} && ` +
+    `self.spec.users.all(b, a.name == b.name || ${SECRET_A} != ${SECRET_B}))`,
+  ],
+  holds: ({ connectionSecretRef, users = [] }, resource) =>
+    new Set([
+      connectionSecretRef?.name ?? defaultSecretName(resource),
+      ...users.map(({ name, secretRef }) => secretRef?.name ?? defaultSecretName(resource, name)),
+    ]).size > users.length,
+  message:
+    "spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name",
+}];
+
+/** The `x-kubernetes-validations` at the root of the resource. */
+export const ROOT_VALIDATIONS = [
+  {
+    // Use a CEL rule instead of marking `spec` as required. If a stored resource has no spec, `required`
+    // would reject every patch to it, including the status patch that reports the problem.
+    rule: "has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))",
+    message: "spec is required; set at least engine, version and sizeGb",
+    fieldPath: ".spec",
+    reason: "FieldValueRequired",
+    optionalOldSelf: true,
+  },
+  ...CREATION_RULES.map(({ field, anyOf, message }) => ({
+    rule: ["oldSelf.hasValue()", "!has(self.spec)", ...anyOf].join(" ||\n"),
+    message,
+    fieldPath: `.spec.${field}`,
+    optionalOldSelf: true,
+  })),
+];
