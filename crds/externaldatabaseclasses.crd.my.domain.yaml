@@ -202,15 +202,6 @@ spec:
                         minLength: 1
                         maxLength: 63
                       x-kubernetes-list-type: atomic
-                    instanceClasses:
-                      description: "Values that spec.instanceClass may have. An empty list forbids the field. Default: any value."
-                      maxItems: 64
-                      type: array
-                      items:
-                        type: string
-                        minLength: 1
-                        maxLength: 63
-                      x-kubernetes-list-type: atomic
                     parameters:
                       description: "Parameters that a resource may override in spec.parameters. Default: none."
                       maxItems: 16
@@ -513,8 +504,8 @@ spec:
                 - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'mysql' || !has(self.tags))
                   message: provider mysql does not support tags; remove spec.tags
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'aws-rds' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["multiAz","backupRetentionDays","storageType","maxAllocatedStorage","parameterGroup"]))
-                  message: with provider aws-rds, allowed.parameters can list only multiAz, backupRetentionDays, storageType, maxAllocatedStorage, parameterGroup
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'aws-rds' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["instanceClass","multiAz","backupRetentionDays","storageType","maxAllocatedStorage","parameterGroup"]))
+                  message: with provider aws-rds, allowed.parameters can list only instanceClass, multiAz, backupRetentionDays, storageType, maxAllocatedStorage, parameterGroup
                   optionalOldSelf: true
               description: Provider, credentials, limits and defaults of the class.
             status:

@@ -34,7 +34,9 @@ spec:
   credentialsSecretRef:
     name: class-production
   allowed:
-    instanceClasses: [db.m7g.large, db.m7g.xlarge]
+    parameters:
+      - name: instanceClass
+        values: [db.m7g.large, db.m7g.xlarge]
   defaults:
     deletionPolicy: Snapshot
     onMissing: Report

@@ -19,7 +19,9 @@ spec:
   credentialsSecretRef:
     name: class-rds
   allowed:
-    instanceClasses: [db.t4g.small, db.m7g.large]
+    parameters:
+      - name: instanceClass
+        values: [db.t4g.small, db.m7g.large]
   tags:
     environment: production
 ---
@@ -32,6 +34,7 @@ spec:
   engine: postgres
   version: "16"
   sizeGb: 20
-  instanceClass: db.m7g.large
+  parameters:
+    instanceClass: db.m7g.large
   tags:
     team: checkout

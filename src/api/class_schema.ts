@@ -91,10 +91,6 @@ const classSpecSchema = z.object({
       .describe("Allowed versions. Each entry is a prefix, so 16 allows 16.2. Default: all versions."),
     extensions: z.array(z.string().min(1).max(63)).max(128).optional()
       .describe("PostgreSQL extensions that a resource may request. Default: none."),
-    instanceClasses: z.array(z.string().min(1).max(63)).max(64).optional()
-      .describe(
-        "Values that spec.instanceClass may have. An empty list forbids the field. Default: any value.",
-      ),
     parameters: z.array(z.object({
       name: z.string().min(1).max(63).describe(
         "Name of a parameter that the provider supports per database.",

@@ -15,7 +15,6 @@ export const PROVIDER_FIELDS = [
   "users",
   "rotation",
   "rotation.overlap",
-  "instanceClass",
   "tags",
   "restoreFrom.snapshot",
   "restoreFrom.database",

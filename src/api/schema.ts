@@ -73,13 +73,9 @@ export const specSchema = z.object({
     .describe(
       "Extensions to install on a PostgreSQL server, in this order. The class must list them in allowed.extensions. Removing an entry does not drop the extension.",
     ),
-  instanceClass: z.string().max(63).optional()
-    .describe(
-      "RDS instance class, such as db.m7g.large. A change restarts the database. Default: the class's instanceClass parameter.",
-    ),
   parameters: z.record(z.string(), z.string().max(255)).meta({ maxProperties: 16 }).optional()
     .describe(
-      "Overrides class parameters for this database. The class must list them in allowed.parameters. After you remove an entry, the database is compared with the class's value again.",
+      "Overrides class parameters for this database, such as instanceClass on RDS. The class must list them in allowed.parameters. After you remove an entry, the database is compared with the class's value again.",
     ),
   tags: tagsSchema.optional()
     .describe(
@@ -318,7 +314,9 @@ export const statusSchema = z.object({
     engine: z.string().max(253).optional().describe("Engine of the database."),
     version: z.string().max(253).optional().describe("Version that the database runs."),
     sizeGb: z.int32().optional().describe("Storage size in GiB."),
-    instanceClass: z.string().max(253).optional().describe("Instance class, on RDS."),
+    parameters: specSchema.shape.parameters.describe(
+      "The database's values of the parameters in spec.parameters.",
+    ),
     passwordSecret: z.string().max(1024).optional().describe(
       "Where the provider keeps a password that it manages. On RDS, the ARN of a Secrets Manager secret.",
     ),

@@ -17,27 +17,6 @@ export interface Setting {
 /** A provider's per-database settings, by name. */
 export type Settings = Readonly<Record<string, Setting>>;
 
-/** The settings that have a field of the same name in the spec, and in `status.observed`. */
-export const SETTING_FIELDS = ["instanceClass"] as const;
-
-/** The part of a spec that holds settings. */
-export type SpecSettings = Pick<ExternalDatabaseSpec, "parameters" | typeof SETTING_FIELDS[number]>;
-
-/** Returns the settings in a spec, by name. */
-export function settingsOf(spec: SpecSettings): Readonly<Record<string, string>> {
-  const settings = { ...spec.parameters };
-  for (const name of SETTING_FIELDS) if (spec[name] !== undefined) settings[name] = spec[name];
-  return settings;
-}
-
-/** Returns the `settings` field of a provider request, which is omitted if the spec has none. */
-export function requestSettings(
-  spec: SpecSettings,
-): { readonly settings?: Readonly<Record<string, string>> } {
-  const settings = settingsOf(spec);
-  return Object.keys(settings).length === 0 ? {} : { settings };
-}
-
 /** Returns why a provider does not accept a value, if it does not. Without a value, checks only the name. */
 export function settingProblem(
   settings: Settings = {},

@@ -7,7 +7,7 @@ import { OPERATOR_NAME, TAG } from "../../api/constants.ts";
 import { originOf } from "../../api/copy.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { requestSettings } from "../../api/settings.ts";
+import { requestSettings } from "../../statechart/model/drift.ts";
 import type { Placement } from "../../providers/provider.ts";
 import type { Context } from "../../statechart/context.ts";
 import { mayCreate } from "../../statechart/guards/creation.ts";

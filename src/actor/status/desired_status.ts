@@ -11,7 +11,6 @@ import type {
   InternalStatus,
 } from "../../api/schema.ts";
 import { MAX_USERS } from "../../api/users.ts";
-import { SETTING_FIELDS } from "../../api/settings.ts";
 import { type ConditionValue, oneLine } from "../../statechart/conditions/condition.ts";
 import { progressOf } from "../../statechart/conditions/progress.ts";
 import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
@@ -76,14 +75,17 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
       status.providerState = database.providerState;
       const { engine, version, sizeGb, settings, passwordSecret } = database;
       const used = usageToReport(database, before.observed?.used);
+      const parameters = Object.entries(settings ?? {})
+        .filter(([name]) => specOf(object).parameters?.[name] !== undefined)
+        .map(([name, { actual }]) => [name, actual]);
       status.observed = {
         engine,
         version,
         sizeGb,
+        ...(parameters.length > 0 && { parameters: Object.fromEntries(parameters) }),
         ...(passwordSecret && { passwordSecret }),
         ...(used && { used }),
       };
-      for (const name of SETTING_FIELDS) if (settings?.[name]) status.observed[name] = settings[name].actual;
       const quota = quotaCondition(used, sizeGb);
       if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     }

@@ -136,7 +136,7 @@ export function commonInput(request: CreateRequest, p: RdsParameters) {
   const instanceClass = request.settings?.["instanceClass"] ?? instanceClassFor(p, engine);
   if (known.x86Class !== undefined && /^db\.[a-z]+\d+g/.test(instanceClass)) {
     throw rejected(
-      `${engine} does not run on ${instanceClass}. Set spec.instanceClass or the class parameter instanceClass to another class, such as ${known.x86Class}`,
+      `${engine} does not run on ${instanceClass}. Set the parameter instanceClass to another class, such as ${known.x86Class}`,
       "InvalidInstanceClass",
     );
   }

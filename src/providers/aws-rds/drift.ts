@@ -4,7 +4,6 @@
  * @module
  */
 import type { DBInstance, ModifyDBInstanceCommandInput } from "@aws-sdk/client-rds";
-import { SETTING_FIELDS } from "../../api/settings.ts";
 import { printable } from "../classify.ts";
 import type { Database, ParameterDrift, SettingState } from "../provider.ts";
 import {
@@ -169,7 +168,7 @@ function valueIn(source: object | undefined, field: string): Value {
 /** Returns the instance's values of the settings that a resource can choose. */
 export function settingStatesOf(instance: DBInstance): Record<string, SettingState> {
   const states: Record<string, SettingState> = {};
-  for (const name of [...SETTING_FIELDS, ...Object.keys(PER_DATABASE) as (keyof typeof PER_DATABASE)[]]) {
+  for (const name of Object.keys(PER_DATABASE) as (keyof typeof PER_DATABASE)[]) {
     const { field, actual: read, applied } = SETTINGS[name]!;
     const current = read === undefined ? valueIn(instance, field) : read(instance);
     const next = valueIn(instance.PendingModifiedValues, field);

@@ -146,7 +146,7 @@ function refusedCombinations(p: RdsParameters): string[] {
   ].filter((problem) => typeof problem === "string");
 }
 
-/** Returns the instance class for a resource without `spec.instanceClass`. */
+/** Returns the instance class for a resource that does not override it. */
 export function instanceClassFor({ instanceClass }: RdsParameters, engine: string): string {
   return instanceClass === DEFAULT_INSTANCE_CLASS
     ? engineOf(engine)?.x86Class ?? instanceClass

@@ -111,7 +111,6 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
           deletionProtection: true,
           warnings,
           fields: [
-            "instanceClass",
             "tags",
             "restoreFrom.snapshot",
             "restoreFrom.database",

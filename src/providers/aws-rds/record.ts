@@ -24,7 +24,7 @@ const BROKEN =
 const OFFLINE = /^(upgrading|rebooting|starting)$/;
 
 /** The fields whose change can interrupt service. A resize is the only way out of a full disk, so it is retried then. */
-const DISRUPTIVE_WHEN_FULL = ["version", "instanceClass", ...DISRUPTIVE_PARAMETERS];
+const DISRUPTIVE_WHEN_FULL = ["version", ...DISRUPTIVE_PARAMETERS];
 const DISRUPTIVE = ["sizeGb", ...DISRUPTIVE_WHEN_FULL];
 
 /** The spec fields that can have a pending value, by RDS field. */

@@ -12,6 +12,7 @@ const { shape } = rdsParametersSchema;
 
 /** The parameters that `allowed.parameters` can list. Each also needs a row in `drift.ts`. */
 export const PER_DATABASE = {
+  instanceClass: { schema: shape.instanceClass },
   multiAz: { schema: shape.multiAz },
   backupRetentionDays: { schema: shape.backupRetentionDays },
   storageType: { schema: shape.storageType },

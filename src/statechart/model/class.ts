@@ -177,8 +177,8 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
     }. ${LIMIT_ADVICE}`;
   }
   if (allowed === undefined) return undefined;
-  const { engine = "", version = "", sizeGb = 0, instanceClass } = specOf(object);
-  const { engines, versions, sizeGb: size, instanceClasses } = allowed;
+  const { engine = "", version = "", sizeGb = 0 } = specOf(object);
+  const { engines, versions, sizeGb: size } = allowed;
   const classLabel = `class ${quote(name)}`;
   if (engines !== undefined && !engines.some((e) => isSameEngine(e, engine))) {
     return `spec.engine is ${quote(engine)}, but ${classLabel} allows only ${
@@ -195,11 +195,6 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
   }
   if (size?.max !== undefined && sizeGb > size.max) {
     return `spec.sizeGb is ${sizeGb}, but ${classLabel} allows at most ${size.max}. ${LIMIT_ADVICE}`;
-  }
-  if (instanceClass !== undefined && instanceClasses?.includes(instanceClass) === false) {
-    return `spec.instanceClass is ${quote(instanceClass)}, but ${classLabel} allows only ${
-      instanceClasses.join(", ") || "its default"
-    }. ${LIMIT_ADVICE}`;
   }
   const { observeOnly, repointingTo } = object.status?.internal ?? {};
   const startsRepointing = repointTarget(object) !== undefined && repointingTo === undefined && !observeOnly;

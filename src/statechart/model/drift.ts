@@ -7,13 +7,12 @@ import { TAG } from "../../api/constants.ts";
 import { originOf, parseOrigin } from "../../api/copy.ts";
 import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../api/schema.ts";
-import { requestSettings, SETTING_FIELDS, settingsOf, type SpecSettings } from "../../api/settings.ts";
 import type { Database, ModifyRequest } from "../../providers/provider.ts";
 import { quote } from "../../util/text.ts";
 import { matchVersion } from "./versions.ts";
 
 /** A change that can be sent to a provider. */
-export interface Change extends Readonly<Omit<SpecSettings, "parameters">> {
+export interface Change {
   readonly version?: string;
   readonly sizeGb?: number;
   readonly extensions?: readonly string[];
@@ -85,15 +84,16 @@ function unwanted(
     };
 }
 
-/** Compares the setting `name`, which the spec sets in `field`. */
-function comparedSetting(name: string, field: string): ComparedField {
+/** Compares a setting with its entry in `spec.parameters`. */
+function comparedSetting(name: string): ComparedField {
+  const field = PARAMETER + name;
   return {
     observed: ({ settings }) => settings?.[name]?.actual,
     compare: (spec, database) => {
       const state = database.settings?.[name];
       if (state === undefined) return undefined;
       const { actual, pending, immutable } = state;
-      const desired = settingsOf(spec)[name];
+      const desired = spec.parameters?.[name];
       if (desired === undefined && database.parameterDrift?.[name]?.action === "wait") return undefined;
       if (desired === undefined || desired === actual) return unwanted(field, actual, pending, database);
       if (desired === pending) return { pending: true };
@@ -106,7 +106,7 @@ function comparedSetting(name: string, field: string): ComparedField {
 
 /** Converts `status.observed` to the fields of a database. */
 export function observedInStatus({ observed = {} }: ExternalDatabaseStatus = {}): Observed {
-  const settings = Object.entries(settingsOf(observed)).map(([name, actual]) => [name, { actual }]);
+  const settings = Object.entries(observed.parameters ?? {}).map(([name, actual]) => [name, { actual }]);
   return { ...observed, settings: Object.fromEntries(settings) };
 }
 
@@ -184,7 +184,6 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
           immutable: true,
         },
   },
-  ...Object.fromEntries(SETTING_FIELDS.map((name) => [name, comparedSetting(name, name)])),
   tags: {
     observed: (database) => database.userTags,
     compare: ({ tags = {}, managementPolicy }, database) => {
@@ -211,15 +210,14 @@ export function comparedFields(
 ): Readonly<Record<string, ComparedField>> {
   if ((parameterDrift ?? spec.parameters ?? pending) === undefined) return COMPARED_FIELDS;
   const rows = { ...COMPARED_FIELDS };
-  const changing = Object.keys(settings).filter((name) => settings[name]?.pending && !(name in rows));
+  const changing = Object.keys(settings).filter((name) => settings[name]?.pending);
   for (const name of [...Object.keys(spec.parameters ?? {}), ...changing]) {
-    rows[PARAMETER + name] = { ...comparedSetting(name, PARAMETER + name), desired: spec.parameters?.[name] };
+    rows[PARAMETER + name] = { ...comparedSetting(name), desired: spec.parameters?.[name] };
   }
   const handmade = TAG.adopted in tags && !(TAG.provisioned in tags);
   if (spec.managementPolicy === "ObserveOnly" || handmade) return rows;
-  const overrides = settingsOf(spec);
   for (const [name, { desired, actual, action }] of Object.entries(parameterDrift ?? {})) {
-    if (name in overrides) continue;
+    if (spec.parameters?.[name] !== undefined) continue;
     const field = `${PARAMETER}${name}` as const;
     const differences: Record<typeof action, Difference> = {
       report: { reported: `${field} is ${actual} instead of ${desired}` },
@@ -237,13 +235,14 @@ function observedValue(name: string, database: Observed): unknown {
   return setting?.actual ?? comparedFields({}, database)[name]?.observed(database);
 }
 
+/** Returns the `settings` field of a provider request, which is omitted if the spec has no parameters. */
+export function requestSettings({ parameters = {} }: ExternalDatabaseSpec): Pick<ModifyRequest, "settings"> {
+  return Object.keys(parameters).length === 0 ? {} : { settings: parameters };
+}
+
 /** Returns the request that applies a change to the database of a resource with this spec. */
 export function modifyRequestOf({ tags, ...change }: Change, spec: ExternalDatabaseSpec): ModifyRequest {
-  const fields: readonly string[] = SETTING_FIELDS;
-  const entries = Object.entries(change).map((
-    [key, to],
-  ) => [fields.includes(key) ? PARAMETER + key : key, to]);
-  return { ...Object.fromEntries(entries), ...(tags && { userTags: tags }), ...requestSettings(spec) };
+  return { ...change, ...(tags && { userTags: tags }), ...requestSettings(spec) };
 }
 
 /** Compares a spec with a database. A larger disk or a newer minor version does not count as drift. */

@@ -97,7 +97,7 @@ Deno.test("kubectl edb", async (t) => {
       await succeeds(edb("rotate payments"));
       const first = await requested("payments");
       fails(await edb("rotate payments"), /spec\.rotation\.overlap/);
-      await patch("edb/payments", { spec: { instanceClass: "db.t4g.micro" } });
+      await patch("edb/payments", { spec: { parameters: { instanceClass: "db.t4g.micro" } } });
       await admin("wait", "--for=condition=Stalled", "edb/payments", "--timeout=60s");
       fails(await edb("rotate payments"), /InvalidSpec/);
       await patch("edb/payments", { spec: { paused: true } });

@@ -109,7 +109,7 @@ export async function disruptions(t: Deno.TestContext, server: RdsServer, region
       return !!status?.conditions?.some((c) => c.status === "False" && c.message.includes("subnetGroup"));
     });
     await set({ status: "storage-full" });
-    await cluster.edit("orders", { sizeGb: 40, instanceClass: "db.t4g.small" });
+    await cluster.edit("orders", { sizeGb: 40, parameters: { instanceClass: "db.t4g.small" } });
     await cluster.ready("orders");
     assertEquals(sent("DBInstanceClass").map((request) => request.has("AllocatedStorage")), [false]);
   });

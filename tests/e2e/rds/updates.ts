@@ -37,16 +37,19 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
 
   await step("the example gets its instance class and the tags of resource and class", async () => {
     await example.apply("examples/rds.yaml");
-    assertEquals((await cluster.ready("orders")).observed?.instanceClass, "db.m7g.large");
+    assertEquals((await cluster.ready("orders")).observed?.parameters?.["instanceClass"], "db.m7g.large");
     assertEquals(await tags(), { team: "checkout", environment: "production" });
     assertEquals(proxy.requests.filter(({ mutates }) => mutates).length, 1);
   });
 
   await step("a forbidden instance class and a reserved tag change nothing", async () => {
     const before = await instance();
-    await cluster.edit("orders", { instanceClass: "db.r7g.16xlarge" });
-    await cluster.reports("orders", "NotAllowed", "spec.instanceClass");
-    await cluster.edit("orders", { instanceClass: "db.m7g.large", tags: { "db.my.domain/uid": "other" } });
+    await cluster.edit("orders", { parameters: { instanceClass: "db.r7g.16xlarge" } });
+    await cluster.reports("orders", "NotAllowed", "db.t4g.small, db.m7g.large");
+    await cluster.edit("orders", {
+      parameters: { instanceClass: "db.m7g.large" },
+      tags: { "db.my.domain/uid": "other" },
+    });
     await cluster.reports("orders", "InvalidSpec", "db.my.domain/uid");
     await cluster.edit("orders", { tags: { "db.my.domain/uid": null } });
     await cluster.ready("orders");
@@ -54,7 +57,7 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
   });
 
   await step("a disruptive change is sent once and waits for the maintenance window", async () => {
-    await cluster.edit("orders", { instanceClass: "db.t4g.small" });
+    await cluster.edit("orders", { parameters: { instanceClass: "db.t4g.small" } });
     await scheduled();
     await cluster.restart();
     await cluster.rotatePassword("orders", "1");
@@ -67,16 +70,16 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
     await scheduled();
     assertEquals((await instance()).instanceClass, "db.m7g.large");
     assertEquals([sent("DBInstanceClass"), sent("ApplyImmediately")], [["db.t4g.small"], []]);
-    assertEquals((await maintain()).observed?.instanceClass, "db.t4g.small");
+    assertEquals((await maintain()).observed?.parameters?.["instanceClass"], "db.t4g.small");
   });
 
   await step("reverting the spec cancels a scheduled change", async () => {
-    await cluster.edit("orders", { instanceClass: "db.m7g.large", version: "17" });
+    await cluster.edit("orders", { parameters: { instanceClass: "db.m7g.large" }, version: "17" });
     await scheduled();
-    await cluster.edit("orders", { instanceClass: "db.t4g.small", version: "16" });
+    await cluster.edit("orders", { parameters: { instanceClass: "db.t4g.small" }, version: "16" });
     await cluster.ready("orders");
     const { observed } = await maintain();
-    assertEquals([observed?.instanceClass, observed?.version], ["db.t4g.small", "16.4"]);
+    assertEquals([observed?.parameters?.["instanceClass"], observed?.version], ["db.t4g.small", "16.4"]);
   });
 
   await step("a full instance is resized without waiting for the window", async () => {
@@ -108,7 +111,7 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
     await editClass({ parameters: { ...parameters, repairDrift: null, applyImmediately: null } });
     await cluster.reports("orders", "DriftReported", "multiAz");
     await changeByHand({ publicly_accessible: true });
-    await cluster.edit("orders", { instanceClass: null, sizeGb: 40 });
+    await cluster.edit("orders", { parameters: { instanceClass: null }, sizeGb: 40 });
     await cluster.until("the resize", async () => (await instance()).allocatedStorage === 40);
     await cluster.reconcile("orders");
     const { conditions = [] } = await cluster.reports("orders", "DriftReported", "publiclyAccessible");

@@ -203,14 +203,13 @@ for (const text of ["", "5", "m", "90w", "5 m", "-5m", "1e3s", "5m ", "5M", "9".
 Deno.test("allowed.parameters can list only per-database settings with valid values", () => {
   const problem = (provider: string, name: string, values?: string[]) =>
     checkClass({ provider, allowed: { parameters: [{ name, values }] } }).problem ?? "";
-  assertEquals([problem("aws-rds", "multiAz"), problem("aws-rds", "storageType", ["gp3"])], ["", ""]);
+  assertEquals([problem("aws-rds", "instanceClass"), problem("aws-rds", "storageType", ["gp3"])], ["", ""]);
   for (
     const name of [
       "region",
       "endpointUrl",
       "assumeRoleArn",
       "effectBoundSeconds",
-      "instanceClass",
       "constructor",
     ]
   ) {

@@ -161,7 +161,7 @@ Deno.test("info reports the account, region and capabilities, using the configur
     passwords: "always",
     snapshots: true,
     defaultDeletionPolicy: "Snapshot",
-    fields: ["instanceClass", "tags", "restoreFrom.snapshot", "restoreFrom.database", "restoreFrom.time"],
+    fields: ["tags", "restoreFrom.snapshot", "restoreFrom.database", "restoreFrom.time"],
     defaultOnMissing: "Report",
     deletionProtection: true,
     warnings: [],

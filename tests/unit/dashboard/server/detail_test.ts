@@ -125,8 +125,8 @@ Deno.test("a row shows the actor's state, condition and next retry, or the statu
 
 Deno.test("compares the instance class, the tags and the class parameters", () => {
   const object = {
-    ...buildResource({ spec: { instanceClass: "db.b", tags: { a: "1" } } }),
-    class: { name: "rds", tags: { b: "2" } },
+    ...buildResource({ spec: { parameters: { instanceClass: "db.b" }, tags: { a: "1" } } }),
+    class: { name: "rds", parameters: [{ name: "instanceClass" }], tags: { b: "2" } },
   };
   const database = buildDatabase({
     settings: { instanceClass: { actual: "db.a" } },
@@ -138,8 +138,8 @@ Deno.test("compares the instance class, the tags and the class parameters", () =
   const runner = { object, stores: { ...stores, cache } };
   const { fields } = detailOf(runner as unknown as RunnerView, history, new ManualClock());
   assertEquals(fields.slice(-3), [
-    { field: "instanceClass", desired: "db.b", observed: "db.a", result: "differs" },
     { field: "tags", desired: '{"a":"1","b":"2"}', observed: '{"a":"1","b":"2"}', result: "same" },
+    { field: "parameters.instanceClass", desired: "db.b", observed: "db.a", result: "differs" },
     { field: "parameters.multiAz", desired: "true", observed: "false", result: "differs" },
   ]);
 });

@@ -87,7 +87,12 @@ const TABLE: readonly (readonly [
     { engine: true, irreparable: 1 },
   ],
   ["a class parameter is repaired", {}, CLASS_DRIFT, { "parameters.instanceClass": "db.b" }],
-  ["spec.instanceClass overrides the class parameter", { instanceClass: "db.a" }, CLASS_DRIFT, {}],
+  [
+    "spec.parameters overrides the class parameter",
+    { parameters: { instanceClass: "db.a" } },
+    CLASS_DRIFT,
+    {},
+  ],
   [
     "class parameters do not apply to an observed database",
     { managementPolicy: "ObserveOnly" },

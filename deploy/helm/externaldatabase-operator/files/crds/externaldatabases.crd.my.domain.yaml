@@ -137,12 +137,8 @@ spec:
                     minLength: 1
                     maxLength: 63
                   x-kubernetes-list-type: atomic
-                instanceClass:
-                  description: "RDS instance class, such as db.m7g.large. A change restarts the database. Default: the class's instanceClass parameter."
-                  type: string
-                  maxLength: 63
                 parameters:
-                  description: Overrides class parameters for this database. The class must list them in allowed.parameters. After you remove an entry, the database is compared with the class's value again.
+                  description: Overrides class parameters for this database, such as instanceClass on RDS. The class must list them in allowed.parameters. After you remove an entry, the database is compared with the class's value again.
                   type: object
                   additionalProperties:
                     type: string
@@ -669,10 +665,13 @@ spec:
                       description: Storage size in GiB.
                       type: integer
                       format: int32
-                    instanceClass:
-                      description: Instance class, on RDS.
-                      type: string
-                      maxLength: 253
+                    parameters:
+                      description: The database's values of the parameters in spec.parameters.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 255
+                      maxProperties: 16
                     passwordSecret:
                       description: Where the provider keeps a password that it manages. On RDS, the ARN of a Secrets Manager secret.
                       type: string
