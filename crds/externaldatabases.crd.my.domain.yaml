@@ -103,7 +103,7 @@ spec:
                   type: string
                   maxLength: 63
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[A-Za-z][A-Za-z0-9-]*$"))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[A-Za-z][A-Za-z0-9-]*$"))
                       message: must start with a letter and have only letters, digits and hyphens, such as postgres
                       optionalOldSelf: true
                   description: Database engine, such as postgres or mysql. If you change it after the database exists, the operator reports the change but does not apply it.
@@ -111,7 +111,7 @@ spec:
                   type: string
                   maxLength: 63
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[0-9A-Za-z][0-9A-Za-z._+-]*$"))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[0-9A-Za-z][0-9A-Za-z._+-]*$"))
                       message: must start with a digit or letter and have only digits, letters and ._+-, such as "16" or "8.0.36"
                       optionalOldSelf: true
                   description: Engine version, such as 14.2. A prefix such as 14 matches any 14.x version. The operator never downgrades a database.
@@ -125,7 +125,7 @@ spec:
                   type: string
                   maxLength: 63
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z][a-z0-9_-]{0,62}$"))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z][a-z0-9_-]{0,62}$"))
                       message: must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -, such as my_orders
                       optionalOldSelf: true
                 extensions:
@@ -152,14 +152,14 @@ spec:
                     type: string
                     maxLength: 256
                     x-kubernetes-validations:
-                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,256}$"))
+                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,256}$"))
                         message: a value must have at most 256 letters, digits, spaces and _.:/=+-@, such as Team A
                         optionalOldSelf: true
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(?i)^(db\\.my\\.domain\\/|kubernetes\\.io\\/|aws:|rds:|__proto__$)")))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("(?i)^(db\\.my\\.domain\\/|kubernetes\\.io\\/|aws:|rds:|__proto__$)")))
                       message: "keys that start with db.my.domain/, kubernetes.io/, aws: or rds: are reserved"
                       optionalOldSelf: true
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\p{L}\\p{N}_.:/=+@-]([\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,126}[\\p{L}\\p{N}_.:/=+@-])?$")))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^[\\p{L}\\p{N}_.:/=+@-]([\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,126}[\\p{L}\\p{N}_.:/=+@-])?$")))
                       message: a key must have 1 to 128 letters, digits, inner spaces and _.:/=+-@, such as cost-center
                       optionalOldSelf: true
                 restoreFrom:
@@ -174,7 +174,7 @@ spec:
                           type: string
                           maxLength: 253
                           x-kubernetes-validations:
-                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
                               message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
                               optionalOldSelf: true
                           description: Name of the ExternalDatabase.
@@ -183,7 +183,7 @@ spec:
                           type: string
                           maxLength: 63
                           x-kubernetes-validations:
-                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
                               message: must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
                               optionalOldSelf: true
                       required:
@@ -193,7 +193,7 @@ spec:
                       type: string
                       maxLength: 40
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^(?:(?:\\d\\d[2468][048]|\\d\\d[13579][26]|\\d\\d0[48]|[02468][048]00|[13579][26]00)-02-29|\\d{4}-(?:(?:0[13578]|1[02])-(?:0[1-9]|[12]\\d|3[01])|(?:0[469]|11)-(?:0[1-9]|[12]\\d|30)|(?:02)-(?:0[1-9]|1\\d|2[0-8])))T(?:(?:[01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(?:\\.\\d+)?(?:Z|([+-](?:[01]\\d|2[0-3]):[0-5]\\d)))$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^(?:(?:\\d\\d[2468][048]|\\d\\d[13579][26]|\\d\\d0[48]|[02468][048]00|[13579][26]00)-02-29|\\d{4}-(?:(?:0[13578]|1[02])-(?:0[1-9]|[12]\\d|3[01])|(?:0[469]|11)-(?:0[1-9]|[12]\\d|30)|(?:02)-(?:0[1-9]|1\\d|2[0-8])))T(?:(?:[01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(?:\\.\\d+)?(?:Z|([+-](?:[01]\\d|2[0-3]):[0-5]\\d)))$"))
                           message: must be a date and time with a time zone, such as 2026-03-01T09:30:00Z
                           optionalOldSelf: true
                     snapshot:
@@ -201,7 +201,7 @@ spec:
                       type: string
                       maxLength: 253
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[A-Za-z][A-Za-z0-9:-]*$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[A-Za-z][A-Za-z0-9:-]*$"))
                           message: must start with a letter and have only letters, digits, hyphens and colons, such as orders-final
                           optionalOldSelf: true
                 deletionPolicy:
@@ -216,7 +216,7 @@ spec:
                   type: string
                   maxLength: 32
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                       message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                       optionalOldSelf: true
                 deletionProtection:
@@ -252,7 +252,7 @@ spec:
                   type: string
                   maxLength: 32
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 10 && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() <= 86400)
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 10 && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() <= 86400)
                       message: must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
                       optionalOldSelf: true
                 className:
@@ -260,7 +260,7 @@ spec:
                   type: string
                   maxLength: 253
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$"))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$"))
                       message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
                       optionalOldSelf: true
                 providerId:
@@ -277,7 +277,7 @@ spec:
                       type: string
                       maxLength: 253
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
                           message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
                           optionalOldSelf: true
                     labels:
@@ -288,20 +288,20 @@ spec:
                         type: string
                         maxLength: 63
                         x-kubernetes-validations:
-                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))
                             message: a label value must have up to 63 letters, digits, hyphens, underscores and dots, and start and end with a letter or digit, such as team-a
                             optionalOldSelf: true
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
                           message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
                           message: the domain of a key must have at most 253 characters
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
                           message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
                           message: the key app.kubernetes.io/managed-by is reserved for the operator
                           optionalOldSelf: true
                     annotations:
@@ -312,16 +312,16 @@ spec:
                         type: string
                         maxLength: 2048
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
                           message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
                           message: the domain of a key must have at most 253 characters
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
                           message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
                           message: the key app.kubernetes.io/managed-by is reserved for the operator
                           optionalOldSelf: true
                     extraKeys:
@@ -332,20 +332,20 @@ spec:
                         type: string
                         maxLength: 2048
                         x-kubernetes-validations:
-                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([^$]|\\$+[^$(]|\\$\\$+\\(|\\$\\((type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner)\\))*\\$*$"))
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([^$]|\\$+[^$(]|\\$\\$+\\(|\\$\\((type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner)\\))*\\$*$"))
                             message: "a reference must be $(NAME) with one of: type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner. Write $$( for a literal $("
                             optionalOldSelf: true
-                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (size(self.replace('$$(', '_').split('$(')) <= 17)
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (size(self.replace('$$(', '_').split('$(')) <= 17)
                             message: a value can have at most 16 references
                             optionalOldSelf: true
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\w.-]{1,253}$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^[\\w.-]{1,253}$")))
                           message: a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^\\.$|^\\.\\.")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^\\.$|^\\.\\.")))
                           message: a key must not be a dot or start with two dots
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
                           message: the keys type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner, ca.crt, pending-password, __proto__ are reserved for the operator. Use another, such as DB_PASSWORD
                           optionalOldSelf: true
                 users:
@@ -359,7 +359,7 @@ spec:
                         type: string
                         maxLength: 30
                         x-kubernetes-validations:
-                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$"))
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$"))
                             message: must have at most 30 lowercase letters, digits and hyphens, start with a letter and not end with a hyphen, such as app-user
                             optionalOldSelf: true
                         description: Unique name of the user in this resource. The username on the server is generated.
@@ -379,7 +379,7 @@ spec:
                             type: string
                             maxLength: 253
                             x-kubernetes-validations:
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
                                 message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
                                 optionalOldSelf: true
                           labels:
@@ -390,20 +390,20 @@ spec:
                               type: string
                               maxLength: 63
                               x-kubernetes-validations:
-                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))
+                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))
                                   message: a label value must have up to 63 letters, digits, hyphens, underscores and dots, and start and end with a letter or digit, such as team-a
                                   optionalOldSelf: true
                             x-kubernetes-validations:
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
                                 message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
                                 message: the domain of a key must have at most 253 characters
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
                                 message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
                                 message: the key app.kubernetes.io/managed-by is reserved for the operator
                                 optionalOldSelf: true
                           annotations:
@@ -414,16 +414,16 @@ spec:
                               type: string
                               maxLength: 2048
                             x-kubernetes-validations:
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$")))
                                 message: a key must have up to 63 letters, digits, hyphens, underscores and dots, after an optional domain, such as team or example.com/team
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^[^/]{254,}\\/")))
                                 message: the domain of a key must have at most 253 characters
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("(^|\\.)((db|crd)\\.my\\.domain|kubernetes\\.io|k8s\\.io)\\/") || item.matches("^app\\.kubernetes\\.io\\/")))
                                 message: keys in the domains db.my.domain, crd.my.domain, kubernetes.io and k8s.io are reserved, except in app.kubernetes.io
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(app\\.kubernetes\\.io\\/managed-by)$")))
                                 message: the key app.kubernetes.io/managed-by is reserved for the operator
                                 optionalOldSelf: true
                           extraKeys:
@@ -434,20 +434,20 @@ spec:
                               type: string
                               maxLength: 2048
                               x-kubernetes-validations:
-                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([^$]|\\$+[^$(]|\\$\\$+\\(|\\$\\((type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner)\\))*\\$*$"))
+                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([^$]|\\$+[^$(]|\\$\\$+\\(|\\$\\((type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner)\\))*\\$*$"))
                                   message: "a reference must be $(NAME) with one of: type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner. Write $$( for a literal $("
                                   optionalOldSelf: true
-                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (size(self.replace('$$(', '_').split('$(')) <= 17)
+                                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (size(self.replace('$$(', '_').split('$(')) <= 17)
                                   message: a value can have at most 16 references
                                   optionalOldSelf: true
                             x-kubernetes-validations:
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\w.-]{1,253}$")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^[\\w.-]{1,253}$")))
                                 message: a key must have up to 253 letters, digits, hyphens, underscores and dots, such as DATABASE_URL
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^\\.$|^\\.\\.")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^\\.$|^\\.\\.")))
                                 message: a key must not be a dot or start with two dots
                                 optionalOldSelf: true
-                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
+                              - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("^(type|provider|host|port|database|username|password|uri|jdbc-uri|sslmode|owner|ca\\.crt|pending-password|__proto__)$")))
                                 message: the keys type, provider, host, port, database, username, password, uri, jdbc-uri, sslmode, owner, ca.crt, pending-password, __proto__ are reserved for the operator. Use another, such as DB_PASSWORD
                                 optionalOldSelf: true
                     required:
@@ -464,7 +464,7 @@ spec:
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
                           message: must be a duration of at least 1s, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
                       description: How often to rotate the password, such as 30d, measured from when the current password appeared in the Secret. At least 1s, and at least the class's allowed.minRotationInterval.
@@ -473,7 +473,7 @@ spec:
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                           message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
                   required:

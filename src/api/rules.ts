@@ -21,9 +21,9 @@ export interface Rule<T> {
  *
  * The API server's own ratcheting is not enough. It skips status updates before Kubernetes 1.33, and never
  * excuses a rule that fails with an error, as every rule does on a stored value of the wrong type. Such a
- * value is not equal to itself. If it is nested, `==` fails too, unless both sides are wrapped in lists.
+ * value is not equal to itself. If it is nested, `==` fails too, unless it compares two lists and has `self` on the left.
  */
-export const STORED = "oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self])";
+export const STORED = "oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()])";
 
 /**
  * Adds rules to a field's schema. Call it last, and only once.

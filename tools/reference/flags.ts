@@ -40,7 +40,7 @@ export async function flagsPage(): Promise<string> {
   return page(
     generatedFrom("src/cli/"),
     "# Commands and flags",
-    "Flags take precedence over environment variables. Write durations as `30s`, `5m` or `1h30m`. " +
+    "Flags take precedence over environment variables. Write durations as in a resource, such as `30s`, `1h30m` or `7d`. Flags also accept `ms` and fractions. " +
       "Disable a Boolean flag with `--no-NAME` or `--NAME=false`.",
     `Commands exit with 0 on success, 1 on failure and ${EXIT_USAGE} for an invalid command line.`,
     ...sections.flat(),

@@ -76,6 +76,27 @@ Deno.test("an update is refused for an invalid field, but never for a combinatio
   }
 });
 
+Deno.test("an update cannot make a class invalid", async () => {
+  const { allowed, ...valid } = Object.assign({}, ...VALID_CLASSES);
+  const adoption = [{ namespace: "z", fromCluster: "z" }];
+  const spec = {
+    ...valid,
+    adoption,
+    allowed: { ...allowed, sizeGb: { min: 1, max: 10 }, parameters: [{ name: "multiAz" }] },
+  };
+  assertEquals((await request(kube, "POST", CLASSES, rdsClass(ns.name, spec))).status, 201);
+  try {
+    for (const each of INVALID_CLASSES) {
+      assertRefused(
+        await request(kube, "PATCH", `${CLASSES}/${ns.name}?dryRun=All`, { spec: each[1] }),
+        each,
+      );
+    }
+  } finally {
+    await request(kube, "DELETE", `${CLASSES}/${ns.name}`);
+  }
+});
+
 async function applyAs(manager: string, object: object) {
   const args = ["apply", "--server-side", `--field-manager=${manager}`, "-o=json", "-f-"];
   return JSON.parse(await succeeds(kube.kubectlWith({ stdin: JSON.stringify(object) }, ...args))).spec;

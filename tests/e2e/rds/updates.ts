@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { isReservedTag } from "../../../src/api/tags.ts";
 import { CLASSES } from "../providers/cluster.ts";
 import type { RdsServer } from "../support/rds.ts";
@@ -46,12 +46,12 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
     const before = await instance();
     await cluster.edit("orders", { parameters: { instanceClass: "db.r7g.16xlarge" } });
     await cluster.reports("orders", "NotAllowed", "db.t4g.small, db.m7g.large");
-    await cluster.edit("orders", {
-      parameters: { instanceClass: "db.m7g.large" },
-      tags: { "db.my.domain/uid": "other" },
-    });
-    await cluster.reports("orders", "InvalidSpec", "db.my.domain/uid");
-    await cluster.edit("orders", { tags: { "db.my.domain/uid": null } });
+    await cluster.edit("orders", { parameters: { instanceClass: "db.m7g.large" } });
+    await assertRejects(
+      () => cluster.edit("orders", { tags: { "db.my.domain/uid": "other" } }),
+      Error,
+      "spec.tags",
+    );
     await cluster.ready("orders");
     assertEquals(await instance(), before);
   });

@@ -42,6 +42,7 @@ async function setUp(world: World) {
   return { copies, classes, start, process, copy, ready, untilRunning };
 }
 
+const PREVIEW = { matchLabels: { "kubernetes.io/metadata.name": "preview" } };
 Deno.test("a copy shows its progress, gets its Secret when complete, and then needs no source", () =>
   inWorld({}, async (world) => {
     const { copies, copy } = await setUp(world);

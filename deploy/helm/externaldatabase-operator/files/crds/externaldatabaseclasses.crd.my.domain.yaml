@@ -68,7 +68,7 @@ spec:
                     - mysql
                     - aws-rds
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!oldSelf.hasValue())
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!oldSelf.hasValue())
                       message: provider is immutable; create a new class to use a different provider
                       optionalOldSelf: true
                   description: Provider that hosts the databases. Immutable.
@@ -88,14 +88,14 @@ spec:
                       type: string
                       maxLength: 63
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
                           message: must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
                           optionalOldSelf: true
                     name:
                       type: string
                       maxLength: 253
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
                           message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
                           optionalOldSelf: true
                       description: Name of the Secret.
@@ -149,10 +149,10 @@ spec:
                               - operator
                           x-kubernetes-list-type: atomic
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.matchLabels) || self.matchLabels.all(key, key.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$") && self.matchLabels[key].matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.matchLabels) || self.matchLabels.all(key, key.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$") && self.matchLabels[key].matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$")))
                           message: "must have valid label keys and values in matchLabels, such as example.com/team: team-a"
                           optionalOldSelf: true
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.matchExpressions) || self.matchExpressions.all(e, (e.operator in ['In', 'NotIn']) == (has(e.values) && size(e.values) > 0)))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.matchExpressions) || self.matchExpressions.all(e, (e.operator in ['In', 'NotIn']) == (has(e.values) && size(e.values) > 0)))
                           message: must have values for the operators In and NotIn, and none for Exists and DoesNotExist
                           optionalOldSelf: true
                     deletionPolicies:
@@ -176,7 +176,7 @@ spec:
                         minLength: 1
                         maxLength: 63
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[A-Za-z][A-Za-z0-9-]*$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^[A-Za-z][A-Za-z0-9-]*$")))
                           message: must start with a letter and have only letters, digits and hyphens, such as postgres
                           optionalOldSelf: true
                       x-kubernetes-list-type: atomic
@@ -189,7 +189,7 @@ spec:
                         minLength: 1
                         maxLength: 63
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[0-9A-Za-z][0-9A-Za-z._+-]*$")))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^[0-9A-Za-z][0-9A-Za-z._+-]*$")))
                           message: must start with a digit or letter and have only digits, letters and ._+-, such as "16" or "8.0.36"
                           optionalOldSelf: true
                       x-kubernetes-list-type: atomic
@@ -243,7 +243,7 @@ spec:
                           minimum: 1
                           maximum: 65536
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.min) || !has(self.max) || self.min <= self.max)
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.min) || !has(self.max) || self.min <= self.max)
                           message: min must not be greater than max
                           optionalOldSelf: true
                     minRotationInterval:
@@ -251,7 +251,7 @@ spec:
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                           message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
                     recoveryWindow:
@@ -263,7 +263,7 @@ spec:
                           type: string
                           maxLength: 32
                           x-kubernetes-validations:
-                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                               message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                               optionalOldSelf: true
                         max:
@@ -271,11 +271,11 @@ spec:
                           type: string
                           maxLength: 32
                           x-kubernetes-validations:
-                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                               message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                               optionalOldSelf: true
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (!has(self.min) || !self.min.matches("^([0-9]{1,5}[smhd]){1,5}$") || !has(self.max) || !self.max.matches("^([0-9]{1,5}[smhd]){1,5}$") || 24 * duration(self.min.replace('d', 'h')).getSeconds() - 23 * duration(self.min.replace('d', 'ns')).getSeconds() <= 24 * duration(self.max.replace('d', 'h')).getSeconds() - 23 * duration(self.max.replace('d', 'ns')).getSeconds())
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!has(self.min) || !self.min.matches("^([0-9]{1,5}[smhd]){1,5}$") || !has(self.max) || !self.max.matches("^([0-9]{1,5}[smhd]){1,5}$") || 24 * duration(self.min.replace('d', 'h')).getSeconds() - 23 * duration(self.min.replace('d', 'ns')).getSeconds() <= 24 * duration(self.max.replace('d', 'h')).getSeconds() - 23 * duration(self.max.replace('d', 'ns')).getSeconds())
                           message: min must not be longer than max
                           optionalOldSelf: true
                 tags:
@@ -286,14 +286,14 @@ spec:
                     type: string
                     maxLength: 256
                     x-kubernetes-validations:
-                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,256}$"))
+                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,256}$"))
                         message: a value must have at most 256 letters, digits, spaces and _.:/=+-@, such as Team A
                         optionalOldSelf: true
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !item.matches("(?i)^(db\\.my\\.domain\\/|kubernetes\\.io\\/|aws:|rds:|__proto__$)")))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !item.matches("(?i)^(db\\.my\\.domain\\/|kubernetes\\.io\\/|aws:|rds:|__proto__$)")))
                       message: "keys that start with db.my.domain/, kubernetes.io/, aws: or rds: are reserved"
                       optionalOldSelf: true
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.matches("^[\\p{L}\\p{N}_.:/=+@-]([\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,126}[\\p{L}\\p{N}_.:/=+@-])?$")))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^[\\p{L}\\p{N}_.:/=+@-]([\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,126}[\\p{L}\\p{N}_.:/=+@-])?$")))
                       message: a key must have 1 to 128 letters, digits, inner spaces and _.:/=+-@, such as cost-center
                       optionalOldSelf: true
                 adoption:
@@ -307,7 +307,7 @@ spec:
                         type: string
                         maxLength: 63
                         x-kubernetes-validations:
-                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
                             message: must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
                             optionalOldSelf: true
                         description: Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.
@@ -328,7 +328,7 @@ spec:
                     required:
                       - namespace
                     x-kubernetes-validations:
-                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (has(self.providerIds) || has(self.fromCluster))
+                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (has(self.providerIds) || has(self.fromCluster))
                         message: a grant needs providerIds, fromCluster or both
                         optionalOldSelf: true
                   x-kubernetes-list-type: map
@@ -403,16 +403,16 @@ spec:
                       - namespace
                       - targetNamespaceSelector
                   x-kubernetes-validations:
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, item.__namespace__.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.__namespace__.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$")))
                       message: each namespace must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
                       optionalOldSelf: true
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, has(item.targetNamespaceSelector.matchLabels) && size(item.targetNamespaceSelector.matchLabels) > 0 || has(item.targetNamespaceSelector.matchExpressions) && size(item.targetNamespaceSelector.matchExpressions) > 0))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, has(item.targetNamespaceSelector.matchLabels) && size(item.targetNamespaceSelector.matchLabels) > 0 || has(item.targetNamespaceSelector.matchExpressions) && size(item.targetNamespaceSelector.matchExpressions) > 0))
                       message: 'each targetNamespaceSelector must not be empty, because every namespace could then read the data. Select a label, such as matchLabels: {preview: "true"}'
                       optionalOldSelf: true
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !has(item.targetNamespaceSelector.matchLabels) || item.targetNamespaceSelector.matchLabels.all(key, key.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$") && item.targetNamespaceSelector.matchLabels[key].matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !has(item.targetNamespaceSelector.matchLabels) || item.targetNamespaceSelector.matchLabels.all(key, key.matches("^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\\/)?[A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?$") && item.targetNamespaceSelector.matchLabels[key].matches("^([A-Za-z0-9]([\\w.-]{0,61}[A-Za-z0-9])?)?$"))))
                       message: "each targetNamespaceSelector must have valid label keys and values in matchLabels, such as example.com/team: team-a"
                       optionalOldSelf: true
-                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.all(item, !has(item.targetNamespaceSelector.matchExpressions) || item.targetNamespaceSelector.matchExpressions.all(e, (e.operator in ['In', 'NotIn']) == (has(e.values) && size(e.values) > 0))))
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, !has(item.targetNamespaceSelector.matchExpressions) || item.targetNamespaceSelector.matchExpressions.all(e, (e.operator in ['In', 'NotIn']) == (has(e.values) && size(e.values) > 0))))
                       message: each targetNamespaceSelector must have values for the operators In and NotIn, and none for Exists and DoesNotExist
                       optionalOldSelf: true
                   default: []
@@ -445,7 +445,7 @@ spec:
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                           message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
                     ifExists:
@@ -460,7 +460,7 @@ spec:
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 10 && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() <= 86400)
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 10 && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() <= 86400)
                           message: must be a duration from 10s to 24h, such as 30s, 5m or 1h30m
                           optionalOldSelf: true
                 rateLimit:
@@ -480,31 +480,31 @@ spec:
               required:
                 - provider
               x-kubernetes-validations:
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'simulated' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in []))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'simulated' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in []))
                   message: with provider simulated, allowed.parameters must be empty
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'simulated' || !has(self.tags))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'simulated' || !has(self.tags))
                   message: provider simulated does not support tags; remove spec.tags
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'http' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in []))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'http' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in []))
                   message: with provider http, allowed.parameters must be empty
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'http' || !has(self.tags))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'http' || !has(self.tags))
                   message: provider http does not support tags; remove spec.tags
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'postgres' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["encoding","locale","collation"]))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'postgres' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["encoding","locale","collation"]))
                   message: with provider postgres, allowed.parameters can list only encoding, locale, collation
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'postgres' || !has(self.tags))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'postgres' || !has(self.tags))
                   message: provider postgres does not support tags; remove spec.tags
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'mysql' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["encoding","collation"]))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'mysql' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["encoding","collation"]))
                   message: with provider mysql, allowed.parameters can list only encoding, collation
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'mysql' || !has(self.tags))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'mysql' || !has(self.tags))
                   message: provider mysql does not support tags; remove spec.tags
                   optionalOldSelf: true
-                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [oldSelf.value()] == [self]) || (self.provider != 'aws-rds' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["instanceClass","multiAz","backupRetentionDays","storageType","maxAllocatedStorage","parameterGroup"]))
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'aws-rds' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["instanceClass","multiAz","backupRetentionDays","storageType","maxAllocatedStorage","parameterGroup"]))
                   message: with provider aws-rds, allowed.parameters can list only instanceClass, multiAz, backupRetentionDays, storageType, maxAllocatedStorage, parameterGroup
                   optionalOldSelf: true
               description: Provider, credentials, limits and defaults of the class.
