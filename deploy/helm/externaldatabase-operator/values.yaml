@@ -113,6 +113,8 @@ crds:
 # Adds ExternalDatabase permissions to the built-in view, edit and admin roles.
 access:
   create: true
+  # Groups that can read all classes, including their grants, which name other tenants' namespaces and database IDs.
+  classReaders: []
 
 admissionPolicies:
   # Limits the operator's Secret writes to connection Secrets and the Secrets of copy Jobs.

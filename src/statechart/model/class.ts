@@ -12,7 +12,7 @@ import { type ConditionValue, no, transient, unknown } from "../conditions/condi
 import type { View } from "../view.ts";
 import { repointTarget } from "./ownership.ts";
 import { isAdopted } from "./policies.ts";
-import { recoveryWindowOf } from "./recovery_window.ts";
+import { allowedWindows, recoveryWindowOf } from "./recovery_window.ts";
 import { hasFinalizer, isNew } from "./resource.ts";
 import { rotationIntervalOf } from "./rotation.ts";
 import { isObserveOnly, mayOverride, requestedClass, specOf } from "./spec.ts";
@@ -147,8 +147,10 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
   if (policy === undefined || deletionPolicies.includes(policy)) return undefined;
   const fix = keeps
     ? `Remove the ${ANNOTATION.abandon} annotation and spec.managementPolicy`
-    : `Set spec.deletionPolicy to ${deletionPolicies.join(" or ")}`;
-  return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. ${fix}.`;
+    : "Change spec.deletionPolicy";
+  return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. It allows ${
+    only(deletionPolicies)
+  }. ${fix}.`;
 }
 
 const LIMIT_ADVICE = "Edit the spec, or ask an administrator to change the class.";
@@ -159,49 +161,50 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
   if (closed) {
     return "New databases must use a class, but no class can be assigned to this resource because it already has the operator's finalizer. Delete the resource and apply it again without metadata.finalizers.";
   }
+  const refuse = (subject: string, limit: string) =>
+    `${subject}, but class ${quote(name)} allows ${limit}. ${LIMIT_ADVICE}`;
+  const { engine = "", version = "", sizeGb = 0, extensions, parameters = {} } = specOf(object);
   // The extension allowlist applies even if the class does not set it. In that case, no extension is allowed.
-  const extension = name === ""
-    ? undefined
-    : specOf(object).extensions?.find((e) => !allowed?.extensions?.includes(e));
+  const extension = name === "" ? undefined : extensions?.find((e) => !allowed?.extensions?.includes(e));
   if (extension !== undefined) {
-    return `spec.extensions has ${quote(extension)}, but class ${quote(name)} allows ${
-      allowed?.extensions?.length ? `only ${allowed.extensions.join(", ")}` : "no extensions"
-    }. ${LIMIT_ADVICE}`;
+    return refuse(`spec.extensions has ${quote(extension)}`, only(allowed?.extensions));
   }
-  const override = Object.entries(specOf(object).parameters ?? {})
-    .find((entry) => !mayOverride(withClass(object, view), entry));
+  const override = Object.entries(parameters).find((entry) => !mayOverride(withClass(object, view), entry));
   if (override !== undefined) {
-    const values = allowed?.parameters?.find((p) => p.name === override[0])?.values;
-    return `spec.parameters[${quote(override[0])}] is ${quote(String(override[1]))}, but ${
-      values ? `the class allows only ${values.join(", ")}` : "it is not in the allowed.parameters of a class"
-    }. ${LIMIT_ADVICE}`;
+    const [key, value] = override;
+    const values = allowed?.parameters?.find((p) => p.name === key)?.values;
+    return values
+      ? refuse(`spec.parameters[${quote(key)}] is ${quote(String(value))}`, only(values))
+      : refuse(
+        `spec.parameters has ${quote(key)}`,
+        `${only(allowed?.parameters?.map((p) => p.name))} (allowed.parameters)`,
+      );
   }
   if (allowed === undefined) return undefined;
-  const { engine = "", version = "", sizeGb = 0 } = specOf(object);
-  const { engines, versions, sizeGb: size } = allowed;
-  const classLabel = `class ${quote(name)}`;
-  if (engines !== undefined && !engines.some((e) => isSameEngine(e, engine))) {
-    return `spec.engine is ${quote(engine)}, but ${classLabel} allows only ${
-      engines.join(", ")
-    }. ${LIMIT_ADVICE}`;
+  const { engines, versions, sizeGb: { min = 1, max = Infinity } = {}, deletionPolicies } = allowed;
+  if (engines?.some((e) => isSameEngine(e, engine)) === false) {
+    return refuse(`spec.engine is ${quote(engine)}`, only(engines));
   }
-  if (versions !== undefined && !versions.some((v) => hasVersionPrefix(version, v))) {
-    return `spec.version is ${quote(version)}, but ${classLabel} allows only ${
-      versions.join(", ")
-    }. ${LIMIT_ADVICE}`;
+  if (versions?.some((v) => hasVersionPrefix(version, v)) === false) {
+    return refuse(`spec.version is ${quote(version)}`, only(versions));
   }
-  if (size?.min !== undefined && sizeGb < size.min) {
-    return `spec.sizeGb is ${sizeGb}, but ${classLabel} requires at least ${size.min}. ${LIMIT_ADVICE}`;
-  }
-  if (size?.max !== undefined && sizeGb > size.max) {
-    return `spec.sizeGb is ${sizeGb}, but ${classLabel} allows at most ${size.max}. ${LIMIT_ADVICE}`;
+  if (allowed.sizeGb !== undefined && (sizeGb < min || sizeGb > max)) {
+    return refuse(`spec.sizeGb is ${sizeGb}`, max === Infinity ? `at least ${min}` : `${min} to ${max}`);
   }
   const { observeOnly, repointingTo } = object.status?.internal ?? {};
   const startsRepointing = repointTarget(object) !== undefined && repointingTo === undefined && !observeOnly;
-  if (startsRepointing && allowed.deletionPolicies?.includes("Retain") === false) {
-    return `Switching to spec.providerId would retain the current database, but ${classLabel} does not allow deletion policy "Retain". ${LIMIT_ADVICE}`;
+  if (startsRepointing && deletionPolicies?.includes("Retain") === false) {
+    return refuse(
+      "Switching to spec.providerId would retain the current database",
+      `only deletion policy ${deletionPolicies.join(" or ")}`,
+    );
   }
   return forbiddenDeletion(withClass(object, view));
+}
+
+/** Lists the values that a class allows. */
+function only(values: readonly string[] = []): string {
+  return values.length === 0 ? "none" : `only ${values.join(", ")}`;
 }
 
 /**
@@ -210,13 +213,16 @@ export function notAllowed(object: ExternalDatabase, view: Pick<View, "class">):
  */
 export function adjustedDuration(object: ExternalDatabase): string | undefined {
   const { rotation, recoveryWindow } = specOf(object);
-  const [field, wanted, applied] = rotationIntervalOf(object) === rotation?.interval
-    ? ["recoveryWindow", recoveryWindow, recoveryWindow && recoveryWindowOf(object)]
-    : ["rotation.interval", rotation?.interval, rotationIntervalOf(object)];
-  if (wanted === applied) return undefined;
-  return `spec.${field} is ${wanted}, but class ${
-    quote(object.class?.name ?? "")
-  } sets it to ${applied}. ${LIMIT_ADVICE}`;
+  const adjusted = (field: string, wanted: string | undefined, applied: string | undefined, limit: string) =>
+    wanted === undefined || wanted === applied
+      ? undefined
+      : `spec.${field} is ${wanted}, but class ${
+        quote(object.class?.name ?? "")
+      } allows ${limit}, and ${applied} applies. ${LIMIT_ADVICE}`;
+  const interval = rotationIntervalOf(object);
+  const { min, max } = allowedWindows(object);
+  return adjusted("rotation.interval", rotation?.interval, interval, `at least ${interval}`) ??
+    adjusted("recoveryWindow", recoveryWindow, recoveryWindowOf(object), `${min} to ${max}`);
 }
 
 /** Matches whole version components: the prefix 16 matches 16 and 16.2, but not 160. */

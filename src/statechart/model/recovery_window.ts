@@ -17,18 +17,24 @@ export function requestedWindow(object: ExternalDatabase): string | undefined {
   return durationMs(recoveryWindow) === undefined ? undefined : recoveryWindow;
 }
 
+/** Returns the shortest and the longest recovery window that the resource's class allows. */
+export function allowedWindows(object: ExternalDatabase): { readonly min: string; readonly max: string } {
+  const { defaults, recoveryWindow: allowed } = object.class ?? {};
+  const { min = "0s", max = longest(DEFAULT_MAX, defaults?.recoveryWindow, min) } = allowed ?? {};
+  return { min, max };
+}
+
 /**
  * Returns the recovery window in effect, such as `7d`: the spec's or the default, moved into the range that
  * the class allows. Editing the class never shortens it, because the status remembers the window for as long
  * as `spec.recoveryWindow` is unchanged.
  */
 export function recoveryWindowOf(object: ExternalDatabase): string {
-  const { name = "", defaults, recoveryWindow: allowed } = object.class ?? {};
-  const fallback = defaults?.recoveryWindow ?? DEFAULT_WINDOW;
+  const { name = "", defaults } = object.class ?? {};
   const requested = requestedWindow(object);
-  const wanted = requested ?? fallback;
+  const wanted = requested ?? defaults?.recoveryWindow ?? DEFAULT_WINDOW;
   if (name === "") return wanted;
-  const { min, max = longest(DEFAULT_MAX, fallback) } = allowed ?? {};
+  const { min, max } = allowedWindows(object);
   const { recoveryWindow: remembered, requestedRecoveryWindow } =
     object.status?.internal?.rememberedPolicies ?? {};
   return longest(

@@ -70,7 +70,19 @@ Deno.test("the guides for application developers work in the demo", async (t) =>
     const uri = await secret(secretKeyRef.name, secretKeyRef.key);
     const [program, ...args] = command.map((word: string) => word.replace(`$(${name})`, uri));
     await succeeds(run(program, args));
+    await kubectl(
+      "patch",
+      "edb",
+      "my-database",
+      "--type=merge",
+      "-p",
+      "spec: {users: [{name: app, access: Owner}]}",
+    );
     await follow("docs/how-to/add-user.md");
+    assertEquals(
+      await kubectl("get", "edb", "my-database", "-o=jsonpath={.spec.users[*].name}"),
+      "app reports",
+    );
     await follow("docs/how-to/debug.md");
     assertEquals(await query("SELECT count(*) FROM orders", "--db-user", "reports"), "0\n");
   });
@@ -122,7 +134,19 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
     });
   }
   async function move(guide: string, from: Kube, to: Kube) {
+    const adoption = [{ namespace: "another-team", providerIds: ["db-other"] }];
+    await kubectl(
+      to,
+      "patch",
+      "edbclass",
+      "standard",
+      "--type=merge",
+      "-p",
+      JSON.stringify({ spec: { adoption } }),
+    );
     await follow(guide, { OLD: from.kubeconfig, NEW: to.kubeconfig });
+    const grants = await kubectl(to, "get", "edbclass", "standard", "-o=jsonpath={.spec.adoption}");
+    assertEquals(JSON.parse(grants), adoption, "the guide leaves exactly the other team's grant");
     const { uid } = (await get(to, "orders")).metadata;
     assertEquals(cloud.databases().map(({ id, tags }) => [id, tags["db.my.domain/uid"]]), [[id, uid]]);
     assert(await passwordIn(to) === password && cloud.loginWorks(id, password), "the password is unchanged");

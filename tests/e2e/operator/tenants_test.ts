@@ -9,7 +9,7 @@ import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
-import { classManifest, Namespace } from "../support/namespace.ts";
+import { classManifest, Namespace, until } from "../support/namespace.ts";
 import { conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
 import { startOperator } from "../support/operator_process.ts";
 import { concurrently } from "../support/steps.ts";
@@ -41,6 +41,20 @@ async function createTenant(kube: Kube, ns: string) {
     delete: (name: string) => run(`delete edb ${name} --timeout=30s`),
   };
 }
+
+Deno.test("only the groups in access.classReaders can read classes, and they cannot change them", async () => {
+  await using kube = await startKube();
+  await installCrd(kube);
+  const can = async (group: string, verb: string) =>
+    (await kube.kubectl("auth", "can-i", verb, "edbclass", "--as=someone", `--as-group=${group}`)).code === 0;
+  const install = async (...flags: string[]) =>
+    await applyAll(kube, await renderRbac("--show-only=templates/access.yaml", ...flags));
+  await install();
+  assertEquals(await can("developers", "list"), false);
+  await install("--set=access.classReaders={developers}");
+  await until("developers can list classes", () => can("developers", "list"));
+  assertEquals([await can("developers", "patch"), await can("others", "list")], [false, false]);
+});
 
 Deno.test("tenant isolation", async (t) => {
   await using stack = new AsyncDisposableStack();

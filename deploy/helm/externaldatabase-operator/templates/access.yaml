@@ -11,7 +11,7 @@ rules:
   - apiGroups: [crd.my.domain]
     resources: [externaldatabases]
     verbs: [get, list, watch]
-  # Applies only through a ClusterRoleBinding. Tenants must not read classes: adoption grants list other tenants' database IDs.
+  # Applies only through a ClusterRoleBinding. Tenants cannot read classes by default: adoption grants list other tenants' database IDs.
   - apiGroups: [crd.my.domain]
     resources: [externaldatabaseclasses]
     verbs: [get, list, watch]
@@ -52,4 +52,35 @@ rules:
   - nonResourceURLs: [/externaldatabases/*]
     verbs: [get]
 {{- end }}
+{{- end }}
+{{- with .Values.access.classReaders }}
+{{- $name := printf "%s-class-reader" (include "edb.clusterName" $) }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "edb.labels" $ | nindent 4 }}
+rules:
+  - apiGroups: [crd.my.domain]
+    resources: [externaldatabaseclasses]
+    verbs: [get, list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "edb.labels" $ | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ $name }}
+subjects:
+  {{- range . }}
+  - apiGroup: rbac.authorization.k8s.io
+    kind: Group
+    name: {{ quote . }}
+  {{- end }}
 {{- end }}
