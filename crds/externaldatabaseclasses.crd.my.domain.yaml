@@ -605,3 +605,9 @@ spec:
               description: Observed state of the class. Set by the operator.
               default:
                 observedGeneration: 0
+          x-kubernetes-validations:
+            - rule: has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))
+              message: spec is required; set at least provider
+              fieldPath: .spec
+              reason: FieldValueRequired
+              optionalOldSelf: true

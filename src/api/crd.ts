@@ -9,6 +9,7 @@ import type { ProviderSummary } from "./class_rules.ts";
 import { classSpecSchemaFor, classStatusSchema } from "./class_schema.ts";
 import { CLASS_KIND, CLASS_PLURAL, GROUP, KIND, PLURAL, VERSION } from "./constants.ts";
 import { ROOT_VALIDATIONS } from "./creation_rules.ts";
+import { specRequired } from "./rules.ts";
 import { specSchema, statusSchema } from "./schema.ts";
 
 type Json = Readonly<Record<string, unknown>>;
@@ -100,7 +101,7 @@ interface Definition {
   readonly selectable?: readonly string[];
   readonly description: string;
   readonly properties: Json;
-  readonly rules?: unknown;
+  readonly rules: readonly Json[];
 }
 
 function definition(
@@ -133,7 +134,7 @@ function definition(
             type: "object",
             description,
             properties: schema.properties,
-            ...(schema.rules === undefined ? {} : { "x-kubernetes-validations": schema.rules }),
+            "x-kubernetes-validations": schema.rules,
           },
         },
       }],
@@ -230,5 +231,6 @@ export function classResourceDefinition(providers: readonly ProviderSummary[]): 
         default: { observedGeneration: 0 },
       },
     },
+    rules: [specRequired("provider")],
   });
 }

@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { specRequired } from "./rules.ts";
 import type { ExternalDatabaseSpec } from "./schema.ts";
 import { defaultSecretName } from "./users.ts";
 
@@ -19,6 +20,8 @@ interface CreationRule {
   /** The operator's check. `resource` is the resource's name. */
   readonly holds: (spec: ExternalDatabaseSpec, resource: string) => boolean;
   readonly message: string;
+  /** Returns a more specific message, which only the operator can compute. */
+  readonly explain?: (spec: ExternalDatabaseSpec, resource: string) => string;
 }
 
 /** Returns a CEL expression for the name of the Secret that `ref` configures. See {@linkcode defaultSecretName}. */
@@ -28,6 +31,17 @@ function celSecretName(ref: string, user: string): string {
 
 const MAIN_SECRET = celSecretName("self.spec.connectionSecretRef", "'connection'");
 const [SECRET_A, SECRET_B] = ["a", "b"].map((user) => celSecretName(`${user}.secretRef`, `${user}.name`));
+
+/** Returns the name of a Secret that two users would share, if there is one. */
+function sharedSecret(
+  { connectionSecretRef, users = [] }: ExternalDatabaseSpec,
+  resource: string,
+): string | undefined {
+  return [
+    connectionSecretRef?.name ?? defaultSecretName(resource),
+    ...users.map(({ name, secretRef }) => secretRef?.name ?? defaultSecretName(resource, name)),
+  ].find((name, index, all) => all.indexOf(name) < index);
+}
 
 /** The rules, in the order in which the operator checks them. */
 export const CREATION_RULES: readonly CreationRule[] = [{
@@ -64,26 +78,18 @@ export const CREATION_RULES: readonly CreationRule[] = [{
     `self.spec.users.all(a, ${SECRET_A} != ${MAIN_SECRET} && ` +
     `self.spec.users.all(b, a.name == b.name || ${SECRET_A} != ${SECRET_B}))`,
   ],
-  holds: ({ connectionSecretRef, users = [] }, resource) =>
-    new Set([
-      connectionSecretRef?.name ?? defaultSecretName(resource),
-      ...users.map(({ name, secretRef }) => secretRef?.name ?? defaultSecretName(resource, name)),
-    ]).size > users.length,
+  holds: (spec, resource) => sharedSecret(spec, resource) === undefined,
+  explain: (spec, resource) =>
+    `spec.users would share Secret "${
+      sharedSecret(spec, resource)
+    }" with another user. Set another name in secretRef.name`,
   message:
     "spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name",
 }];
 
 /** The `x-kubernetes-validations` at the root of the resource. */
 export const ROOT_VALIDATIONS = [
-  {
-    // Use a CEL rule instead of marking `spec` as required. If a stored resource has no spec, `required`
-    // would reject every patch to it, including the status patch that reports the problem.
-    rule: "has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))",
-    message: "spec is required; set at least engine, version and sizeGb",
-    fieldPath: ".spec",
-    reason: "FieldValueRequired",
-    optionalOldSelf: true,
-  },
+  specRequired("engine, version and sizeGb"),
   ...CREATION_RULES.map(({ field, anyOf, message }) => ({
     rule: ["oldSelf.hasValue()", "!has(self.spec)", ...anyOf].join(" ||\n"),
     message,

@@ -116,3 +116,17 @@ export function eachItem({ cel, message }: Rule<never>, field?: string): Rule<un
     message: field ? `each ${field} ${message}` : message,
   };
 }
+
+/**
+ * Returns the validation that requires a spec. If `spec` were marked as required instead, the API server would
+ * reject every patch to a stored object without one, including the status patch that reports the problem.
+ */
+export function specRequired(fields: string) {
+  return {
+    rule: "has(self.spec) || (oldSelf.hasValue() && !has(oldSelf.value().spec))",
+    message: `spec is required; set at least ${fields}`,
+    fieldPath: ".spec",
+    reason: "FieldValueRequired",
+    optionalOldSelf: true,
+  };
+}

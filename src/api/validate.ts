@@ -20,10 +20,16 @@ export function validateSpec(value: unknown, resource = ""): SpecValidation {
   if (!parsed.success) return { ok: false, message: issueMessage(value, parsed.error.issues[0]!) };
   const spec = parsed.data;
   const twice = spec.users?.find((user, _, all) => all.find(({ name }) => name === user.name) !== user);
-  const message = twice
-    ? `spec.users has two users named "${twice.name}". Give each user its own name`
-    : CREATION_RULES.find(({ holds }) => !holds(spec, resource))?.message;
-  return message === undefined ? { ok: true, spec } : { ok: false, message };
+  if (twice) {
+    return {
+      ok: false,
+      message: `spec.users has two users named "${twice.name}". Give each user its own name`,
+    };
+  }
+  const broken = CREATION_RULES.find(({ holds }) => !holds(spec, resource));
+  return broken
+    ? { ok: false, message: broken.explain?.(spec, resource) ?? broken.message }
+    : { ok: true, spec };
 }
 
 /** Describes a schema's issue with a spec. It omits the value of a map's entry, which could be confidential. */

@@ -45,6 +45,7 @@ Deno.test("a dry run refuses a resource that can never work, in plain words", as
 
 Deno.test("a dry run refuses a class that can never work, in plain words", async () => {
   for (const each of INVALID_CLASSES) assertRefused(await dryRun(CLASSES, rdsClass("dry", each[1])), each);
+  assertRefused(await dryRun(CLASSES, { ...rdsClass("dry", {}), spec: undefined }), ["provider", {}]);
 });
 
 Deno.test("a refusal of a name or a duration gives an example", async () => {
@@ -175,7 +176,9 @@ Deno.test("no rule blocks the deletion of an object that was stored under a loos
       return (await request(kube, "POST", `${path}?dryRun=All`, renamed)).status === 422;
     });
   }
-  for (const [path, { metadata, spec }] of stored) {
-    await assertDeletable(kube, `${path}/${metadata.name}`, JSON.stringify(spec));
-  }
+  await Promise.all(
+    stored.map(([path, { metadata, spec }]) =>
+      assertDeletable(kube, `${path}/${metadata.name}`, JSON.stringify(spec))
+    ),
+  );
 });
