@@ -17,8 +17,8 @@ interface CreationRule {
   readonly field: keyof ExternalDatabaseSpec;
   /** CEL expressions, of which one must be true. `self` is the resource, and has a spec. */
   readonly anyOf: readonly string[];
-  /** The operator's check. `resource` is the resource's name. */
-  readonly holds: (spec: ExternalDatabaseSpec, resource: string) => boolean;
+  /** The operator's check, unless it reports the problem elsewhere. `resource` is the resource's name. */
+  readonly holds?: (spec: ExternalDatabaseSpec, resource: string) => boolean;
   readonly message: string;
   /** Returns a more specific message, which only the operator can compute. */
   readonly explain?: (spec: ExternalDatabaseSpec, resource: string) => string;
@@ -85,6 +85,14 @@ export const CREATION_RULES: readonly CreationRule[] = [{
     }" with another user. Set another name in secretRef.name`,
   message:
     "spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name",
+}, {
+  field: "connectionSecretRef",
+  anyOf: ["!has(self.spec.connectionSecretRef)", `size(${MAIN_SECRET}) <= 253`],
+  message: "spec.connectionSecretRef.name is required, because the default name would exceed 253 characters",
+}, {
+  field: "users",
+  anyOf: ["!has(self.spec.users)", `self.spec.users.all(a, size(${SECRET_A}) <= 253)`],
+  message: "spec.users need a secretRef.name, because a default name would exceed 253 characters",
 }];
 
 /** The `x-kubernetes-validations` at the root of the resource. */

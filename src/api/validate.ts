@@ -26,7 +26,7 @@ export function validateSpec(value: unknown, resource = ""): SpecValidation {
       message: `spec.users has two users named "${twice.name}". Give each user its own name`,
     };
   }
-  const broken = CREATION_RULES.find(({ holds }) => !holds(spec, resource));
+  const broken = CREATION_RULES.find(({ holds }) => holds?.(spec, resource) === false);
   return broken
     ? { ok: false, message: broken.explain?.(spec, resource) ?? broken.message }
     : { ok: true, spec };

@@ -48,6 +48,18 @@ Deno.test("a dry run refuses a class that can never work, in plain words", async
   assertRefused(await dryRun(CLASSES, { ...rdsClass("dry", {}), spec: undefined }), ["provider", {}]);
 });
 
+Deno.test("a resource is refused if its name leaves no room for the default name of a Secret", async () => {
+  const name = "a".repeat(250);
+  const cases: Case[] = [["connectionSecretRef", { connectionSecretRef: {} }], ["users", {
+    users: [{ name: "app", access: "Owner" }],
+  }]];
+  for (const each of cases) assertRefused(await dryRun(ns.path, resource(name, each[1])), each);
+  assertEquals(
+    (await dryRun(ns.path, resource(name, { connectionSecretRef: { name: "short" } }))).status,
+    201,
+  );
+});
+
 Deno.test("a refusal of a name or a duration gives an example", async () => {
   for (
     const fields of [{ users: [{ name: "app_user", access: "Owner" }] }, {

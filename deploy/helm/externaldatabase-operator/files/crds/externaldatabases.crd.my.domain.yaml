@@ -986,3 +986,19 @@ spec:
               message: spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name
               fieldPath: .spec.users
               optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.connectionSecretRef) ||
+                size((has(self.spec.connectionSecretRef) && has(self.spec.connectionSecretRef.name) ? self.spec.connectionSecretRef.name : self.metadata.name + '-' + 'connection')) <= 253
+              message: spec.connectionSecretRef.name is required, because the default name would exceed 253 characters
+              fieldPath: .spec.connectionSecretRef
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.users) ||
+                self.spec.users.all(a, size((has(a.secretRef) && has(a.secretRef.name) ? a.secretRef.name : self.metadata.name + '-' + a.name)) <= 253)
+              message: spec.users need a secretRef.name, because a default name would exceed 253 characters
+              fieldPath: .spec.users
+              optionalOldSelf: true
