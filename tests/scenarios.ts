@@ -18,6 +18,7 @@ import "./scenarios/access/users_test.ts";
 import "./scenarios/cloud_variants_test.ts";
 import "./scenarios/failures/account_change_test.ts";
 import "./scenarios/failures/actor_crash_test.ts";
+import "./scenarios/failures/etcd_restore_test.ts";
 import "./scenarios/failures/forced_removal_test.ts";
 import "./scenarios/failures/missing_database_test.ts";
 import "./scenarios/failures/provider_outage_test.ts";

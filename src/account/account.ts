@@ -81,11 +81,10 @@ export interface ProviderAccountOptions extends AccountSettings {
   /** Throws if this process is not the leader or is shutting down. */
   readonly fence: () => void;
   /**
-   * Throws unless this shard has held the provider account's Leases ever since the database was read at
-   * `readAt`. Without them, another shard could have changed the database. Omit if the operator is not
-   * sharded.
+   * Throws if a database that was read at `readAt` must not be changed: etcd may have been restored, or this
+   * shard has not held the provider account's Leases ever since, so another shard could have changed it.
    */
-  readonly checkLeases?: ((account: ProviderAccount, readAt: number) => void) | undefined;
+  readonly checkMutation: (account: ProviderAccount, readAt: number) => void;
   readonly resources: AccountResources;
   /** Called after each provider call. @default nothing is kept */
   readonly onCall?: ((call: ProviderCall) => void) | undefined;
@@ -157,7 +156,7 @@ export class ProviderAccount {
       serverCount: () => this.#servers?.length ?? 1,
       fence: options.fence,
       assertMutable: (readAt = Infinity) => {
-        options.checkLeases?.(this, readAt);
+        options.checkMutation(this, readAt);
         this.#assertMutable(readAt);
       },
       onCall: options.onCall,

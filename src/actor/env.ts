@@ -96,8 +96,11 @@ export interface OperationEnv extends AccountEnv {
   /** Omit to disable tracing. */
   readonly tracer?: Pick<ReconcileTracer, "operation"> | undefined;
   readonly clusterId: () => string;
-  /** Requests a new list of all resources after a cluster restore is detected. */
-  readonly requestRelist: () => void;
+  /**
+   * Reports that a response contradicted this copy of a resource. Blocks all writes until a restore of etcd is
+   * ruled out.
+   */
+  readonly suspectRestore: (known: ExternalDatabase) => void;
   /** Omit to disable history recording. */
   readonly history?: Pick<History, "begin"> | undefined;
   /** Returns the name of the resource's class. */

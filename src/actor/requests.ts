@@ -8,7 +8,7 @@ import type { Priority } from "../account/rate_limiter.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type JsonPatchOperation, KubeError, UNKNOWN_OUTCOME_KINDS } from "../kube/port.ts";
-import { provesRestore } from "../kube/reflector/restore.ts";
+import { isRolledBack } from "../kube/reflector/restore.ts";
 import { type Database, ProviderError } from "../providers/provider.ts";
 import type { Lookup, Observation } from "../statechart/model/database.ts";
 import { isEdited, isTerminating } from "../statechart/model/resource.ts";
@@ -74,31 +74,27 @@ async function request(
   send: () => Promise<ExternalDatabase>,
 ): Promise<ExternalDatabase | undefined> {
   const { resource } = stores;
-  const { object: before, restores, removed } = resource;
+  const { object: before, removed } = resource;
   const sentAt = env.clock.monotonic();
   const object = await send().catch((error: unknown) => {
     if (error instanceof KubeError && error.kind === "notFound") return undefined;
     throw error;
   });
   signal.throwIfAborted();
-  // Discard the response if etcd was restored from a backup during the request. A response from before the
-  // restore has a higher resourceVersion, so caching it would make the restored resource look outdated.
-  precondition(resource.restores === restores);
   if (object?.metadata.uid !== before.metadata.uid) {
     resource.remove(source);
     return undefined;
   }
-  if (removed) resource.reappear();
-  // If two copies of a resource have the same resourceVersion but different content, etcd was restored from a
-  // backup. The response to removing the last finalizer can look the same, so exclude that case.
-  const finalized = isTerminating(object) && !object.metadata.finalizers?.length;
-  if (!finalized && provesRestore(object, before)) {
-    env.requestRelist();
-    resource.restore(object);
-  } else {
-    if (source === "write") resource.writtenAt = sentAt;
-    stores.putResource(object, source);
+  // The response to removing the last finalizer has new content under the same resourceVersion.
+  const finalized = isTerminating(object) && !object.metadata.finalizers?.length &&
+    object.metadata.resourceVersion === before.metadata.resourceVersion;
+  if (!finalized && isRolledBack(object, before)) {
+    env.suspectRestore(before);
+    throw new KubeError("unavailable", "The API server returned an earlier version of the resource");
   }
+  if (removed) resource.reappear();
+  if (source === "write") resource.writtenAt = sentAt;
+  stores.putResource(object, source);
   return object;
 }
 

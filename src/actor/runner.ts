@@ -7,7 +7,6 @@
 import { type Actor, createActor, type InspectionEvent, matchesState } from "xstate";
 import type { PollDemand } from "../account/poll_demand.ts";
 import { PINNED_CLASS } from "../api/constants.ts";
-import { isOlder, isOlderVersion } from "../api/resource_version.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { KubeError } from "../kube/port.ts";
 import type { Database } from "../providers/provider.ts";
@@ -149,11 +148,9 @@ export class ActorRunner implements Host {
    */
   #demand: PollDemand | undefined;
 
-  /** Set `restored` if the resource reappeared or reverted to an older version, so its status may be outdated. */
-  constructor(private readonly env: RunnerEnv, object: ExternalDatabase, restored = false) {
+  constructor(private readonly env: RunnerEnv, object: ExternalDatabase) {
     this.stores = new ActorStores(object, env, this);
     this.#stateSince = env.clock.monotonic();
-    if (restored) this.stores.resource.restore(object);
   }
 
   /** The newest copy of the resource, including the actor's writes that the watch has not delivered yet. */
@@ -212,14 +209,10 @@ export class ActorRunner implements Host {
 
   /** Starts the actor as soon as the reconcile queue has a free slot. */
   start(): void {
-    this.finished = false;
     this.#wake("resync");
   }
 
-  /**
-   * Starts a new actor, replacing any running one. This is also how the runner recovers from a crash or
-   * cluster restore.
-   */
+  /** Starts a new actor, replacing any running one. This is also how the runner recovers from a crash. */
   #startActor(): void {
     const { clock, inspect } = this.env;
     this.#stopActor();
@@ -268,21 +261,10 @@ export class ActorRunner implements Host {
     else if (this.operation !== "writeStatus") this.#actor.send({ type });
   }
 
-  /**
-   * Handles a copy of the resource from the watch. If etcd was restored from a backup, `lost` is the
-   * resourceVersion that the restore rolled back.
-   */
-  upsert(object: ExternalDatabase, lost?: string): void {
+  /** Handles a copy of the resource from the watch. */
+  upsert(object: ExternalDatabase): void {
     const { resource, cache } = this.stores;
     const before = this.object;
-    // The actor has finished, but the resource has its finalizer again or is no longer being deleted.
-    // Kubernetes allows neither change, so the cluster must have been restored from a backup.
-    const revived = this.finished && isOlder(before, object) &&
-      (hasFinalizer(object) || !isTerminating(object));
-    if (revived || (lost !== undefined && !isOlderVersion(before.metadata.resourceVersion, lost))) {
-      resource.restore(object);
-      return this.finished ? this.start() : this.resync();
-    }
     if (this.finished) return;
     try {
       this.stores.putResource(object, "watch");

@@ -163,15 +163,6 @@ export class ActorStores implements Stores {
   recover(): void {
     const { resource, cache, log } = this;
     const now = this.env.clock.monotonic();
-    if (resource.discontinuity === "restored") {
-      log.revokeCleanup();
-      log.account = resource.object.status?.account ?? log.account;
-      resource.crdTerminating = false;
-      cache.phaseSince = now;
-      this.#trackUsers();
-      this.secrets = this.secrets.map(({ user, backoff }) => new SecretStore(user, backoff, true));
-      for (const { backoff } of this.secrets) backoff.reset(now);
-    }
     resource.discontinuity = resource.foreignWrite = undefined;
     resource.seenSinceNew = false;
     cache.lookup = undefined;

@@ -2,8 +2,8 @@
  * Runs the operator under leader election and shuts it down gracefully.
  *
  * Shutdown stops new work, waits a limited time for calls in flight, and releases the lease. If a mutation is
- * still in flight, the lease is left to expire instead. A process that loses the lease also shuts down,
- * because its state may be stale.
+ * still in flight, the lease is left to expire instead. A process that loses the lease or detects a
+ * restore of etcd also shuts down, because its state may be stale.
  *
  * @module
  */
@@ -14,6 +14,7 @@ import { messageOf } from "../util/text.ts";
 import { aborted } from "../util/wait.ts";
 import { LeaderElector } from "../kube/leader_election.ts";
 import type { LeasePort } from "../kube/client/lease.ts";
+import { ClusterRestoredError } from "../kube/reflector/restore.ts";
 
 /** This process was the leader and lost its lease. */
 export class LeaseLostError extends Error {
@@ -80,7 +81,7 @@ export class LeaderRunner<O extends Runnable> {
     return this.#phase;
   }
 
-  /** Runs until the signal aborts, then shuts down. If the lease is lost, shuts down and rejects. */
+  /** Runs until the signal aborts, then shuts down. After a lost lease or a restore, shuts down and rejects. */
   async run(signal: AbortSignal): Promise<void> {
     try {
       if (this.elector === undefined) await this.operator.run(signal);
@@ -105,9 +106,10 @@ export class LeaderRunner<O extends Runnable> {
     if (signal.aborted) return;
     this.#phase = "working";
     const work = this.operator.run(signal, elector.cleanHandover);
-    work.catch((error: unknown) =>
-      log.log("error", "The operator failed", { code: "OperatorFailed", error: messageOf(error) })
-    );
+    work.catch((error: unknown) => {
+      if (error instanceof ClusterRestoredError) return; // already logged
+      log.log("error", "The operator failed", { code: "OperatorFailed", error: messageOf(error) });
+    });
     await Promise.race([work, lost.promise]);
   }
 

@@ -11,6 +11,7 @@ import { aborted } from "../util/wait.ts";
 import type { ReflectorTimes } from "../kube/reflector/options.ts";
 import type { Cluster } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
+import { RestoreGuard } from "../kube/reflector/restore.ts";
 import type { Database, DatabaseProvider } from "../providers/provider.ts";
 import { API_VERSION, CLASS_KIND } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
@@ -61,6 +62,7 @@ export class Operator {
   readonly #deps: OperatorDeps;
   readonly #stop = new AbortController();
   readonly #identity: ClusterIdentity;
+  readonly #restores: RestoreGuard;
   /**
    * When this process became the leader. For a while after that, a database that the previous leader
    * requested may not be visible at the provider yet.
@@ -77,7 +79,12 @@ export class Operator {
     this.#deps = deps;
     const { clock, random, log, metrics, history } = deps;
     const tracer = deps.tracing?.enabled === true ? new ReconcileTracer(deps.tracing) : undefined;
-    const cluster = fencedCluster(recordedCluster(deps.cluster, history?.calls), deps.fence);
+    const restores = this.#restores = new RestoreGuard({ clock, random, log, stopped: this.#stop.signal });
+    const writeFence = () => {
+      deps.fence?.();
+      restores.check();
+    };
+    const cluster = fencedCluster(recordedCluster(deps.cluster, history?.calls), writeFence);
     this.#identity = new ClusterIdentity({ ...deps, given: deps.clusterId });
     this.#leaderSince = clock.monotonic();
     const settings: AccountSettings = {
@@ -112,7 +119,10 @@ export class Operator {
         callTimeoutMs,
         clusterId: () => this.clusterId,
         fence: () => this.#fence(),
-        checkLeases: shard && ((account, readAt) => shard.checkAccount(account, readAt)),
+        checkMutation: (account, readAt) => {
+          restores.check();
+          shard?.checkAccount(account, readAt);
+        },
         resources,
         stopped: this.#stop.signal,
         onCall: history && ((call) => history.cloudCall(name, call)),
@@ -133,8 +143,11 @@ export class Operator {
       random,
       log,
       metrics,
-      reflector: deps.reflector,
-      fence: () => this.#fence(),
+      reflector: { ...deps.reflector, restores },
+      fence: () => {
+        this.#fence();
+        restores.check();
+      },
       resourcesOf: (account) => this.supervisor.resourcesOf(account),
       users: {
         cluster,
@@ -146,8 +159,8 @@ export class Operator {
     });
     const common: Omit<OperationEnv, keyof AccountEnv> = {
       cluster,
-      secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.calls), deps.fence),
-      jobs: fencedJobs(deps.jobs, deps.fence),
+      secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.calls), writeFence),
+      jobs: fencedJobs(deps.jobs, writeFence),
       accountNamed: (name) => this.#classAccount(name),
       entropy: deps.entropy ?? systemEntropy,
       readNamespace: sharedNamespaceReads(cluster, clock, this.#stop.signal),
@@ -158,7 +171,8 @@ export class Operator {
       metrics,
       tracer,
       clusterId: () => this.clusterId,
-      requestRelist: () => this.reflector.relist(),
+      // The check rejects only at shutdown, or with the error that `run` rejects with.
+      suspectRestore: (known) => void restores.verify(cluster, [known]).catch(() => {}),
       history,
       classOf: (object) => this.classes.nameOf(object),
       holdClass: (object, start, signal) => this.classes.hold(object, start, signal),
@@ -199,6 +213,7 @@ export class Operator {
     this.secretInformer = new SecretInformer({
       ...reflectorTimes(deps.reflector),
       secrets: deps.secrets,
+      restores,
       clock,
       random,
       log,
@@ -218,12 +233,12 @@ export class Operator {
       metrics,
       namespaces: deps.namespaces,
       latest: (uid) => this.supervisor.latest(uid),
-      predatesFinalization: (object) => this.supervisor.predatesFinalization(object),
+      restores,
       handler: {
-        onUpsert: (object, lost) => {
+        onUpsert: (object) => {
           if (this.#releaseIfForeign(object)) return;
           if (usesSecret(object)) this.secretInformer.enable();
-          this.supervisor.onUpsert(object, lost);
+          this.supervisor.onUpsert(object);
         },
         onGone: (object) => {
           if (!this.#releaseIfForeign(object)) this.supervisor.onGone(object);
@@ -262,7 +277,7 @@ export class Operator {
 
   /** Whether the operator has drained, and no request that it sent or inherited can still take effect. */
   get settled(): boolean {
-    return this.#settled && this.mutationsInFlight === 0 &&
+    return this.#settled && this.mutationsInFlight === 0 && !this.#restores.suspected &&
       this.#deps.clock.monotonic() >= this.#unknownUntil;
   }
 
@@ -403,6 +418,7 @@ export class Operator {
   /**
    * Reconciles until the signal aborts. Call {@linkcode drain} afterward to finish calls in flight. With
    * leader election, call this only after acquiring the lease.
+   * @throws {ClusterRestoredError} If etcd was restored from a backup. The process must then exit.
    */
   async run(signal: AbortSignal, cleanHandover = false): Promise<void> {
     const { clock } = this.#deps;
@@ -420,7 +436,7 @@ export class Operator {
       this.supervisor.sweep(running),
     ];
     this.#background = Promise.allSettled(parts);
-    await Promise.race([Promise.all(parts), aborted(running)]);
+    await Promise.race([this.#restores.confirmed, Promise.all(parts), aborted(running)]);
   }
 
   /** Stops accepting work, waits up to `graceMs` for mutations in flight, then stops all components. */

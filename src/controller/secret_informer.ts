@@ -59,7 +59,7 @@ export class SecretInformer {
       cluster: summaries(secrets),
       description: "connection Secrets",
       handler: {
-        onUpsert: ({ metadata: { namespace, uid }, spec: { owner, seen } }, lost) => {
+        onUpsert: ({ metadata: { namespace, uid }, spec: { owner, seen } }) => {
           const before = this.#owners.get(uid);
           if (before !== undefined && before !== owner) {
             this.#forget({ namespace, uid: before }, uid);
@@ -71,10 +71,7 @@ export class SecretInformer {
           const key = keyOf({ namespace, uid: owner });
           const known = this.#secrets.get(key) ?? new Map<string, ObservedSecret>();
           this.#secrets.set(key, known.set(uid, seen));
-          onChange({ namespace, uid: owner }, {
-            secret: seen,
-            restored: lost !== undefined,
-          });
+          onChange({ namespace, uid: owner }, { secret: seen });
         },
         onGone: ({ metadata: { namespace, uid }, spec: { owner } }) => {
           if (owner === undefined) return;

@@ -10,9 +10,8 @@ import type { ActorRunner } from "../actor/runner.ts";
 import type { SecretEvent } from "../statechart/stores/secret_store.ts";
 
 /**
- * Notifies an actor if `listed` shows that its connection Secret was deleted or restored to an older version,
- * because a watch can miss both changes. The list may be stale, so the actor then reads the Secret to
- * confirm.
+ * Tells an actor that its connection Secret is gone if `listed` lacks the version that the actor knows,
+ * because a watch can miss changes. The list may be stale, so the actor then reads the Secret to confirm.
  */
 export function notifySecretsListed(runner: ActorRunner, listed: readonly ObservedSecret[]): void {
   const { stores, object: { status } } = runner;
@@ -29,8 +28,7 @@ function missedEvent(
 ): SecretEvent | undefined {
   if (cached?.kind !== "ours") return undefined;
   const match = listed.find((s) => s.kind === "ours" && s.uid === cached.uid);
-  if (match?.kind !== "ours") return { gone: cached.uid };
-  return isBehind(match, cached) ? { secret: match, restored: true } : undefined;
+  return match?.kind !== "ours" || isBehind(match, cached) ? { gone: cached.uid } : undefined;
 }
 
 /**

@@ -10,7 +10,6 @@ import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
-import { hasFinalizer } from "../statechart/model/resource.ts";
 import type { ProviderError } from "../providers/provider.ts";
 import type { ObservedSecret } from "../statechart/model/connection_secret.ts";
 import { notifySecretsListed } from "./secret_list.ts";
@@ -89,7 +88,7 @@ export class Supervisor {
     this.#drifts = new DriftMetrics(options.metrics);
     this.#queue = new WorkQueue(
       options.clock,
-      (d) => d.kind === "gone" ? this.#gone(d.object) : this.#upsert(d.object, d.lost),
+      (d) => d.kind === "gone" ? this.#gone(d.object) : this.#upsert(d.object),
       (d, error) =>
         options.log.log("error", "Failed to deliver a resource to its actor", {
           code: "DispatchFailed",
@@ -155,20 +154,9 @@ export class Supervisor {
     return this.#runners.get(uid)?.object;
   }
 
-  /**
-   * Returns whether `object` is an outdated copy that still has the finalizer, although the resource's actor
-   * has finished.
-   */
-  predatesFinalization(object: ExternalDatabase): boolean {
-    return this.#runners.get(object.metadata.uid)?.finished === true && hasFinalizer(object);
-  }
-
-  /**
-   * Queues an added or updated resource. If an etcd restore rolled the resource back, `lost` is the
-   * resourceVersion that it had before the restore.
-   */
-  onUpsert(object: ExternalDatabase, lost?: string): void {
-    this.#queue.push({ kind: "upsert", object, lost });
+  /** Queues an added or updated resource. */
+  onUpsert(object: ExternalDatabase): void {
+    this.#queue.push({ kind: "upsert", object });
   }
 
   /** Queues a deleted resource. */
@@ -188,10 +176,7 @@ export class Supervisor {
     this.#o.history?.retire(uid);
   }
 
-  /**
-   * Stops the actors of resources that no longer exist after a complete list. After a cluster restore, such a
-   * resource may never produce a delete event.
-   */
+  /** Stops the actors of resources that a complete list no longer has, in case they missed the deletion. */
   onListed(exists: (uid: string) => boolean): void {
     for (const runner of [...this.#runners.values()]) {
       if (!exists(runner.object.metadata.uid)) this.#gone(runner.object);
@@ -310,24 +295,23 @@ export class Supervisor {
     }
   }
 
-  #upsert(object: ExternalDatabase, lost: string | undefined): void {
+  #upsert(object: ExternalDatabase): void {
     const { uid } = object.metadata;
     if (userConfirmedAbsence(object)) this.#o.clearMissing(uid);
-    if (lost !== undefined) this.#finalized.delete(uid); // a cluster restore brought the resource back
-    if (lost === undefined && this.#tombstones.has(uid)) {
-      void this.#verifier.verify(object, this.#stopped.signal);
-    } else this.#deliver(object, lost);
+    if (this.#tombstones.has(uid)) void this.#verifier.verify(object, this.#stopped.signal);
+    else this.#deliver(object);
   }
 
-  #deliver(object: ExternalDatabase, lost?: string): void {
+  #deliver(object: ExternalDatabase): void {
     const { uid } = object.metadata;
     const known = this.#runners.get(uid);
     if (known !== undefined) {
-      known.upsert(object, lost);
+      known.upsert(object);
       this.#o.history?.received(known.object);
       return;
     }
-    const runner = new ActorRunner(this.#env, object, this.#tombstones.delete(uid) || lost !== undefined);
+    const runner = new ActorRunner(this.#env, object);
+    if (this.#tombstones.delete(uid)) runner.stores.resource.reappear();
     this.#runners.set(uid, runner);
     runner.start();
     // If the resource already has a database, its new actor waits for the next poll to read that database.

@@ -1,7 +1,6 @@
 /**
- * Checks resources that reappear after deletion. The cause is either a stale watch event, which must be
- * ignored, or a cluster restore. Only reading the resource directly from the API server can distinguish the
- * two.
+ * Checks resources that reappear after deletion. The cause is usually a lagging watch, which must be ignored.
+ * Only reading the resource directly from the API server shows whether it exists after all.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
- * Remembers the UIDs of deleted resources. Kubernetes never reuses a UID, so a resource that returns was
- * restored from a backup and may already have a database.
+ * Remembers the UIDs of deleted resources. Kubernetes never reuses a UID, so a resource that returns is not
+ * new, and may already have a database.
  *
  * @module
  */

@@ -8,14 +8,10 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { Clock, TimerId } from "../util/clock.ts";
 
 /** The pending event for one resource. */
-export type WorkItem =
-  | {
-    readonly kind: "upsert";
-    readonly object: ExternalDatabase;
-    /** If an etcd restore rolled the resource back, the resourceVersion that it had before the restore. */
-    readonly lost?: string | undefined;
-  }
-  | { readonly kind: "gone"; readonly object: ExternalDatabase };
+export interface WorkItem {
+  readonly kind: "upsert" | "gone";
+  readonly object: ExternalDatabase;
+}
 
 /** Number of items to deliver before yielding to the event loop. */
 const BATCH_SIZE = 100;
@@ -41,14 +37,7 @@ export class WorkQueue {
   /** Queues an item, replacing any queued item for the same UID. */
   push(item: WorkItem): void {
     if (this.#closed) return;
-    const { uid } = item.object.metadata;
-    const before = this.#waiting.get(uid);
-    // `lost` is set only on the event that reports an etcd restore. Copy it to the item that replaces that
-    // event, so that the actor still detects the restore.
-    const lost = before?.kind === "upsert" && item.kind === "upsert" && item.lost === undefined
-      ? before.lost
-      : undefined;
-    this.#waiting.set(uid, lost === undefined ? item : { ...item, lost } as WorkItem);
+    this.#waiting.set(item.object.metadata.uid, item);
     this.#timer ??= this.clock.setTimeout(() => this.#drain(), 0);
   }
 

@@ -189,7 +189,8 @@ export class LeaderElector {
           async (inner) => {
             // Read first, because a renewal whose response was dropped may have changed the resourceVersion.
             const record = await lease.get(inner);
-            if (record?.holderIdentity !== this.#o.identity) return;
+            // A restore of etcd can bring back an earlier release. Replace it, because it may be a clean one.
+            if (record === undefined || ![this.#o.identity, ""].includes(record.holderIdentity)) return;
             const write = {
               ...this.#write(),
               holderIdentity: "",

@@ -52,6 +52,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["log.reopenWindow(now);", ""],
     test: ["tests/scenarios/failures/status_edits_test.ts", "restored without a create"],
   },
+  "databases change while a restore of etcd is suspected": {
+    file: "src/controller/manager.ts",
+    edit: ["restores.check();\n          shard", "shard"],
+    test: ["tests/scenarios/failures/etcd_restore_test.ts", "nothing changes until"],
+  },
   "the finalizer is removed before the absence is confirmed": {
     file: "src/statechart/states/deleting.ts",
     edit: ['guard: "isAbsenceConfirmed", ', ""],

@@ -135,20 +135,18 @@ export class History {
    */
   step({ context, value }: DatabaseSnapshot, { ready, synced }: Conditions, first: boolean): void {
     this.#guarded(() => {
-      const { object, resource: { restores }, cache: { observation } } = context;
+      const { object, cache: { observation } } = context;
       const history = this.#live.get(object.metadata.uid) ?? this.#open(context);
       const from = first ? "" : history.current?.route.to ?? "";
       const to = pathOf(value);
       const { event, guards, via } = this.#consumeMicrosteps(from, to);
       const database = observation?.kind === "present" ? observation.database : history.database;
       const cause = list([
-        restores > history.restores && "the cluster was restored",
         ...resourceChanges(history.object, object),
         ...databaseChanges(history.database, database),
       ]);
       history.object = object;
       history.database = database;
-      history.restores = restores;
       this.#advance(
         history,
         { event, guards, from, via, to, ready: ready.reason, synced: synced.reason },

@@ -44,7 +44,6 @@ export class ResourceHistory {
    */
   current: Step | undefined;
   database: Database | undefined;
-  restores = 0;
   goneAt: number | undefined;
   #count = 0;
   #dropped = 0;

@@ -65,14 +65,19 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
  * instead have been restored from a backup and already have a database.
  */
 const YOUNG_MS = 60_000;
+/** `creationTimestamp` is rounded down to a multiple of this many milliseconds. */
+const TIMESTAMP_STEP_MS = 1_000;
 
 /**
- * Returns whether this process first received the resource within a minute of its creation. Such a resource
- * is unlikely to come from a backup. Time spent in the reconcile queue afterward does not count.
+ * Returns whether the resource was created while this process was the leader, and first received within a
+ * minute. Such a resource is unlikely to come from a backup, even if the previous process has just exited
+ * because of a restore. Time spent in the reconcile queue afterward does not count.
  */
-function arrivedYoung({ env: { clock }, stores: { resource, receivedAt } }: OperationRun): boolean {
+function arrivedYoung({ env: { clock }, stores: { resource, receivedAt }, ctx }: OperationRun): boolean {
   const ageMs = clock.now() - Date.parse(resource.object.metadata.creationTimestamp ?? "");
-  return Number.isNaN(ageMs) || ageMs - (clock.monotonic() - receivedAt) < YOUNG_MS;
+  const createdAt = clock.monotonic() - ageMs;
+  return Number.isNaN(ageMs) ||
+    (createdAt + TIMESTAMP_STEP_MS > ctx.view.leaderSince && receivedAt - createdAt < YOUNG_MS);
 }
 
 /** Cleans up the connection Secrets and removes the finalizer. */

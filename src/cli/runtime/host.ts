@@ -118,7 +118,7 @@ function shardOf(
   };
 }
 
-/** Runs until the signal aborts. Rejects if the address is in use or leadership is lost. */
+/** Runs until the signal aborts. Rejects if the address is in use, leadership is lost or etcd is restored. */
 export async function hostOperator(options: HostOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log, signal, onListen, tracing } = environment;
   const { config, provider, identity, lease } = options;

@@ -64,8 +64,8 @@ export interface ClassRegistryOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  readonly reflector?: Pick<ReflectorOptions, "watchTimeoutSeconds" | "idleMarginMs"> | undefined;
-  /** Throws if this process is not the leader or is shutting down. */
+  readonly reflector: Pick<ReflectorOptions, "watchTimeoutSeconds" | "idleMarginMs" | "restores">;
+  /** Throws if this process must not write now, for example because it is not the leader. */
   readonly fence: () => void;
   /** Returns the resources that use the provider account. */
   readonly resourcesOf: (account: ProviderAccount) => Iterable<ExternalDatabase>;

@@ -46,7 +46,7 @@ export interface ClassRuntimeOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  readonly reflector?: Partial<ReflectorOptions<StoredSecret>> | undefined;
+  readonly reflector: Pick<ReflectorOptions, "watchTimeoutSeconds" | "idleMarginMs" | "restores">;
   /** Called when the class's resources need to be reconciled. */
   readonly onChange: () => void;
 }

@@ -15,8 +15,8 @@ import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import { KubeError, type Watched, type WatchEvent } from "../port.ts";
 import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchError } from "./options.ts";
-import { type ReflectorList, ReflectorScope } from "./scope.ts";
-import { StaleListCheck } from "./restore.ts";
+import { ClusterRestoredError } from "./restore.ts";
+import { ReflectorScope } from "./scope.ts";
 
 /**
  * A watch that ends within this time without delivering a new resourceVersion counts as failed. The loop then
@@ -31,8 +31,6 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   readonly #o: LoopOptions<T>;
   /** The resourceVersion from which the next watch resumes. `undefined` forces a list. */
   #resourceVersion: string | undefined;
-  /** The newest resourceVersion that a list or watch showed. */
-  #newest = "";
   #failures = 0;
   #healthySince: number | undefined;
   #bookmarksSeen = false;
@@ -42,7 +40,6 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   #reportedMissingCrd = false;
   #listedAt = Number.NEGATIVE_INFINITY;
   readonly #scope: ReflectorScope<T>;
-  readonly #staleCheck: StaleListCheck<T>;
   /** Ends the open watch, so that a list comes next. */
   #interrupt: (() => void) | undefined;
   /**
@@ -59,15 +56,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   constructor(options: LoopOptions<T>) {
     this.#o = options;
     this.lastContact = this.lastAttempt = options.clock.monotonic();
-    const { cluster, clock, log, times } = options;
     this.#scope = new ReflectorScope(options);
-    this.#staleCheck = new StaleListCheck({
-      cluster,
-      log,
-      now: () => clock.monotonic(),
-      refuseMs: times.staleListMs,
-      cached: () => this.#scope.cached(),
-    });
   }
 
   /** Closes the current watch and lists again. */
@@ -81,7 +70,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     return this.#listRequested || this.#listing;
   }
 
-  /** Runs until the signal aborts. */
+  /** Runs until the signal aborts or a restore of etcd is confirmed. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       this.lastAttempt = this.#o.clock.monotonic();
@@ -94,7 +83,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
         if (from === undefined) this.#resourceVersion = await this.#list(signal);
         else await this.#watch(from, signal);
       } catch (error) {
-        if (signal.aborted) return;
+        if (signal.aborted || error instanceof ClusterRestoredError) return;
         await this.#backOff(error, from === undefined, signal);
       }
     }
@@ -104,7 +93,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     const { cluster, clock, namespace, pageSize } = this.#o;
     this.#listRequested = false;
     this.#listing = true;
-    let list: ReflectorList<T> | undefined;
+    const list = this.#scope.beginList();
+    let count = 0;
     let resourceVersion = "";
     let continueToken: string | undefined;
     do {
@@ -116,20 +106,19 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
         signal,
       });
       signal.throwIfAborted();
-      if (list === undefined) {
-        const restored = await this.#staleCheck.check(page.resourceVersion, this.#newest, signal);
-        resourceVersion = page.resourceVersion;
-        list = this.#scope.begin(resourceVersion, restored);
+      if (continueToken === undefined) await list.check(resourceVersion = page.resourceVersion);
+      for (const object of page.items) {
+        signal.throwIfAborted();
+        await list.upsert(object);
       }
-      for (const object of page.items) list.upsert(object);
+      count += page.items.length;
       continueToken = page.continueToken;
       this.#contact();
     } while (continueToken);
-    const count = await list.end(signal);
+    signal.throwIfAborted();
+    list.end();
     this.#listing = false;
     this.#expiredLists = 0;
-    this.#staleCheck.reset();
-    this.#newest = resourceVersion;
     this.#listedAt = clock.monotonic();
     this.#ready();
     this.#o.onListed();
@@ -173,7 +162,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
         this.#emptyWatches = 0;
         this.#contact();
         this.#ready();
-        this.#event(next.value);
+        await this.#event(next.value);
       }
     } catch (error) {
       if (interrupted) return;
@@ -210,6 +199,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       MAX_TIMER_MS,
     );
     return new Promise((resolve, reject) => {
+      own.signal.throwIfAborted();
       const timer = clock.setTimeout(() => {
         own.abort(new SilentWatchError(`The watch received no data for ${limit} ms`));
       }, limit);
@@ -226,7 +216,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     });
   }
 
-  #event(event: WatchEvent<T>): void {
+  async #event(event: WatchEvent<T>): Promise<void> {
     if (event.type === "BOOKMARK") {
       this.#bookmarksSeen = true;
       this.#advance(event.resourceVersion);
@@ -240,14 +230,13 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
           isOlderVersion(resourceVersion, known.metadata.resourceVersion) ? known : event.object,
         );
       }
-    } else this.#scope.upsert(event.object);
+    } else await this.#scope.watched(event.object);
     this.#advance(resourceVersion);
   }
 
   #advance(resourceVersion: string): void {
     if (this.#resourceVersion !== undefined && isOlderVersion(resourceVersion, this.#resourceVersion)) return; // a replayed event
     this.#resourceVersion = resourceVersion;
-    if (!isOlderVersion(resourceVersion, this.#newest)) this.#newest = resourceVersion;
   }
 
   #relist(): void {

@@ -11,6 +11,7 @@ import type { Metrics } from "../../telemetry/metrics.ts";
 import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { KubeError, type KubeErrorKind, type Source, type Watched } from "../port.ts";
+import type { RestoreGuard } from "./restore.ts";
 import type { ReflectorStore } from "./store.ts";
 
 /** Timing settings of a reflector. */
@@ -27,11 +28,6 @@ export interface ReflectorTimes {
   readonly backoffCapMs: number;
   /** The backoff resets after this long without a failure. @default 120_000 */
   readonly healthyMs: number;
-  /**
-   * How long to reject lists that are older than the cache, if it is unclear whether the API server is
-   * lagging or etcd was restored. @default 60_000
-   */
-  readonly staleListMs: number;
   /** Interval between periodic relists. @default 1_800_000 */
   readonly relistMs: number;
 }
@@ -51,8 +47,8 @@ export interface LoopOptions<T extends Watched = ExternalDatabase> {
   readonly pageSize: number;
   readonly times: ReflectorTimes;
   readonly latest: ((uid: string) => T | undefined) | undefined;
-  readonly predatesFinalization: ((object: T) => boolean) | undefined;
-  onUpsert(object: T, lost?: string): void;
+  readonly restores: RestoreGuard;
+  onUpsert(object: T): void;
   onGone(object: T): void;
   onListed(): void;
   onReadiness(): void;

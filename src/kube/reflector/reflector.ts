@@ -1,9 +1,8 @@
 /**
  * Keeps a local cache in sync with the API server by listing and watching, and reports changes to a handler.
  *
- * Versions of an object are delivered in order, except after a cluster restore (see `restore.ts`). A relist
- * detects missed deletions. If a name is reused, the old object's deletion is reported first. Failures are
- * retried with backoff until the signal aborts.
+ * Versions of an object are delivered in order. A relist detects missed deletions. If a name is reused, the
+ * old object's deletion is reported first. Failures are retried with backoff until the signal aborts.
  *
  * @module
  */
@@ -16,15 +15,13 @@ import { messageOf } from "../../util/text.ts";
 import type { Source, Watched } from "../port.ts";
 import { ReflectorLoop } from "./loop.ts";
 import type { ReflectorTimes } from "./options.ts";
+import type { RestoreGuard } from "./restore.ts";
 import { ReflectorStore } from "./store.ts";
 
 /** Receives changes from a reflector. Errors that it throws are logged and ignored. */
 export interface ReflectorHandler<T = ExternalDatabase> {
-  /**
-   * Called when an object is added or updated. If an etcd restore rolled the object back, `lost` is the
-   * resourceVersion that the object had before the restore.
-   */
-  onUpsert(object: T, lost?: string): void;
+  /** Called when an object is added or updated. */
+  onUpsert(object: T): void;
   /** Called with the last known state of a deleted object. */
   onGone(lastKnown: T): void;
   /**
@@ -52,11 +49,8 @@ export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends 
    * because the handler receives the responses to its writes before the watch delivers them.
    */
   readonly latest?: (uid: string) => T | undefined;
-  /**
-   * Returns whether this copy of an object still has a finalizer that the handler has already removed. Such a
-   * copy is either stale or the result of an etcd restore, so the reflector rereads the object.
-   */
-  readonly predatesFinalization?: (object: T) => boolean;
+  /** Decides whether a response that contradicts the cache is stale, or etcd was restored. */
+  readonly restores: RestoreGuard;
   /** Objects per list page. @default 500 */
   readonly pageSize?: number;
 }
@@ -100,12 +94,11 @@ export class Reflector<T extends Watched = ExternalDatabase> {
           backoffBaseMs: options.backoffBaseMs ?? 800, // the backoff defaults match client-go
           backoffCapMs: options.backoffCapMs ?? 30_000,
           healthyMs: options.healthyMs ?? 120_000,
-          staleListMs: options.staleListMs ?? 60_000,
           relistMs: options.relistMs ?? 1_800_000,
         },
         latest: options.latest,
-        predatesFinalization: options.predatesFinalization,
-        onUpsert: (object, lost) => notify("a changed object", () => handler.onUpsert(object, lost)),
+        restores: options.restores,
+        onUpsert: (object) => notify("a changed object", () => handler.onUpsert(object)),
         onGone: (object) => notify("a deleted object", () => handler.onGone(object)),
         onListed: () => notify("a completed list", () => handler.onListed?.(namespace)),
         onReadiness: () => this.#readiness(notify),
@@ -113,12 +106,12 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     );
   }
 
-  /** Runs until `signal` aborts; then resolves. */
+  /** Runs until `signal` aborts or a restore of etcd is confirmed; then resolves. */
   async run(signal: AbortSignal): Promise<void> {
     await Promise.all(this.#loops.map((loop) => loop.run(signal)));
   }
 
-  /** Forces a new list. Call when another request suggests that the cluster was restored. */
+  /** Forces a new list. */
   relist(): void {
     for (const loop of this.#loops) loop.relist();
   }

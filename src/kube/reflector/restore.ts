@@ -1,49 +1,153 @@
 /**
  * Detects that etcd was restored from a backup, with or without etcd's `--bump-revision` option.
  *
- * When the API server returns an older copy of an object than the cached one, the server is usually just
- * lagging, and the copy must be ignored. The copy proves a restore only if the response cannot be lagging: it
- * comes from a quorum read (a GET of the latest state in etcd), or from a list whose resourceVersion is at
- * least that of the cached copy. Different content under the same resourceVersion also proves a restore.
+ * A copy of an object that is behind an earlier copy usually comes from a lagging API server. Only a quorum
+ * read (a GET of the latest state in etcd) can tell that from a restore. After a restore, nothing in this
+ * process's memory can be trusted, so the process must exit.
  *
  * @module
  */
-import { isOlderVersion } from "../../api/resource_version.ts";
-import type { ExternalDatabase } from "../../api/schema.ts";
-import { equal } from "../../util/equal.ts";
+import { FINALIZER } from "../../api/constants.ts";
+import { isOlder, isOlderVersion } from "../../api/resource_version.ts";
 import type { Logger } from "../../telemetry/log.ts";
+import { backoffMs } from "../../util/backoff.ts";
+import type { Clock } from "../../util/clock.ts";
+import { equal } from "../../util/equal.ts";
+import type { Random } from "../../util/random.ts";
+import { messageOf } from "../../util/text.ts";
+import { sleep } from "../../util/wait.ts";
 import { KubeError, type Source, type Watched } from "../port.ts";
 
-/** How a copy of an object from the API server compares with the cached copy. */
-export type Freshness =
-  /** At least as new as the cached copy. */
-  | "current"
-  /** The copy shows that the object was rolled back, so the cluster was restored from a backup. */
-  | "restored"
-  /** Older than the cached copy, but possibly only because the API server is lagging. */
-  | "unverified";
+/** A quorum read confirmed that etcd was restored from a backup. */
+export class ClusterRestoredError extends Error {
+  override readonly name = "ClusterRestoredError";
+}
 
-/**
- * Compares a received copy of an object with the cached one. `asOf` is a resourceVersion up to which the
- * response is known to be current, such as that of the list that contained the copy.
- */
-export function freshnessOf(copy: Watched, asOf: string, cached: Watched | undefined): Freshness {
-  if (cached === undefined) return "current";
-  const { resourceVersion } = copy.metadata;
-  const known = cached.metadata.resourceVersion;
-  if (resourceVersion === known) return sameContent(copy, cached) ? "current" : "restored";
-  if (!isOlderVersion(resourceVersion, known)) return "current";
-  return isOlderVersion(asOf, known) ? "unverified" : "restored";
+/** Options for a {@linkcode RestoreGuard}. */
+export interface RestoreGuardOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** Aborts the guard's reads at shutdown. */
+  readonly stopped: AbortSignal;
+}
+
+const RETRY = { baseMs: 1_000, capMs: 30_000 };
+
+/** Blocks writes from the first sign of a restore until quorum reads have ruled it out. */
+export class RestoreGuard {
+  readonly #confirmed = Promise.withResolvers<never>();
+  #suspicions = 0;
+
+  constructor(private readonly options: RestoreGuardOptions) {
+    this.confirmed.catch(() => {}); // avoids an unhandled rejection if a restore is confirmed during shutdown
+  }
+
+  /** Rejects with a {@linkcode ClusterRestoredError} when a restore is confirmed. Never resolves. */
+  get confirmed(): Promise<never> {
+    return this.#confirmed.promise;
+  }
+
+  /** Whether a restore is confirmed, or has not been ruled out yet. */
+  get suspected(): boolean {
+    return this.#suspicions > 0;
+  }
+
+  /** Throws while a restore is suspected. Call immediately before sending a write or a mutation. */
+  check(): void {
+    if (this.suspected) throw new Error("Request not sent: etcd may have been restored from a backup");
+  }
+
+  /**
+   * Checks copies that a later response contradicted, by rereading them until one is found. Returns whether
+   * one was, which shows that the response was stale.
+   * @throws {ClusterRestoredError} If the response was right.
+   */
+  verify<T extends Watched>(source: Source<T>, copies: readonly T[]): Promise<boolean> {
+    return this.#settle(async () => {
+      for (const known of copies) {
+        const current = await this.#retry((signal) => reread(source, known, signal));
+        if (current ? isRolledBack(current, known) : await this.#isLost(source, known)) this.#confirm(known);
+        if (current !== undefined) return true;
+      }
+      return false;
+    });
+  }
+
+  /**
+   * Returns whether a listed object exists, although it was last seen as deleted, at `deletedVersion`.
+   * @throws {ClusterRestoredError} If it exists in an earlier version.
+   */
+  verifyDeleted<T extends Watched>(source: Source<T>, listed: T, deletedVersion: string): Promise<boolean> {
+    return this.#settle(async () => {
+      const current = await this.#retry((signal) => reread(source, listed, signal));
+      if (current && isOlderVersion(current.metadata.resourceVersion, deletedVersion)) this.#confirm(listed);
+      return current !== undefined;
+    });
+  }
+
+  /**
+   * Returns whether a restore, rather than a deletion, removed an object: the finalizer protected it, and the
+   * cluster has still not reached the object's version.
+   */
+  async #isLost<T extends Watched>(source: Source<T>, known: T): Promise<boolean> {
+    const { namespace, resourceVersion, deletionTimestamp } = known.metadata;
+    if (!isHeld(known) || deletionTimestamp !== undefined) return false;
+    const list = await this.#retry((signal) => source.list({ namespace, limit: 1, signal }));
+    return isOlderVersion(list.resourceVersion, resourceVersion);
+  }
+
+  /** If `decide` rejects, because of a restore or a shutdown, writes stay blocked for good. */
+  async #settle(decide: () => Promise<boolean>): Promise<boolean> {
+    this.#suspicions++;
+    const result = await decide();
+    this.#suspicions--;
+    return result;
+  }
+
+  async #retry<R>(read: (signal: AbortSignal) => Promise<R>): Promise<R> {
+    const { clock, random, log, stopped } = this.options;
+    for (let failures = 0;; failures++) {
+      try {
+        return await read(stopped);
+      } catch (error) {
+        stopped.throwIfAborted();
+        log.log(
+          "warn",
+          "Failed to check whether etcd was restored; changing nothing until a retry succeeds",
+          {
+            code: "RestoreCheckFailed",
+            error: messageOf(error),
+          },
+        );
+        const retryAfterMs = error instanceof KubeError ? error.retryAfterMs ?? 0 : 0;
+        await sleep(clock, retryAfterMs + backoffMs(RETRY, failures, random), stopped);
+      }
+    }
+  }
+
+  #confirm({ metadata: { namespace, name, uid } }: Watched): never {
+    const error = new ClusterRestoredError(
+      "etcd was restored from a backup, so the operator exits and must start again. " +
+        "Rotate the passwords that changed after the backup.",
+    );
+    this.options.log.log("error", error.message, { code: "ClusterRestored", namespace, name, uid });
+    this.#confirmed.reject(error);
+    throw error;
+  }
 }
 
 /**
- * Returns whether an API response shows that the object was rolled back by an etcd restore. Pass only the
- * response to a quorum read or a write, and only if the request was sent after `cached` was received. Any
- * other response could be older than `cached` without a restore.
+ * Returns whether `copy` cannot have come after `known`, a copy of the same object: it is older, differs under
+ * the same resourceVersion, or undoes a change that Kubernetes never undoes.
  */
-export function provesRestore(response: Watched, cached: Watched): boolean {
-  return response.metadata.uid === cached.metadata.uid &&
-    freshnessOf(response, cached.metadata.resourceVersion, cached) === "restored";
+export function isRolledBack(copy: Watched, known: Watched): boolean {
+  if (isOlder(copy, known)) return true;
+  const [now, before] = [copy.metadata, known.metadata];
+  if (now.resourceVersion === before.resourceVersion) return !equal(contentOf(copy), contentOf(known));
+  if ((now.generation ?? 0) < (before.generation ?? 0)) return true;
+  return before.deletionTimestamp !== undefined &&
+    (now.deletionTimestamp === undefined || (isHeld(copy) && !isHeld(known)));
 }
 
 /** Rereads an object with a quorum read. Returns `undefined` if it was deleted or replaced. */
@@ -62,77 +166,12 @@ export async function reread<T extends Watched>(
   }
 }
 
-/** Maximum number of objects to reread when checking an outdated list. */
-const MAX_READS = 3;
-
-/** Determines whether an outdated list comes from a lagging server or a restored cluster. */
-export class StaleListCheck<T extends Watched = ExternalDatabase> {
-  #staleSince: number | undefined;
-
-  constructor(
-    private readonly options: {
-      readonly cluster: Source<T>;
-      readonly log: Logger;
-      readonly now: () => number;
-      /**
-       * How long to keep rejecting outdated lists while it is unclear whether the API server is lagging or
-       * etcd was restored, in milliseconds.
-       */
-      readonly refuseMs: number;
-      /** Returns the cached objects in the list's scope. */
-      readonly cached: () => Iterable<T>;
-    },
-  ) {}
-
-  /** Resets the `refuseMs` timer. Call it after a list is accepted. */
-  reset(): void {
-    this.#staleSince = undefined;
-  }
-
-  /**
-   * Checks a list's resourceVersion, `listed`, against the newest one seen so far, `seen`. Returns true if
-   * the list is older and rereading a cached object proves that etcd was restored.
-   * @throws {KubeError} If the list is older because the API server is lagging. If the cause is unclear,
-   * throws until `refuseMs` has passed, and then returns false.
-   */
-  async check(listed: string, seen: string, signal: AbortSignal): Promise<boolean> {
-    if (!isOlderVersion(listed, seen)) return false;
-    const { now, refuseMs, log } = this.options;
-    const proof = await this.#probe(listed, signal);
-    if (proof === undefined) this.#staleSince ??= now();
-    else this.#staleSince = undefined;
-    if (proof === "restored" || (this.#staleSince !== undefined && now() - this.#staleSince >= refuseMs)) {
-      log.log("warn", "The cluster's resourceVersion decreased; it may have been restored from a backup", {
-        code: "ClusterRestored",
-        seen,
-        listed,
-      });
-      return proof === "restored";
-    }
-    throw new KubeError(
-      "unavailable",
-      `The API server returned a stale list: resourceVersion ${listed} is older than ${seen}`,
-    );
-  }
-
-  async #probe(listed: string, signal: AbortSignal): Promise<"restored" | "stale" | undefined> {
-    let reads = 0;
-    for (const cached of this.options.cached()) {
-      if (!isOlderVersion(listed, cached.metadata.resourceVersion)) continue;
-      const found = await reread(this.options.cluster, cached, signal);
-      if (found !== undefined) return provesRestore(found, cached) ? "restored" : "stale";
-      if (++reads >= MAX_READS) break;
-    }
-    return undefined;
-  }
+function isHeld({ metadata }: Watched): boolean {
+  return metadata.finalizers?.includes(FINALIZER) === true;
 }
 
-/** Returns whether two copies of an object are equal in the fields that the operator uses. */
-function sameContent(a: Watched, b: Watched): boolean {
-  return a === b || equal(comparedFields(a), comparedFields(b));
-}
-
-function comparedFields({ metadata, spec, status }: Watched): readonly unknown[] {
+/** Returns the fields of an object that the operator uses. */
+function contentOf({ metadata, spec, status }: Watched): readonly unknown[] {
   const { generation, deletionTimestamp, finalizers, annotations } = metadata;
   return [generation, deletionTimestamp, finalizers, annotations, spec, status];
 }

@@ -1,14 +1,14 @@
 /**
- * Applies lists and watch events to a reflector's cache. If a list is older than a cached object, a quorum
- * read decides which is correct.
+ * Applies lists and watch events to a reflector's cache. Whatever would take an object back in time is first
+ * checked with a quorum read (see `restore.ts`), and never applied.
  *
  * @module
  */
-import { isOlderVersion, newerOf } from "../../api/resource_version.ts";
+import { isOlder, isOlderVersion, newerOf } from "../../api/resource_version.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import type { Watched } from "../port.ts";
+import { KubeError, type Watched } from "../port.ts";
 import type { LoopOptions } from "./options.ts";
-import { freshnessOf, provesRestore, reread } from "./restore.ts";
+import { isRolledBack } from "./restore.ts";
 
 /** The cached objects of one namespace or of the whole cluster. */
 export class ReflectorScope<T extends Watched = ExternalDatabase> {
@@ -18,21 +18,65 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
     this.#o = options;
   }
 
-  /** Yields the latest copy of each object, from the cache or the handler. */
-  *cached(): Iterable<T> {
-    const { store, namespace } = this.#o;
+  /** Applies an added or modified object from the watch. */
+  async watched(object: T): Promise<void> {
+    const { cluster, restores, store } = this.#o;
+    const { uid } = object.metadata;
+    const known = this.#latest(uid);
+    // A watch normally lags behind the handler's writes, so only a newer copy can be a sign of a restore.
+    if (known && isOlder(known, object) && isRolledBack(object, known)) {
+      await restores.verify(cluster, [known]);
+    } else if (store.deletedAfter(object) === undefined) this.#upsert(object);
+  }
+
+  /** Removes a deleted object and notifies the handler. */
+  gone(last: T): void {
+    if (this.#o.store.delete(last)) this.#o.onGone(last);
+  }
+
+  /** Call before requesting a list, which must then be at least as new as everything that is known now. */
+  beginList(): ReflectorList<T> {
+    const { cluster, restores, store, namespace, latest, onUpsert } = this.#o;
+    const unlisted = new Map<string, T>();
     for (const { metadata } of store.objects()) {
       if (namespace !== undefined && metadata.namespace !== namespace) continue;
-      const cached = this.#latest(metadata.uid);
-      if (cached !== undefined) yield cached;
+      unlisted.set(metadata.uid, this.#latest(metadata.uid)!);
     }
+    const waiting: T[] = [];
+    return {
+      check: async (listed) => {
+        const newer = [...unlisted.values()].filter((o) =>
+          isOlderVersion(listed, o.metadata.resourceVersion)
+        );
+        if (newer.length > 0 && await restores.verify(cluster, newer)) throw staleList(newer[0]!);
+      },
+      upsert: async (object) => {
+        const { uid } = object.metadata;
+        const known = unlisted.get(uid);
+        unlisted.delete(uid);
+        if (known !== undefined && isRolledBack(object, known)) {
+          await restores.verify(cluster, [known]);
+          throw staleList(known);
+        }
+        const deleted = store.deletedAfter(object);
+        if (deleted !== undefined && !await restores.verifyDeleted(cluster, object, deleted)) return;
+        if (!this.#upsert(object)) waiting.push(object);
+        // The object exists, but the handler no longer has a copy of it. Deliver it again.
+        else if (known !== undefined && latest !== undefined && latest(uid) === undefined) onUpsert(object);
+      },
+      end: () => {
+        for (const known of unlisted.values()) this.gone(known);
+        // Retry the objects whose name belonged to another cached object, which may have been removed above.
+        for (const object of waiting) this.#upsert(object);
+      },
+    };
   }
 
   /**
    * Caches an object and notifies the handler. Does nothing and returns false if the cache has a newer object
    * with the same UID or name.
    */
-  upsert(object: T): boolean {
+  #upsert(object: T): boolean {
     const change = this.#o.store.put(object);
     if (change.kind !== "upsert") return change.kind === "same";
     if (change.replaced) this.#o.onGone(change.replaced); // the name was reused
@@ -40,95 +84,24 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
     return true;
   }
 
-  /** Removes a deleted object and notifies the handler. */
-  gone(last: T): void {
-    if (this.#o.store.remove(last.metadata.uid)) this.#o.onGone(last);
-  }
-
-  /**
-   * Starts processing a list at resourceVersion `listed`. If `restored` is true, the list overrides newer
-   * cached objects.
-   */
-  begin(listed: string, restored: boolean): ReflectorList<T> {
-    const seen = new Set<string>();
-    const waiting: T[] = [];
-    const unverified: T[] = [];
-    const isForgotten = (uid: string) => this.#o.latest !== undefined && this.#o.latest(uid) === undefined;
-    return {
-      upsert: (object) => {
-        const { uid } = object.metadata;
-        seen.add(uid);
-        const cached = this.#latest(uid);
-        const freshness = freshnessOf(object, listed, cached);
-        if (cached === undefined || freshness === "current") {
-          if (!this.upsert(object)) waiting.push(object);
-          // The object exists, but the handler no longer has a copy of it. Deliver it again.
-          else if (cached !== undefined && isForgotten(uid)) this.#o.onUpsert(object);
-          // The listed object has a finalizer that the operator already removed. Either the list is stale or
-          // an etcd restore undid the removal.
-          else if (cached !== undefined && this.#o.predatesFinalization?.(object)) unverified.push(cached);
-        } else if (restored || freshness === "restored") this.#restore(object, cached);
-        else unverified.push(cached);
-      },
-      end: async (signal) => {
-        for (const cached of [...this.cached()]) {
-          if (seen.has(cached.metadata.uid)) continue;
-          // A cached object that is newer than the list may have been created after it. Reread it before
-          // treating it as deleted.
-          if (!restored && isOlderVersion(listed, cached.metadata.resourceVersion)) unverified.push(cached);
-          else this.gone(cached);
-        }
-        for (const cached of unverified) await this.#verify(cached, signal);
-        // Retry the objects whose name belonged to another cached object, which may have been removed above.
-        for (const object of waiting) this.upsert(object);
-        return seen.size;
-      },
-    };
-  }
-
-  /** Rereads an object with a quorum read, to decide whether the list or the cache is correct about it. */
-  async #verify(cached: T, signal: AbortSignal): Promise<void> {
-    const wasFinalized = this.#o.predatesFinalization?.(cached) === true;
-    const object = await reread(this.#o.cluster, cached, signal);
-    signal.throwIfAborted();
-    if (object === undefined) this.gone(cached);
-    // Only an etcd restore can put a finalizer back on an object that is being deleted.
-    else if (provesRestore(object, cached) || (wasFinalized && this.#o.predatesFinalization?.(object))) {
-      this.#restore(object, cached);
-    } else this.upsert(object);
-  }
-
-  /** Replaces a cached object with the version that an etcd restore rolled it back to. */
-  #restore(object: T, lost: T): void {
-    const { log, store, onGone, onUpsert } = this.#o;
-    log.log(
-      "warn",
-      "A resource reverted to an earlier version; the cluster may have been restored from a backup",
-      {
-        code: "ResourceRestored",
-        namespace: object.metadata.namespace,
-        name: object.metadata.name,
-        uid: object.metadata.uid,
-        from: lost.metadata.resourceVersion,
-        to: object.metadata.resourceVersion,
-      },
-    );
-    const change = store.put(object, true);
-    if (change.kind === "upsert" && change.replaced) onGone(change.replaced);
-    onUpsert(object, lost.metadata.resourceVersion);
-  }
-
+  /** Prefers the handler's copy, because removing the last finalizer does not change the resourceVersion. */
   #latest(uid: string): T | undefined {
-    return newerOf(this.#o.store.get(uid), this.#o.latest?.(uid));
+    return newerOf(this.#o.latest?.(uid), this.#o.store.get(uid));
   }
 }
 
-/** A paginated list in progress. */
+/** A paginated list in progress. Its methods reject if the list is stale or etcd was restored. */
 export interface ReflectorList<T = ExternalDatabase> {
-  upsert(object: T): void;
-  /**
-   * Call after the last page. Reports deleted objects, and rereads those for which the list may be outdated.
-   * Returns the number of listed objects.
-   */
-  end(signal: AbortSignal): Promise<number>;
+  /** Call with the resourceVersion of the first page. */
+  check(listed: string): Promise<void>;
+  upsert(object: T): Promise<void>;
+  /** Call after the last page. Reports deleted objects. */
+  end(): void;
+}
+
+function staleList({ metadata: { name, resourceVersion } }: Watched): KubeError {
+  return new KubeError(
+    "unavailable",
+    `The API server returned a stale list, which predates resourceVersion ${resourceVersion} of ${name}`,
+  );
 }

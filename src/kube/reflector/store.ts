@@ -12,10 +12,15 @@ export type Change<T = ExternalDatabase> =
   | { readonly kind: "stale" | "same" }
   | { readonly kind: "upsert"; readonly replaced?: T };
 
+/** Maximum number of deletions to remember. */
+const MAX_DELETED = 10_000;
+
 /** Objects by UID, with an index by name. */
 export class ReflectorStore<T extends Watched = ExternalDatabase> {
   readonly #objects = new Map<string, T>();
   readonly #uids = new Map<string, string>();
+  /** The last resourceVersion of each deleted object by UID, oldest deletion first. */
+  readonly #deleted = new Map<string, string>();
 
   get(uid: string): T | undefined {
     return this.#objects.get(uid);
@@ -39,23 +44,38 @@ export class ReflectorStore<T extends Watched = ExternalDatabase> {
   }
 
   /**
-   * Stores an object. Unless `force` is set, stores nothing and returns `same` if this version is already
-   * cached, or `stale` if a newer object with the same UID or name is. In the result, `replaced` is an
-   * evicted object that had the same name but a different UID.
+   * Stores an object. Stores nothing and returns `same` if this version is already cached, or `stale` if a
+   * newer object with the same UID or name is. In the result, `replaced` is an evicted object that had the
+   * same name but a different UID.
    */
-  put(object: T, force = false): Change<T> {
+  put(object: T): Change<T> {
     const { uid, resourceVersion } = object.metadata;
     const known = this.#objects.get(uid);
-    if (!force && known?.metadata.resourceVersion === resourceVersion) return { kind: "same" };
+    if (known?.metadata.resourceVersion === resourceVersion) return { kind: "same" };
     const holder = known ?? this.find(object.metadata);
-    if (holder && !force && isOlderVersion(resourceVersion, holder.metadata.resourceVersion)) {
+    if (holder && isOlderVersion(resourceVersion, holder.metadata.resourceVersion)) {
       return { kind: "stale" };
     }
     const replaced = known ? undefined : holder;
-    if (replaced) this.#objects.delete(replaced.metadata.uid);
+    if (replaced) this.delete(replaced);
+    this.#deleted.delete(uid);
     this.#objects.set(uid, object);
     this.#uids.set(keyText(object.metadata), uid);
     return replaced ? { kind: "upsert", replaced } : { kind: "upsert" };
+  }
+
+  /** Removes an object and remembers its deletion. Returns whether it was cached. */
+  delete({ metadata: { uid, resourceVersion } }: T): boolean {
+    if (!this.remove(uid)) return false;
+    this.#deleted.set(uid, resourceVersion);
+    if (this.#deleted.size > MAX_DELETED) this.#deleted.delete(this.#deleted.keys().next().value!);
+    return true;
+  }
+
+  /** If the object of this copy was deleted later, returns its last resourceVersion. */
+  deletedAfter({ metadata: { uid, resourceVersion } }: T): string | undefined {
+    const last = this.#deleted.get(uid);
+    return last !== undefined && !isOlderVersion(last, resourceVersion) ? last : undefined;
   }
 
   /** Removes an object and returns it, if it was cached. */

@@ -107,8 +107,8 @@ export class OperationLog {
   }
 
   /**
-   * Forgets the requests to delete or retain the database, for example after a cluster restore undid the
-   * resource's deletion. If the database disappears later, that counts as an unexpected loss.
+   * Forgets the requests to remove the database, because it is kept after all. If the database disappears
+   * later, that counts as an unexpected loss.
    */
   revokeCleanup(): void {
     this.#entries = this.#entries.filter((e) =>

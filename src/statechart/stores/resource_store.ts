@@ -10,7 +10,7 @@ import { hasFinalizer, isNew, isTerminating } from "../model/resource.ts";
 import { inheritValidation } from "../model/spec.ts";
 
 /** An unexpected event that makes the actor's state unreliable, so that the actor must restart. */
-export type Discontinuity = "crashed" | "restored" | "reappeared" | "idChanged" | "finalizerStripped";
+export type Discontinuity = "crashed" | "reappeared" | "idChanged" | "finalizerStripped";
 
 /**
  * Where a copy of the resource came from. A watch can lag; a read or write returns the API server's current
@@ -30,10 +30,6 @@ export class ResourceStore {
   /** Why the actor must restart, if it must. No mutation is sent until it has restarted. */
   discontinuity: Discontinuity | undefined;
   /**
-   * Number of cluster restores detected. Responses to requests sent before the latest restore are discarded.
-   */
-  restores = 0;
-  /**
    * Whether only this process has ever reconciled the resource, so no other process can have sent requests
    * for it.
    */
@@ -49,7 +45,7 @@ export class ResourceStore {
    * ID of the database that an earlier operator process was about to delete, from
    * `status.internal.deletingProviderId`.
    */
-  inheritedIntent: string | undefined;
+  readonly inheritedIntent: string | undefined;
   /** Whether the resource is being deleted because its CRD is. */
   crdTerminating = false;
   /** The UID of the resource's namespace. It is read only to decide whether a locked database is recovered. */
@@ -74,7 +70,7 @@ export class ResourceStore {
     const { resourceVersion } = object.metadata;
     if (source !== "watch") this.confirmed = true;
     if (object.status?.providerId !== undefined) this.idPublished = true;
-    // A stale list can make a resource look deleted, so let a later watch event bring it back. Do not do so
+    // A faulty list can make a resource look deleted, so let a later watch event bring it back. Do not do so
     // if a direct read or write showed that the resource is gone.
     if (this.removed === "watch" && source === "watch") this.reappear();
     // This process made the write that `foreignWrite` attributed to another process. The watch event simply
@@ -85,9 +81,6 @@ export class ResourceStore {
     }
     if (isOlder(object, before)) return false;
 
-    // Kubernetes never undoes a deletion or lowers a generation, so either proves a restore from a backup.
-    const undeleted = isTerminating(before) && !isTerminating(object);
-    if (undeleted || object.metadata.generation < before.metadata.generation) this.restore(object);
     inheritValidation(before, object);
     this.object = object;
     this.discontinuity ??= this.#discontinuitySince(before);
@@ -108,17 +101,6 @@ export class ResourceStore {
   reappear(): void {
     this.removed = undefined;
     this.discontinuity ??= "reappeared";
-  }
-
-  /** Replaces the resource with its copy from a restored cluster, even though that copy is older. */
-  restore(object: ExternalDatabase): void {
-    this.object = object;
-    this.restores++;
-    this.discontinuity = "restored";
-    this.removed = this.lastWrite = undefined;
-    this.inheritedIntent = object.status?.internal?.deletingProviderId;
-    this.confirmed = false;
-    this.writtenAt = -Infinity;
   }
 
   /** The status as it would be if the CRD had pruned no field from the last write. */

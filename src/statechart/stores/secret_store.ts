@@ -10,8 +10,6 @@ import type { Backoff } from "./backoff.ts";
 /** A change that the Secret informer reports. */
 export interface SecretEvent {
   readonly secret?: ObservedSecret;
-  /** The cluster was restored, so `secret` applies even if it is older than the stored copy. */
-  readonly restored?: boolean;
   /** The UID of a Secret that was deleted. */
   readonly gone?: string;
 }
@@ -41,7 +39,7 @@ export class SecretCache {
 
   /** Applies a watch event. `isWanted` returns whether a Secret is the one to track. */
   watched(
-    { secret, restored, gone }: SecretEvent,
+    { secret, gone }: SecretEvent,
     isWanted: (secret: OwnSecret) => boolean,
     now: number,
   ): void {
@@ -53,7 +51,7 @@ export class SecretCache {
     if (secret?.kind !== "ours" || known?.kind === "unasked") return;
     const applies = known?.kind === "ours"
       ? known.name === secret.name &&
-        (restored || !isOlderVersion(secret.resourceVersion, known.resourceVersion))
+        !isOlderVersion(secret.resourceVersion, known.resourceVersion)
       : isWanted(secret);
     if (!applies) return;
     const reassigned = known?.kind === "ours" &&
@@ -88,12 +86,11 @@ export class SecretStore {
   revoked: readonly string[] = [];
   /** When the Secret machine last ran an operation for this user, in monotonic milliseconds. */
   servedAt = -Infinity;
+  /** Whether the password must be set again, because the server rejected it. */
+  suspect = false;
 
-  /**
-   * Each user has its own `backoff`, so that its failures never delay another. `suspect` means that the
-   * password must be set again, because the Secret may come from a backup or the server rejected the password.
-   */
-  constructor(readonly user: string | undefined, readonly backoff: Backoff, public suspect = false) {}
+  /** Each user has its own `backoff`, so that its failures never delay another. */
+  constructor(readonly user: string | undefined, readonly backoff: Backoff) {}
 
   /** Records that the provider accepted a password. */
   accept(password: AcceptedPassword): void {

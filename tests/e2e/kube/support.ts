@@ -1,6 +1,8 @@
 /** Helpers for testing the Kubernetes client on a real API server. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { systemClock } from "../../../src/util/clock.ts";
+import { RestoreGuard } from "../../../src/kube/reflector/restore.ts";
+import type { Logger } from "../../../src/telemetry/log.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
@@ -31,11 +33,13 @@ export async function assertFails(request: Promise<unknown>, kind: KubeError["ki
 export function watchAll(cluster: Cluster, options: Partial<ReflectorOptions> = {}) {
   const changes: string[] = [], latest = new Map<string, ExternalDatabase>(), logCodes: string[] = [];
   let synced = 0, restarts = 0;
+  const stopping = new AbortController();
+  const log: Logger = { log: (_level, _message, fields) => logCodes.push(String(fields?.code)) };
+  const deps = { clock: systemClock, random: systemRandom, log };
   const reflector = new Reflector({
+    ...deps,
     cluster,
-    clock: systemClock,
-    random: systemRandom,
-    log: { log: (_level, _message, fields) => logCodes.push(String(fields?.code)) },
+    restores: new RestoreGuard({ ...deps, stopped: stopping.signal }),
     metrics: { ...noMetrics, watchRestart: () => restarts++ },
     handler: {
       onUpsert(object) {
@@ -47,7 +51,6 @@ export function watchAll(cluster: Cluster, options: Partial<ReflectorOptions> = 
     },
     ...options,
   });
-  const stopping = new AbortController();
   const running = reflector.run(stopping.signal);
   return {
     reflector,

@@ -286,50 +286,6 @@ Deno.test("failed provisioning does not loop if the API server prunes status.int
     assert(seen.requests < 120, `${seen.requests} requests`);
   }));
 
-for (const kind of ["network", "notFound"] as const) {
-  Deno.test(`a ${kind} error from before a cluster restore does not stop reconciliation`, () =>
-    inWorld({}, async (world) => {
-      let hold: (() => void) | undefined;
-      let armed = false;
-      const cluster = new Proxy(world.cluster, {
-        get: (t, property) => {
-          const value = Reflect.get(t, property);
-          if (typeof value !== "function") return value;
-          if (property === "patchStatus" && armed) {
-            return async () => {
-              armed = false;
-              await new Promise<void>((resolve) => hold = resolve);
-              throw new KubeError(kind, "response from before the restore", { status: 404 });
-            };
-          }
-          return value.bind(t);
-        },
-      });
-      const { operator } = world.start({ cluster });
-      const { supervisor } = operator;
-      await provision(world);
-      await world.run(5_000);
-      const now = world.get("orders")!;
-      const uid = now.metadata.uid;
-      // Deliver an edit that triggers a status write. The write hangs until `hold` is called.
-      armed = true;
-      supervisor.onUpsert({
-        ...now,
-        spec: { ...now.spec, paused: true },
-        metadata: { ...now.metadata, generation: 2, resourceVersion: "900" },
-      });
-      await world.waitFor(() => hold !== undefined, 10_000);
-      // Imitate a cluster restore that undoes the edit while the status write is in flight.
-      supervisor.onUpsert(now, "900");
-      await world.run(1_000);
-      hold!();
-      await world.run(20 * 60_000);
-      const after20 = supervisor.has(uid);
-      await world.run(20 * 60_000);
-      assertEquals([after20, supervisor.has(uid)], [true, true], "the resource must still have a runner");
-    }));
-}
-
 const FOREIGN = { "no tags": {}, "another UID": { [TAG.uid]: "00000000-0000-4000-8000-00000000beef" } };
 
 /** Provisions `orders`, then edits its status to point at a database that it does not own. */
@@ -593,7 +549,7 @@ Deno.test("wiping the status during deletion does not remove the finalizer early
 
 Deno.test("a restore that undoes a deletion keeps the database, even if no older version is ever seen", () =>
   inWorld({}, async (world) => {
-    world.start();
+    const first = world.start();
     await provision(world, "orders", { deletionProtection: true });
     const { id } = databaseOf(world, "orders");
     const backupAt = world.clock.monotonic();
@@ -605,6 +561,8 @@ Deno.test("a restore that undoes a deletion keeps the database, even if no older
     world.cluster.restore(backupAt, 1_000_000);
     world.cluster.edit("default", "orders", { deletionProtection: false });
     world.cluster.breakWatches();
+    await world.until("the exit", () => first.dead);
+    world.start();
     await world.run(POLL_INTERVAL);
     assertEquals(world.cloud.databases().map((d) => d.id), [id]);
     await world.available("orders");

@@ -8,7 +8,6 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { createOperator, Operator } from "../../../src/controller/manager.ts";
-import { KubeError } from "../../../src/kube/port.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
@@ -355,7 +354,11 @@ each(
       const id = sim.id("b");
       restore(sim, sim.time - at, bump);
       const orphans = () => operatorOf(sim).orphans.orphans.map((d) => d.id);
-      await sim.until("reported", () => orphans().includes(id), 12 * MINUTE);
+      await sim.until(
+        "reported",
+        () => sim.world.working !== undefined && orphans().includes(id),
+        12 * MINUTE,
+      );
       assertEquals(sim.cloud.get(id)?.tags[TAG.uid] !== undefined, true);
       assertEquals(sim.effects("delete").length, 0);
     }),
@@ -380,10 +383,9 @@ each(
       await sim.until(
         "received",
         () => {
-          const { supervisor } = operatorOf(sim);
-          return [...supervisor.runners].every((k) =>
-            k.object.metadata.deletionTimestamp === undefined && !k.object.spec.paused
-          );
+          const runners = [...sim.world.working?.operator.supervisor.runners ?? []];
+          return runners.length > 0 &&
+            runners.every((k) => k.object.metadata.deletionTimestamp === undefined && !k.object.spec.paused);
         },
         12 * MINUTE,
       );
@@ -394,46 +396,32 @@ each(
     }),
 );
 
-const IDLE_TIMES: Readonly<Record<string, number>> = { "awake": MINUTE, "hibernating": 25 * MINUTE };
+Deno.test("A restore that makes a young resource look new again creates no second database", () =>
+  runScenario({ plan: { cloud: { clientTokens: false } } }, async (sim) => {
+    sim.create("a", { ifExists: "Create" });
+    const at = sim.time;
+    await sim.available("a");
+    const id = sim.id("a");
+    await sim.advance(10 * SECOND);
+    restore(sim, sim.time - at, 1_000_000);
+    assertEquals(sim.get("a").metadata.finalizers ?? [], []);
+    await sim.available("a");
+    assertEquals([sim.id("a"), sim.effects("create").length], [id, 1]);
+  }));
 
-each(
-  IDLE_TIMES,
-  (label) => `A restore that undoes a rotation sets the password again (actor ${label})`,
-  (asleepMs) =>
-    runScenario({ minutes: 60 }, async (sim) => {
-      sim.create("a", { connectionSecretRef: {} });
-      await sim.available("a");
-      await sim.advance(10 * SECOND);
-      const at = sim.time;
-      await sim.advance(SECOND);
-      sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "1" });
-      await sim.until("rotated", () => sim.get("a").status?.binding?.rotation === "1");
-      await sim.advance(asleepMs);
-      const runner = [...operatorOf(sim).supervisor.runners][0];
-      assertEquals(runner?.hibernating, asleepMs > MINUTE);
-      // Fail provider calls for now, so that the operator cannot set a password before it has received both
-      // the restored resource and the restored Secret.
-      const answer = { status: 503, code: "Unavailable", message: "later" };
-      const end = sim.cloud.faults.add({
-        verbs: ["get", "modify"],
-        fault: { response: answer, effect: "none" },
-      });
-      restore(sim, sim.time - at, 1_000_000);
-      const { secrets } = sim.world.kube;
-      const all = secrets.all.bind(secrets);
-      secrets.all = () => {
-        throw new KubeError("unavailable", "service unavailable", { status: 503 });
-      };
-      assertEquals(sim.get("a").status?.binding?.rotation, undefined);
-      await sim.advance(3 * SECOND);
-      secrets.all = all;
-      await sim.advance(MINUTE);
-      end();
-      const login = () => {
-        const data = sim.world.kube.secrets.find({ namespace: "default", name: "a-connection" })?.data;
-        return sim.cloud.loginWorks(sim.id("a"), atob(data?.["password"] ?? ""));
-      };
-      assertEquals(login(), false);
-      await sim.until("the password works", login, 31 * MINUTE);
-    }),
-);
+Deno.test("After a restore, the leader exits without a clean handover and the standby takes over", () =>
+  runScenario({ plan: { replicas: 2 } }, async (sim) => {
+    sim.create("a");
+    await sim.available("a");
+    await sim.advance(MINUTE);
+    sim.edit("a", { paused: true });
+    await sim.reports("a", "False/Paused");
+    const leader = sim.world.working!;
+    const standby = sim.world.processes.find((process) => process !== leader);
+    restore(sim, 30 * SECOND, 1_000_000);
+    await sim.until("the exit", () => !leader.alive, MINUTE, 1);
+    assertEquals([sim.world.logged("ClusterRestored").length, leader.leaseIsClean], [1, false]);
+    await sim.until("a new leader", () => sim.world.working !== undefined);
+    assertEquals([standby?.alive, operatorOf(sim).view(sim.get("a")).cleanHandover], [true, false]);
+    await sim.available("a");
+  }));

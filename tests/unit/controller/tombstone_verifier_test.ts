@@ -30,15 +30,15 @@ async function verifyDuringOutage() {
   return { clock, cluster, uid: object.metadata.uid, found, stop, done };
 }
 
-for (const fate of ["restored", "deleted", "replaced"]) {
+for (const fate of ["present", "deleted", "replaced"]) {
   Deno.test(`after an outage, a resource is reported once, and only if it still exists (${fate})`, async () => {
     const { clock, cluster, uid, found, done } = await verifyDuringOutage();
-    if (fate !== "restored") cluster.vanish("default", "orders");
+    if (fate !== "present") cluster.vanish("default", "orders");
     if (fate === "replaced") cluster.create("default", "orders");
     cluster.fault = () => {};
     await clock.advance(300_000);
     await done;
-    assertEquals(found, fate === "restored" ? [uid] : []);
+    assertEquals(found, fate === "present" ? [uid] : []);
   });
 }
 

@@ -536,3 +536,16 @@ Deno.test("a standby that saw a later leader ignores a clean release that a rest
   assertEquals([second.elector.leading, second.elector.cleanHandover], [true, false]);
   await second.stop();
 });
+
+Deno.test("a leader that exits replaces a clean release that a restore brought back", async () => {
+  const { store, clock } = await released();
+  const backup = store.record;
+  const leader = start("leader", store.port(), clock);
+  await settle();
+  store.record = backup;
+  await leader.elector.release(new AbortController().signal);
+  const next = start("next", store.port(), clock);
+  await settle();
+  assertEquals([next.elector.leading, next.elector.cleanHandover], [true, false]);
+  await next.stop();
+});

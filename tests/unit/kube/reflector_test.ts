@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { CRD_NAME } from "../../../src/api/constants.ts";
+import { CRD_NAME, FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { Reflector, type ReflectorOptions } from "../../../src/kube/reflector/reflector.ts";
-import { freshnessOf, provesRestore } from "../../../src/kube/reflector/restore.ts";
+import { isRolledBack, RestoreGuard } from "../../../src/kube/reflector/restore.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { recordingLogger, resource, ScriptedClient, stall, status, type WatchStream } from "./support.ts";
 
@@ -13,11 +13,21 @@ function page(version: number, items: ExternalDatabase[] = [], next?: string): R
   return Response.json({ metadata: { resourceVersion: String(version), continue: next }, items });
 }
 
+function withMetadata(object: ExternalDatabase, change: Partial<ExternalDatabase["metadata"]>) {
+  return { ...object, metadata: { ...object.metadata, ...change } };
+}
+
 class Fixture extends ScriptedClient {
   /** Upserts as `+name@version` and deletions as `-uid@version`. */
   readonly events: string[] = [];
   readonly log = recordingLogger();
   readonly #abort = new AbortController();
+  readonly restores = new RestoreGuard({
+    clock: this.clock,
+    random: seededRandom(8),
+    log: this.log,
+    stopped: this.#abort.signal,
+  });
   #running: Promise<void> | undefined;
   syncs = 0;
 
@@ -42,16 +52,16 @@ class Fixture extends ScriptedClient {
   }
 
   async start(options: Partial<ReflectorOptions> = {}): Promise<Reflector> {
-    const { cluster, clock, log, metrics, events } = this;
+    const { cluster, clock, log, metrics, events, restores } = this;
     const reflector = new Reflector({
       cluster,
       clock,
       log,
       metrics,
+      restores,
       random: seededRandom(7),
       handler: {
-        onUpsert: ({ metadata }, lost) =>
-          events.push(`+${metadata.name}@${metadata.resourceVersion}${lost ? ` lost ${lost}` : ""}`),
+        onUpsert: ({ metadata }) => events.push(`+${metadata.name}@${metadata.resourceVersion}`),
         onGone: ({ metadata }) => events.push(`-${metadata.uid}@${metadata.resourceVersion}`),
         onSynced: () => this.syncs++,
       },
@@ -367,57 +377,63 @@ test("stale watch events and stale lists are never delivered", async (f) => {
   assertEquals([f.events, f.watchVersions], [["+a@102"], ["102", "102", "102"]]);
 });
 
-for (const [name, version] of [["with", 1_000], ["without", 2]] as const) {
-  test(`the first list detects a restore ${name} a revision bump`, async (f) => {
-    f.serve(4, resource("a", 3), resource("same", 2), resource("b", 4));
-    const reflector = await f.start();
-    f.serve(version, resource("a", 1), resource("same", 2));
-    assertEquals(await f.expire(), ["+a@1 lost 3", "-uid-b@4"]);
-    assertEquals([reflector.get("uid-a"), f.watchVersions[1]], [resource("a", 1), String(version)]);
-    f.stream.send("MODIFIED", resource("a", version + 1));
-    await f.clock.advance(0);
-    assertEquals(f.events.at(-1), `+a@${version + 1}`);
-  });
+const A = resource("a", 3), B = withMetadata(resource("b", 4), { finalizers: [FINALIZER] });
+
+/** Lists that contradict a cache of A and B, from which the watch has deleted `c`. */
+const CONTRADICTIONS: Readonly<Record<string, [version: number, ...items: ExternalDatabase[]]>> = {
+  "an older version under a bumped revision": [1_000, resource("a", 1), B],
+  "an older version under an older revision": [2, resource("a", 1)],
+  "other content under the same version": [5, { ...A, spec: { ...A.spec, sizeGb: 21 } }, B],
+  "a deleted object": [1_000, A, B, resource("c", 2)],
+  "no trace of an object that has the finalizer": [3, A],
+};
+
+for (const [what, [version, ...items]] of Object.entries(CONTRADICTIONS)) {
+  for (const restored of [true, false]) {
+    test(`a list with ${what} is not applied, and a read ${restored ? "confirms" : "rules out"} a restore`, async (f) => {
+      f.serve(4, A, B, resource("c", 2));
+      await f.start();
+      f.stream.send("DELETED", resource("c", 5));
+      await f.clock.advance(0);
+      if (restored) f.serve(version, ...items);
+      else f.serve(5, A, B);
+      f.list = () => page(version, items);
+      assertEquals(await f.expire(), []);
+      assertEquals([f.restores.suspected, f.warnings.includes("ClusterRestored")], [restored, restored]);
+    });
+  }
 }
 
-test("two silent watches cause a relist that detects a restore", async (f) => {
+test("an object that was removed by force while one list was stale is no sign of a restore", async (f) => {
+  f.serve(4, B);
+  await f.start();
+  f.serve(5);
+  f.list = () => page(f.sent("list").length === 2 ? 3 : 5);
+  assertEquals([await f.expire(), f.restores.suspected], [["-uid-b@4"], false]);
+});
+
+test("two silent watches cause a relist, which is applied if it contradicts nothing", async (f) => {
   f.serve(900);
   await f.start();
   f.serve(11, resource("a", 11));
   await f.clock.advance(700_000);
-  assertEquals(f.events, ["+a@11"]);
-  assert(f.warnings.includes("ClusterRestored"));
+  assertEquals([f.events, f.restores.suspected], [["+a@11"], false]);
 });
 
-test("different content under the same version counts as a restore", async (f) => {
-  const a = resource("a", 1);
-  f.serve(1, a);
-  await f.start();
-  f.serve(1, { ...a, spec: { ...a.spec, sizeGb: 21 } });
-  assertEquals(await f.expire(), ["+a@1 lost 1"]);
+test("a list that shows a finalizer that the handler removed confirms a restore", async (f) => {
+  f.serve(4, B);
+  await f.start({ latest: () => withMetadata(B, { finalizers: [] }) });
+  assertEquals([await f.expire(), f.warnings], [[], ["ClusterRestored"]]);
 });
 
-for (const restored of [true, false]) {
-  const cause = restored ? "a restore" : "lag";
-
-  test(`a read detects ${cause} when a list predates the handler's own write`, async (f) => {
-    f.serve(5, resource("a", restored ? 1 : 5));
-    f.list = () => page(1, [resource("a", 1)]);
-    await f.start({ latest: () => resource("a", 5) });
-    assertEquals(f.events, [restored ? "+a@1 lost 5" : "+a@5"]);
-  });
-
-  test(`a read detects ${cause} when a list shows a removed finalizer`, async (f) => {
-    const a = resource("a", 1);
-    let finalized = false;
-    f.serve(1, a);
-    await f.start({ latest: () => a, predatesFinalization: () => finalized });
-    finalized = true;
-    if (!restored) f.serve(2);
-    f.list = () => page(1, [a]);
-    assertEquals(await f.expire(), [restored ? "+a@1 lost 1" : "-uid-a@1"]);
-  });
-}
+test("a write of the handler during a list causes no read", async (f) => {
+  let latest = resource("a", 1);
+  f.serve(1, latest);
+  await f.start({ latest: () => latest });
+  f.object = stall;
+  f.list = () => (latest = resource("a", 5), page(2, [resource("a", 2)]));
+  assertEquals([await f.expire(), f.restores.suspected], [["+a@2"], false]);
+});
 
 test("a relist redelivers an object that the handler has dropped", async (f) => {
   f.serve(2, resource("a", 1), resource("b", 2));
@@ -425,23 +441,15 @@ test("a relist redelivers an object that the handler has dropped", async (f) => 
   assertEquals(await f.expire(), ["+a@1"]);
 });
 
-test("a restored object replaces a newer object with the same name", async (f) => {
-  f.serve(2, resource("a", 2, "new"));
-  const reflector = await f.start({ latest: (uid) => uid === "old" ? resource("a", 50, "old") : undefined });
-  f.serve(1_000, resource("a", 1, "old"));
-  assertEquals(await f.expire(), ["-new@2", "+a@1 lost 50"]);
-  assertEquals([...reflector.keys()], ["old"]);
-});
-
-Deno.test("only an up-to-date source can prove a restore", () => {
-  const cached = resource("a", 10);
-  const reordered = { ...cached, spec: { sizeGb: 20, version: "14.2", engine: "postgres" } };
-  assertEquals(freshnessOf(resource("a", 9), "20", undefined), "current");
-  assertEquals(freshnessOf(reordered, "10", cached), "current");
-  assertEquals(freshnessOf(resource("a", 11), "5", cached), "current");
-  assertEquals(freshnessOf(resource("a", "opaque"), "10", cached), "current");
-  assertEquals(freshnessOf(resource("a", 9), "9", cached), "unverified");
-  assertEquals(freshnessOf(resource("a", 9), "10", cached), "restored");
-  assert(provesRestore(resource("a", 9), cached));
-  assert(!provesRestore(resource("a", 11), cached));
+Deno.test("a copy is rolled back only if it cannot follow the known one", () => {
+  const known = withMetadata(resource("a", 10), { generation: 2, deletionTimestamp: "2026-01-01T00:00:00Z" });
+  const newer = withMetadata(known, { resourceVersion: "11" });
+  const reordered = { ...known, spec: { sizeGb: 20, version: "14.2", engine: "postgres" } };
+  for (const copy of [newer, reordered, withMetadata(known, { resourceVersion: "opaque" })]) {
+    assert(!isRolledBack(copy, known));
+  }
+  const changes = [{ resourceVersion: "9" }, { generation: 1 }, { deletionTimestamp: undefined }];
+  for (const change of [...changes, { finalizers: [FINALIZER] }]) {
+    assert(isRolledBack(withMetadata(newer, change), known));
+  }
 });

@@ -18,12 +18,9 @@ export class Oracles implements ProcessObserver {
   readonly #status: StatusOracle;
   readonly #budget = new Budget();
   readonly #origin: number;
-  /**
-   * After a cluster restore, the UIDs for which the operator logs ResourceRestored. The status checks treat
-   * those resources as restored too, because a stale list can make a resource look rolled back even if the
-   * restore did not change it.
-   */
-  #rolledBack: Set<string> | undefined;
+  #wasRestored = false;
+  /** The processes that have confirmed a cluster restore. */
+  readonly #exiting = new Set<SimulatedProcess>();
 
   constructor(
     private readonly world: Observed,
@@ -36,7 +33,7 @@ export class Oracles implements ProcessObserver {
       world,
       fail,
       (id) => ledger.wasTouched(id, 2 * world.plan.pollMs),
-      (uid) => ledger.isTainted(uid, "restored") || this.#rolledBack?.has(uid) === true,
+      (uid) => ledger.isTainted(uid, "restored"),
     );
   }
 
@@ -56,7 +53,7 @@ export class Oracles implements ProcessObserver {
 
   /** Records the resources and Secrets that a cluster restore rolled back. */
   restored(uids: readonly string[], secrets: readonly string[] = []): void {
-    this.#rolledBack ??= new Set();
+    this.#wasRestored = true;
     this.safety.ledger.restored(uids);
     this.safety.secrets.restored(secrets);
   }
@@ -68,11 +65,12 @@ export class Oracles implements ProcessObserver {
 
   mutation(process: SimulatedProcess, mutation: Mutation): (error: unknown) => void {
     this.#budget.mutation(this.world.clock.monotonic() - this.#origin, mutation.verb, mutation.target);
+    if (this.#exiting.has(process)) this.fail("restore", `${process.name} sent a mutation after a restore`);
     this.safety.recovery.mutation(process, mutation);
     return this.safety.mutations.mutation(process, mutation);
   }
 
-  log(_process: SimulatedProcess, _level: LogLevel, message: string, fields: LogFields = {}): void {
+  log(process: SimulatedProcess, _level: LogLevel, message: string, fields: LogFields = {}): void {
     const { ledger, secrets } = this.safety;
     secrets.checkForPasswords("a log line", () => `${message} ${JSON.stringify(fields)}`);
     const { code, providerId, name, error = "" } = fields;
@@ -80,7 +78,10 @@ export class Oracles implements ProcessObserver {
       this.fail("operator-bug", `${message}: ${error}`);
     }
     const uid = String(fields["uid"]);
-    if (code === "ResourceRestored") this.#rolledBack?.add(uid);
+    if (code === "ClusterRestored") {
+      this.#exiting.add(process);
+      if (!this.#wasRestored) this.fail("restore", `${process.name} exits, but the cluster was not restored`);
+    }
     if (code === "OrphanFound" && this.world.store.byUid(uid) && !ledger.isTainted(uid, "restored")) {
       this.fail("false-orphan", `${providerId} is reported as an orphan, but ${name} exists`);
     }

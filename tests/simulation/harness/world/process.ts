@@ -10,6 +10,7 @@ import { createOperator, type Operator, type OperatorDeps } from "../../../../sr
 import type { ClassesPort } from "../../../../src/kube/class_port.ts";
 import type { LeasePort } from "../../../../src/kube/client/lease.ts";
 import type { EventRecord } from "../../../../src/kube/port.ts";
+import { ClusterRestoredError } from "../../../../src/kube/reflector/restore.ts";
 import type { DatabaseProvider } from "../../../../src/providers/provider.ts";
 import type { SimulatedCloud } from "../../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../../src/providers/simulated/provider.ts";
@@ -40,7 +41,7 @@ export interface ProcessObserver {
   log?(process: SimulatedProcess, ...line: Parameters<Logger["log"]>): void;
   event?(process: SimulatedProcess, event: EventRecord): void;
   transition?(process: SimulatedProcess, transition: Transition): void;
-  /** Called after a graceful shutdown. */
+  /** Called after a graceful shutdown, including one because of a cluster restore. */
   stopped?(process: SimulatedProcess): void;
   exited?(process: SimulatedProcess, why: string): void;
 }
@@ -201,6 +202,10 @@ export class SimulatedProcess {
       },
       (error: unknown) => {
         if (error instanceof LeaseLostError) return this.crash("lost the Lease");
+        if (error instanceof ClusterRestoredError) {
+          this.#notify((o) => o.stopped?.(this));
+          return this.crash("detected a cluster restore");
+        }
         const fields = { code: "OperatorFailed", error: String(error) } as const;
         this.#notify((o) => o.log?.(this, "error", "The operator failed", fields));
       },
