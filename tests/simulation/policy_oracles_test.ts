@@ -100,6 +100,32 @@ detects("credentials", "an unauthorized observer", [created, deleted, {
   spec: { ...spec, connectionSecretRef: undefined },
 }], IGNORES_GRANTS);
 
+for (const [when, at, expected] of [["just", 21_000, undefined], ["long", 200_000, "S3"]] as const) {
+  Deno.test(`The S3 oracle ${expected ? "detects" : "excuses"} a takeover ${when} after a restore of the owner`, async () => {
+    const restored: TimedAction = { at: 20_000, do: "restore", ms: 11_000, bump: 1_000 };
+    const paused: TimedAction = { at: 8_000, do: "edit", name: "victim/a", change: { paused: true } };
+    const actions = [created, neighbor, paused, deleted, restored];
+    const takeOver = ({ cloud, store }: PlannedWorld) =>
+      cloud.call({
+        verb: "modify",
+        id: store.get(keyOf("victim/a")).status!.providerId!,
+        body: { tags: { [TAG.uid]: store.get(keyOf("hostile/b")).metadata.uid } },
+      });
+    let tookOver = false;
+    const { violation } = await runPlan({
+      ...EMPTY_PLAN,
+      actions,
+      chaosMs: 300_000,
+      cloud: { provisionMs: 100 },
+    }, {
+      onWorld: (world) => void world.clock.setTimeout(() => takeOver(world).then(() => tookOver = true), at),
+      oracles: new Set(["S3"]),
+      checkConvergence: () => [],
+    });
+    assertEquals([violation?.oracle, tookOver || violation !== undefined], [expected, true], violation?.what);
+  });
+}
+
 function password({ kube, store }: PlannedWorld, resource: string): string {
   const { metadata: { namespace }, status } = store.get(keyOf(resource));
   return kube.secrets.get({ namespace, name: status!.binding!.name }).data!["password"]!;

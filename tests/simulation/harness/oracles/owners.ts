@@ -37,7 +37,7 @@ export class Owners {
     if (by !== "api" || kind !== "modify" || before === undefined || before[TAG.uid] === uid) {
       return { before, late: false };
     }
-    const late = this.#sentAt(effect) < (this.#transferAt.get(id) ?? Number.NEGATIVE_INFINITY);
+    const late = this.sentAt(effect) < (this.#transferAt.get(id) ?? Number.NEGATIVE_INFINITY);
     const now = this.world.clock.monotonic();
     this.#transferAt.set(id, at);
     this.#takenAt.set(id, now);
@@ -63,7 +63,7 @@ export class Owners {
   }
 
   /** Returns when the operator sent the modify call that tagged database `id` with `uid`. */
-  #sentAt({ id, uid, at }: Effect): number {
+  sentAt({ id, uid, at }: Effect): number {
     const calls = this.world.cloudOf(id).ledger.calls({ verb: "modify" });
     return calls.findLast((call) => call.id === id && call.tags?.[TAG.uid] === uid)?.at ?? at;
   }

@@ -129,8 +129,9 @@ export class SafetyOracle {
     const { metadata, status } = this.world.store.byUid(owner) ?? {};
     if (metadata === undefined || (status?.providerId ?? effect.id) !== effect.id) return;
     if (metadata.deletionTimestamp !== undefined && !metadata.finalizers?.includes(FINALIZER)) return;
-    // A cluster restore can bring the owner back after the operator has checked that it is gone.
-    if (this.ledger.isExempt("S3", owner, "restored")) return;
+    // A cluster restore can bring the owner back between the check that it is gone and the request.
+    const sinceRestoreMs = this.#owners.sentAt(effect) - (this.ledger.restoredAt(owner) ?? -Infinity);
+    if (sinceRestoreMs < this.ledger.noticeMs && this.ledger.isExempt("S3", owner, "restored")) return;
     this.fail("S3", `${effect.uid} took ${effect.id} from ${owner}, which still exists`);
   }
 
