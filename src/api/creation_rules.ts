@@ -21,7 +21,7 @@ interface CreationRule {
   readonly holds?: (spec: ExternalDatabaseSpec, resource: string) => boolean;
   readonly message: string;
   /** Returns a more specific message, which only the operator can compute. */
-  readonly explain?: (spec: ExternalDatabaseSpec, resource: string) => string;
+  readonly explain?: (spec: ExternalDatabaseSpec, resource: string) => string | undefined;
 }
 
 /** Returns a CEL expression for the name of the Secret that `ref` configures. See {@linkcode defaultSecretName}. */
@@ -32,15 +32,20 @@ function celSecretName(ref: string, user: string): string {
 const MAIN_SECRET = celSecretName("self.spec.connectionSecretRef", "'connection'");
 const [SECRET_A, SECRET_B] = ["a", "b"].map((user) => celSecretName(`${user}.secretRef`, `${user}.name`));
 
-/** Returns the name of a Secret that two users would share, if there is one. */
+/** Describes the first user whose Secret already belongs to another, if there is one. */
 function sharedSecret(
   { connectionSecretRef, users = [] }: ExternalDatabaseSpec,
   resource: string,
 ): string | undefined {
-  return [
-    connectionSecretRef?.name ?? defaultSecretName(resource),
-    ...users.map(({ name, secretRef }) => secretRef?.name ?? defaultSecretName(resource, name)),
-  ].find((name, index, all) => all.indexOf(name) < index);
+  const taken = [connectionSecretRef?.name ?? defaultSecretName(resource)];
+  for (const [n, { name, secretRef }] of users.entries()) {
+    const secret = secretRef?.name ?? defaultSecretName(resource, name);
+    if (taken.includes(secret)) {
+      return `spec.users[${n}] would share Secret "${secret}" with another user. Set another name in spec.users[${n}].secretRef.name`;
+    }
+    taken.push(secret);
+  }
+  return undefined;
 }
 
 /** The rules, in the order in which the operator checks them. */
@@ -79,10 +84,7 @@ export const CREATION_RULES: readonly CreationRule[] = [{
     `self.spec.users.all(b, a.name == b.name || ${SECRET_A} != ${SECRET_B}))`,
   ],
   holds: (spec, resource) => sharedSecret(spec, resource) === undefined,
-  explain: (spec, resource) =>
-    `spec.users would share Secret "${
-      sharedSecret(spec, resource)
-    }" with another user. Set another name in secretRef.name`,
+  explain: sharedSecret,
   message:
     "spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name",
 }, {
