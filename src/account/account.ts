@@ -223,15 +223,16 @@ export class ProviderAccount {
       isSynced: () => resources.synced,
       missedServer: () => this.#missedServer(),
       sink: {
-        onInventory: (databases, sentAt, { servers: completed = new Set(), outage }) => {
+        onInventory: (databases, unreadable, sentAt, { servers: completed = new Set(), outage }) => {
           const wasBlocked = !this.listed && this.#listError !== undefined;
           this.#listError = outage === undefined ? undefined : new ProviderError("retryable", outage);
           this.#lastRead = completed;
           this.#listedAt = sentAt;
           const asOf = sentAt - (this.identity.info?.readLagSeconds ?? 0) * 1_000;
-          this.inventory.replace(databases, asOf, outage !== undefined);
+          this.inventory.replace(databases, asOf, outage !== undefined, unreadable);
           for (const server of completed) {
-            this.#databaseCounts.set(server, databases.filter(({ id }) => serverOf(id) === server).length);
+            const held = [...databases, ...unreadable].filter(({ id = "" }) => serverOf(id) === server);
+            this.#databaseCounts.set(server, held.length);
           }
           this.identity.reviewServers();
           this.#updateServers();

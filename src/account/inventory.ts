@@ -7,7 +7,7 @@
  */
 import { TAG } from "../api/constants.ts";
 import { keyText, type ObjectMeta } from "../api/schema.ts";
-import type { Database } from "../providers/provider.ts";
+import type { Database, UnreadableDatabase } from "../providers/provider.ts";
 import { isRetained } from "../statechart/model/database.ts";
 import type { Predecessor } from "../statechart/view.ts";
 
@@ -19,6 +19,8 @@ export class Inventory {
   /** Monotonic time of the last response about each database, in milliseconds. */
   readonly #updatedAt = new Map<string, number>();
   readonly #kept = new Map<string, Database>();
+  /** Why a database cannot be read. It still counts, or an empty database would take its place. */
+  readonly #errors = new Map<string, string>();
 
   /** `onLocked` is called for each locked database in a list or response. */
   constructor(private readonly onLocked: (database: Database) => void = () => {}) {}
@@ -33,12 +35,22 @@ export class Inventory {
    * milliseconds). Entries that were updated since then are kept. Set `partial` if some servers could not be
    * listed, to also keep the entries that the list omits.
    */
-  replace(databases: Iterable<Database>, asOf: number, partial = false): void {
+  replace(
+    databases: Iterable<Database>,
+    asOf: number,
+    partial = false,
+    unreadable: readonly UnreadableDatabase[] = [],
+  ): void {
     for (const [id, at] of this.#updatedAt) if (at < asOf) this.#updatedAt.delete(id);
     for (const id of [...this.#nameById.keys(), ...this.#kept.keys()]) {
       if (!partial && !this.#updatedAt.has(id)) this.#set(id, undefined);
     }
     for (const database of databases) if (!this.#updatedAt.has(database.id)) this.#set(database.id, database);
+    for (const { id, tags, message } of unreadable) {
+      if (id === undefined || tags === undefined || this.#updatedAt.has(id)) continue;
+      this.#set(id, undefined);
+      if (this.#index(id, tags)) this.#errors.set(id, message);
+    }
   }
 
   /** Records a response about one database. `undefined` means that the database is deleted. */
@@ -51,7 +63,7 @@ export class Inventory {
   predecessors(metadata: ObjectMeta): readonly Predecessor[] {
     const owners = this.#byName.get(keyText(metadata)) ?? [];
     return [...owners].filter(([, uid]) => uid !== metadata.uid).map(([id]) => id).sort()
-      .map((id) => ({ id, kept: this.#kept.get(id) }));
+      .map((id) => ({ id, kept: this.#kept.get(id), error: this.#errors.get(id) }));
   }
 
   #set(id: string, database: Database | undefined): void {
@@ -59,14 +71,20 @@ export class Inventory {
     const owners = this.#byName.get(previous);
     if (owners?.delete(id) && owners.size === 0) this.#byName.delete(previous);
     this.#nameById.delete(id);
+    this.#errors.delete(id);
     if (database && (database.lock || isRetained(database))) this.#kept.set(id, database);
     else this.#kept.delete(id);
     if (database?.lock) this.onLocked(database);
-    if (database === undefined || database.state === "Deleting") return;
-    const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = database.tags;
-    if (namespace === undefined || name === undefined || uid === undefined) return;
+    if (database !== undefined && database.state !== "Deleting") this.#index(id, database.tags);
+  }
+
+  /** Returns false if the tags name no resource. */
+  #index(id: string, tags: Database["tags"]): boolean {
+    const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = tags;
+    if (namespace === undefined || name === undefined || uid === undefined) return false;
     const key = keyText({ namespace, name });
     this.#nameById.set(id, key);
     this.#byName.set(key, (this.#byName.get(key) ?? new Map()).set(id, uid));
+    return true;
   }
 }

@@ -12,7 +12,7 @@ import { jitter, type Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import { eachPage } from "../providers/paging.ts";
-import { type Database, ProviderError, serverOf } from "../providers/provider.ts";
+import { type Database, ProviderError, serverOf, type UnreadableDatabase } from "../providers/provider.ts";
 import { MIN_INTERVAL_MS, PollDemand } from "./poll_demand.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import type { ProviderClient } from "./client.ts";
@@ -55,6 +55,7 @@ export interface PollerSink {
   /** Receives every listed database, including those that belong to other Kubernetes clusters. */
   onInventory?(
     databases: readonly Database[],
+    unreadable: readonly UnreadableDatabase[],
     sentAt: number,
     list: Pick<ListResult, "servers" | "outage">,
   ): void;
@@ -235,6 +236,7 @@ export class Poller {
     const tags = { [TAG.managedBy]: OPERATOR_NAME };
     const byId = new Map<string, ListedDatabase>();
     const all: Database[] = [];
+    const allUnreadable: UnreadableDatabase[] = [];
     const unreadable = new Map<string, string>();
     const completed = new Set<string>();
     let outage: string | undefined;
@@ -257,6 +259,7 @@ export class Poller {
         }
       }
       if (page.value.completedServer !== undefined) completed.add(page.value.completedServer);
+      allUnreadable.push(...page.value.unreadable ?? []);
       for (const { id, message, unreachable } of page.value.unreadable ?? []) {
         if (unreachable) outage ??= message;
         else if (id === undefined) unidentified ??= message;
@@ -266,7 +269,7 @@ export class Poller {
     }
     this.#listDurationMs = clock.monotonic() - start;
     const servers = outage !== undefined || completed.size > 0 ? completed : undefined;
-    this.#o.sink.onInventory?.(all, sentAt, { servers, outage });
+    this.#o.sink.onInventory?.(all, allUnreadable, sentAt, { servers, outage });
     return { sentAt, pages, byId, byUid: groupByUid(byId), unreadable, unidentified, servers, outage };
   }
 }

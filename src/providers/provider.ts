@@ -464,6 +464,8 @@ export interface ListOptions extends CallOptions {
 export interface UnreadableDatabase {
   /** The database ID, unless it could not be parsed either. */
   readonly id?: string;
+  /** The tags, if they could be parsed. */
+  readonly tags?: Database["tags"] | undefined;
   /** Names the database and the invalid field. Safe to show in a resource's status. */
   readonly message: string;
   /** Set if this entry stands for a whole SQL server that could not be read, instead of one database. */

@@ -51,6 +51,8 @@ export interface Predecessor {
   readonly id: string;
   /** The database as last seen, if it is locked or retained. */
   readonly kept?: Database | undefined;
+  /** Why the database cannot be read, if it cannot. */
+  readonly error?: string | undefined;
 }
 
 /** A listed SQL server. */

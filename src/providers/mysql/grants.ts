@@ -6,9 +6,10 @@
  *
  * @module
  */
+import { parseJson } from "../sql/record.ts";
 import { isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
-import { grantPattern, isOperatorUser, SCHEMA, tryParseRecord, usersOf } from "./record.ts";
+import { grantPattern, isOperatorUser, SCHEMA, usersOf, usersSchema } from "./record.ts";
 import { account, identifier, literal, type Session } from "./session.ts";
 
 /** The privileges of one user or role on one object. */
@@ -135,7 +136,10 @@ async function revokeUnseen(session: Session, { engine, grantable }: Revoker, na
   const rows = await session.query<{ record: string }>(
     `SELECT record FROM ${SCHEMA}.records WHERE name <> ${literal(name)} LIMIT ${MAX_ROWS}`,
   );
-  const users = rows.flatMap((row) => tryParseRecord(row.record) ?? []).flatMap(usersOf);
+  // Whatever its format, a record that still names its users must not let them keep their access.
+  const users = rows.flatMap((row) => usersSchema.safeParse(parseJson(row.record)).data ?? []).flatMap(
+    usersOf,
+  );
   for (const spelling of new Set([grantPattern(name), name])) {
     const from = `${grantable} ON ${identifier(spelling)}.* FROM`;
     for (let i = 0; i < users.length; i += USERS_PER_REVOKE) {

@@ -25,6 +25,7 @@ import type {
 import { MAIN_LOGIN } from "../provider.ts";
 import { formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
 import { type DatabaseId, formatId, nameTaken } from "../sql/names.ts";
+import { formatRecord } from "../sql/record.ts";
 import {
   checkDue,
   checkOwner,
@@ -494,7 +495,7 @@ export class Lifecycle {
   }
 
   async #save(record: DatabaseRecord): Promise<void> {
-    const json = JSON.stringify({ ...record, address: this.server.label });
+    const json = formatRecord({ ...record, address: this.server.label });
     await this.session.mutate(
       `REPLACE INTO ${SCHEMA}.records (name, record) VALUES (${this.#name}, ${literal(json)})`,
     );

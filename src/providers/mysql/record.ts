@@ -27,7 +27,8 @@ export const MARKER_COLLATION = "utf8mb4_esperanto_ci";
 
 const userSchema = z.string().regex(/^edb_[0-9a-f]{28}$/);
 
-const shape = z.looseObject({
+/** The schema of a record. */
+export const recordSchema = z.looseObject({
   /** The `name` field of the create request. It is not the database's name on the server. */
   name: z.string(),
   /** The requested size in GiB. The operator compares disk usage with it, but does not enforce it. */
@@ -59,7 +60,7 @@ const shape = z.looseObject({
    */
   marked: z.boolean().optional(),
   /** The character set and collation to create the database with. */
-  charset: z.object({ encoding: z.string().optional(), collation: z.string().optional() }).optional(),
+  charset: z.looseObject({ encoding: z.string().optional(), collation: z.string().optional() }).optional(),
   /** Identity of the server that the database was created on. */
   server: z.string().optional(),
   /**
@@ -91,16 +92,10 @@ const shape = z.looseObject({
 });
 
 /** The metadata stored for a database. */
-export type DatabaseRecord = z.output<typeof shape>;
+export type DatabaseRecord = z.output<typeof recordSchema>;
 
-/** Parses a database's JSON metadata. Returns `undefined` if it is not valid. */
-export function tryParseRecord(text: string): DatabaseRecord | undefined {
-  try {
-    return shape.parse(JSON.parse(text));
-  } catch {
-    return undefined; // The error is dropped because it may quote a password hash.
-  }
-}
+/** The fields of a record from which {@linkcode usersOf} derives the user names. */
+export const usersSchema = recordSchema.pick({ user: true, formerUsers: true, logins: true, users: true });
 
 /**
  * Returns a user name of 32 characters, which is MySQL's limit. It depends only on the database's id and on
@@ -120,13 +115,13 @@ export function userOf(
 }
 
 /** Returns the current logins and those of removed users, whether or not they exist. */
-export function loginsOf(record: DatabaseRecord): string[] {
+export function loginsOf(record: z.output<typeof usersSchema>): string[] {
   if ((record.logins ?? record.users) === undefined) return [record.user];
   return allLogins(record.users?.length).map((n) => userOf(record, n));
 }
 
 /** Returns every user that the operator may have created for a database. */
-export function usersOf(record: DatabaseRecord): string[] {
+export function usersOf(record: z.output<typeof usersSchema>): string[] {
   const former = (record.formerUsers ?? []).flatMap((user) => allLogins().map((n) => userOf({ user }, n)));
   return [...loginsOf(record), ...former];
 }

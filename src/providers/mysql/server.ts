@@ -7,13 +7,13 @@ import { LRUCache } from "lru-cache";
 import { clientTokenOf } from "../../api/constants.ts";
 import { GIB } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
-import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
 import { type Database, type ListOptions, ProviderError, type UnreadableDatabase } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
 import { describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
+import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
 import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
 import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
@@ -28,9 +28,9 @@ import {
   isCreated,
   lockName,
   MARKER_COLLATION,
+  recordSchema,
   SCHEMA,
   schemaStatements,
-  tryParseRecord,
   userOf,
 } from "./record.ts";
 import { briefly, identifier, literal, type PoolOptions, ServerPool, type Session } from "./session.ts";
@@ -165,7 +165,7 @@ export class Server extends SqlServer<ServerInfo> {
     try {
       return (row ?? collation) === undefined ? undefined : this.#entry(info, id, row, collation);
     } catch (error) {
-      throw failure("retryable", "InvalidResponse", `${name}: ${messageOf(error)}`);
+      throw cannotRead(name, error);
     }
   }
 
@@ -191,9 +191,10 @@ export class Server extends SqlServer<ServerInfo> {
           );
           if (!dropped && tags.every(([key, value]) => database.tags[key] === value)) items.push(database);
         } catch (error) {
-          const derived = /"derived":"(\w+)"/.exec(row.record)?.[1];
-          const id = formatId({ server: info.identity, name: row.name, derived });
-          unreadable.push({ id, message: `cannot read "${id}": ${messageOf(error)}` });
+          const derived = /"derived": ?"(\w+)"/.exec(row.record)?.[1];
+          unreadable.push(
+            unreadableRecord({ server: info.identity, name: row.name, derived }, row.record, error),
+          );
         }
       }
       return { items, ...(unreadable.length === 0 ? {} : { unreadable }), last: rows[limit - 1]?.name };
@@ -295,10 +296,7 @@ export class Server extends SqlServer<ServerInfo> {
 
   #entry(info: ServerInfo, id: DatabaseId, row: RecordRow | undefined, collation: string | undefined): Entry {
     const { name } = id;
-    const record = row && tryParseRecord(row.record);
-    if (row !== undefined && record === undefined) {
-      throw new Error(`its row in ${SCHEMA}.records is not valid`);
-    }
+    const record = row && parseRecord(recordSchema, row.record);
     const now = Math.round(Number(row?.now) * 1_000);
     const taken = record?.marked === true && collation !== undefined && collation !== MARKER_COLLATION;
     const exists = collation !== undefined && !taken;

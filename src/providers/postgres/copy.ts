@@ -143,7 +143,10 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   }
   if (found.record!.template !== undefined && !contents.empty) contents = await prepare(true, undefined);
   const { skip, notices } = compare(source.contents, contents, found);
-  const opened = saveRecord(found, { ...found.record!, copy: { attempt, stage: "opened" } });
+  const opened = saveRecord(found, {
+    ...found.record!,
+    copy: { ...found.record!.copy, attempt, stage: "opened" },
+  });
   return copyProgram({
     source: source.connection,
     target: await admit(step, found, login, opened),
@@ -164,7 +167,9 @@ async function discard(
 ) {
   const { key, name, owner, row } = found;
   const record = { ...found.record!, template };
-  await session.mutate(saveRecord(found, { ...record, copy: { attempt, stage: "discarding" } }));
+  await session.mutate(
+    saveRecord(found, { ...record, copy: { ...record.copy, attempt, stage: "discarding" } }),
+  );
   const usable = { ...found, exists: found.exists && row.limit !== HALF_DROPPED };
   await dropLogin(session, usable, copyLoginName(key, copy));
   await resetAccess(session, usable);
@@ -187,7 +192,12 @@ async function discard(
       createRole(owner, versionOf(row.version).major),
       disableLogin(owner),
       ...limitConnections(owner, server.parameters.connectionLimit),
-      saveRecord(found, { ...record, ready: false, unchecked: true, copy: { attempt } }),
+      saveRecord(found, {
+        ...record,
+        ready: false,
+        unchecked: true,
+        copy: { ...record.copy, attempt, stage: undefined },
+      }),
     ].join("; "),
   );
   return await read();

@@ -10,10 +10,11 @@
  * @module
  */
 import { printable } from "../classify.ts";
-import type { Database, DatabaseProvider, ListOptions } from "../provider.ts";
+import type { Database, DatabaseProvider, ListOptions, UnreadableDatabase } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { listPage, type ServerPage } from "../sql/list.ts";
+import { unreadableRecord } from "../sql/record.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
 import { createCopier, withProgress } from "./copy.ts";
@@ -193,16 +194,14 @@ async function readPage(
   const wanted = Object.entries(options.tags);
   const page = await server.page(call, after, limit, wanted.map(([key, value]) => tagFragment(key, value)));
   const items: Database[] = [];
-  const unreadable: { id: string; message: string }[] = [];
+  const unreadable: UnreadableDatabase[] = [];
   for (const row of page.rows) {
     try {
       const database = server.parse(row, page.identity)?.database;
       if (database === undefined || database.providerState === DROPPED) continue;
       if (wanted.every(([key, value]) => database.tags[key] === value)) items.push(database);
     } catch (error) {
-      const id = idOfRow(row, page.identity);
-      const why = error instanceof Error ? error.message : "unknown error";
-      unreadable.push({ id, message: `the stored metadata of "${id}" is not valid (${printable(why)})` });
+      unreadable.push(unreadableRecord(idOfRow(row, page.identity), row.record!, error));
     }
   }
   const last = page.rows.length === limit ? page.rows.at(-1)?.key : undefined;

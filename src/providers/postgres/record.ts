@@ -9,7 +9,8 @@ import { LOGIN_FIELDS } from "../sql/logins.ts";
 import { lockSchema } from "../sql/recovery.ts";
 import { localeSchema } from "./settings.ts";
 
-const shape = z.object({
+/** The schema of a record. */
+export const recordSchema = z.looseObject({
   /** The `name` field of the create request. It is not the database's name on the server. */
   name: z.string(),
   /** The requested size in GiB. The operator compares disk usage with it, but does not enforce it. */
@@ -30,7 +31,7 @@ const shape = z.object({
   /** The template to create the database from. Default: template0. */
   template: z.string().optional(),
   /** The encoding and locale to create the database with. */
-  locale: localeSchema.optional(),
+  locale: localeSchema.loose().optional(),
   /** Set until the owner is known to be able to create tables. Until then, it cannot log in. */
   unchecked: z.boolean().optional(),
   /** Why that check last failed. */
@@ -45,7 +46,8 @@ const shape = z.object({
    * Set until the database is a complete copy. Without a `stage`, it holds nothing from its source. It is `opened`
    * once `attempt` can write to it, and `discarding` while `attempt` drops it to start again.
    */
-  copy: z.object({ attempt: z.int().min(0), stage: z.enum(["opened", "discarding"]).optional() }).optional(),
+  copy: z.looseObject({ attempt: z.int().min(0), stage: z.enum(["opened", "discarding"]).optional() })
+    .optional(),
   ...LOGIN_FIELDS,
   /** The SCRAM verifier of the owner role's password. An `Owner` user can change that password. */
   verifier: z.string().optional(),
@@ -57,15 +59,7 @@ const shape = z.object({
 });
 
 /** The metadata stored for a database. */
-export type DatabaseRecord = Readonly<z.output<typeof shape>>;
-
-/** Parses a record. Throws if it is invalid. */
-export function parseRecord(text: string): DatabaseRecord {
-  const result = shape.safeParse(JSON.parse(text));
-  if (result.success) return result.data;
-  const [issue] = result.error.issues;
-  throw new Error(`${issue?.path.join(".") || "its record"}: ${issue?.message ?? "is not valid"}`);
-}
+export type DatabaseRecord = Readonly<z.output<typeof recordSchema>>;
 
 /** Returns a tag as it appears in the JSON metadata, so that SQL can filter by substring. */
 export function tagFragment(key: string, value: string): string {

@@ -9,12 +9,13 @@
 import { type Database, type LockRequest, ProviderError, type PurgeRequest } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { type DatabaseId, formatId } from "../sql/names.ts";
+import { parseRecord } from "../sql/record.ts";
 import { checkDue, checkOwner, inUse, newLock, replacedByHand, unlockedByHand } from "../sql/recovery.ts";
 import { releasesName } from "../sql/requests.ts";
 import { endAccess, endPrepared, force, otherLogins } from "./access.ts";
 import { HAS_DEPENDENTS, ignoreTenantError, isContended, lockedByAnother, sqlState } from "./errors.ts";
 import { type OwnRole, ownRoles } from "./login.ts";
-import { type DatabaseRecord, parseRecord } from "./record.ts";
+import { type DatabaseRecord, recordSchema } from "./record.ts";
 import { type CatalogEntry, isReplaced, keyOf, NOT_EMPTY } from "./rows.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
@@ -112,7 +113,7 @@ export async function freeName(session: Session, name: string, tags: Database["t
     WHERE database = $1 AND NOT EXISTS (SELECT 1 FROM pg_database WHERE datname = database::name)`,
     [name],
   );
-  if (dropped === undefined || !releasesName(parseRecord(dropped.record).tags, tags)) return;
+  if (dropped === undefined || !releasesName(parseRecord(recordSchema, dropped.record).tags, tags)) return;
   await dropRoles(session, dropped.key, await ownRoles(session, dropped.key));
 }
 

@@ -9,9 +9,10 @@ import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
 import { describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, databaseName, formatId, loginName } from "../sql/names.ts";
+import { parseRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
 import { immutableSettings } from "../sql/settings.ts";
-import { type DatabaseRecord, installedExtensions, parseRecord } from "./record.ts";
+import { type DatabaseRecord, installedExtensions, recordSchema } from "./record.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
 import { GENERATED, HALF_DROPPED, identifier, literal, RECORDS, STORE, STORES } from "./statements.ts";
 import { NO_RECORDS, type SetupRow, setupSql } from "./store.ts";
@@ -194,8 +195,8 @@ export interface RowOrigin {
 }
 
 /** Returns the id of a row's database, even if its metadata is invalid. */
-export function idOfRow({ key, name }: CatalogRow, server: string): string {
-  return formatId(key === name ? { server, name } : { server, name, derived: key });
+export function idOfRow({ key, name }: CatalogRow, server: string): DatabaseId {
+  return key === name ? { server, name } : { server, name, derived: key };
 }
 
 /**
@@ -205,7 +206,7 @@ export function idOfRow({ key, name }: CatalogRow, server: string): string {
 export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | undefined {
   const { key, name } = row;
   const created = isCreated(key);
-  const stored = row.record === null ? undefined : parseRecord(row.record);
+  const stored = row.record === null ? undefined : parseRecord(recordSchema, row.record);
   if (stored === undefined) {
     if (row.owner === null || row.claimed === true || new RegExp(STORES).test(name)) return undefined;
     if (!created && (row.template === true || key !== name)) return undefined; // Templates cannot be adopted.
@@ -234,7 +235,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
     record,
     row,
     database: {
-      id: idOfRow(row, origin.identity),
+      id: formatId(idOfRow(row, origin.identity)),
       original: isOriginal(row, record, origin),
       name: record?.name ?? printable(name),
       databaseName: name,

@@ -5,10 +5,11 @@
  */
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
-import { mutates, printable } from "../classify.ts";
+import { mutates } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { type DatabaseId, formatId, loginName } from "../sql/names.ts";
+import { cannotRead } from "../sql/record.ts";
 import { checkServer } from "./checks.ts";
 import { absent, isStatementError, POOLER_ADVICE, sqlState } from "./errors.ts";
 import {
@@ -207,9 +208,7 @@ export class Server extends SqlServer<ServerInfo> {
     try {
       return this.parse(row!, identity);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : "unknown error";
-      const name = printable(row?.name ?? "");
-      throw new ProviderError("retryable", `${name}: ${printable(why)}`, { code: "InvalidResponse", cause });
+      throw cannotRead(row?.name ?? "", cause);
     }
   }
 

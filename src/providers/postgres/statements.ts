@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { formatRecord } from "../sql/record.ts";
 import type { DatabaseRecord } from "./record.ts";
 import type { Locale } from "./settings.ts";
 
@@ -216,7 +217,7 @@ export function saveRecord(
   record: DatabaseRecord,
 ): string {
   return `DELETE FROM ${RECORDS} WHERE key = ${literal(key)} OR database = ${literal(name)}; ` +
-    `INSERT INTO ${RECORDS} VALUES (${[key, name, owner, JSON.stringify(record)].map(literal).join(", ")})`;
+    `INSERT INTO ${RECORDS} VALUES (${[key, name, owner, formatRecord(record)].map(literal).join(", ")})`;
 }
 
 /** Removes a database's record. */

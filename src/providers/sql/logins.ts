@@ -21,7 +21,11 @@ const shape = z.object({
   logins: z.array(z.int().min(0).max(2 * SLOTS + 1)).optional(),
   /** The user of each slot from 1. A removed user has no name. A `former` one belonged to an earlier tenant. */
   users: z.array(
-    z.object({ user: z.string().optional(), access: z.enum(ACCESS_LEVELS), former: z.boolean().optional() }),
+    z.looseObject({
+      user: z.string().optional(),
+      access: z.enum(ACCESS_LEVELS),
+      former: z.boolean().optional(),
+    }),
   ).max(SLOTS).optional(),
   /** The slot that was assigned last. */
   lastSlot: z.int().optional(),
@@ -118,7 +122,7 @@ export function withoutLogins<T extends LoginRecord>(
   const logins = enabledIn(record).filter((n) => !requested.includes(n));
   const removed = requested.map((n) => n >> 1)
     .filter((slot) => endSessions && slot > 0 && !loginsIn(slot).some((n) => logins.includes(n)));
-  const users = record.users?.map((user, i) => removed.includes(i + 1) ? { access: user.access } : user);
+  const users = record.users?.map((user, i) => removed.includes(i + 1) ? { ...user, user: undefined } : user);
   return {
     next: { ...record, logins, users },
     disabled: [...new Set([...requested, ...removed.flatMap(loginsIn)])],
@@ -128,7 +132,11 @@ export function withoutLogins<T extends LoginRecord>(
 
 /** Returns the fields that mark the first `slots` slots as those of an earlier tenant. */
 export function formerSlots(record: LoginRecord, slots = record.users?.length ?? 0): LoginRecord {
-  const formerUser = (_: unknown, i: number) => ({ access: userAt(record, 2 * i + 2).access, former: true });
+  const formerUser = (_: unknown, i: number) => ({
+    ...userAt(record, 2 * i + 2),
+    user: undefined,
+    former: true,
+  });
   return slots === 0
     ? {}
     : { users: Array.from({ length: slots }, formerUser), lastSlot: record.lastSlot ?? slots };

@@ -22,7 +22,7 @@ import {
 export const MAX_OTHER_LOGINS = 10;
 
 /** Schema of the lock in a database's record. */
-export const lockSchema = z.object({
+export const lockSchema = z.looseObject({
   purgeAt: z.iso.datetime(),
   otherLogins: z.array(z.string()).max(MAX_OTHER_LOGINS).readonly(),
 });
@@ -43,6 +43,7 @@ export function newLock(
   now: number,
 ): StoredLock {
   return {
+    ...stored,
     purgeAt: stored?.purgeAt ?? new Date(now + windowSeconds * 1_000).toISOString(),
     otherLogins: otherLogins.slice(0, MAX_OTHER_LOGINS).map((login) => printable(login, 100)),
   };

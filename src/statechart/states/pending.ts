@@ -214,6 +214,13 @@ function taggedCondition(ctx: Context): ConditionValue {
 
 function databaseExists(ctx: Context): ConditionValue {
   const found = predecessorsOf(ctx) ?? [];
+  const error = found.find(({ error }) => error !== undefined)?.error;
+  if (error !== undefined) {
+    return no(
+      "DatabaseExists",
+      `A database for this namespace and name exists, but cannot be read. ${sentence(error)}`,
+    );
+  }
   const listed = found.slice(0, 5).map(({ id, kept }) =>
     kept?.lock ? `${quote(id)} (deleted, recoverable until ${kept.lock.purgeAt})` : quote(id)
   );

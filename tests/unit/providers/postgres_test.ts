@@ -5,7 +5,8 @@ import { Call } from "../../../src/providers/sql/call.ts";
 import { asProviderError, isStatementError, loginRefusal } from "../../../src/providers/postgres/errors.ts";
 import { databaseName, formatId, MAX_NAME_BYTES, parseId } from "../../../src/providers/sql/names.ts";
 import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
-import { type DatabaseRecord, parseRecord, tagFragment } from "../../../src/providers/postgres/record.ts";
+import { type DatabaseRecord, recordSchema, tagFragment } from "../../../src/providers/postgres/record.ts";
+import { parseRecord } from "../../../src/providers/sql/record.ts";
 import { type CatalogRow, toEntry } from "../../../src/providers/postgres/rows.ts";
 import { scramVerifier } from "../../../src/providers/postgres/scram.ts";
 import { POSTGRES_URL, Server } from "../../../src/providers/postgres/servers.ts";
@@ -198,7 +199,7 @@ Deno.test("records round-trip and contain a searchable fragment for each tag", (
     };
     const comment = JSON.stringify(record);
     assert(!comment.includes("\0"));
-    assertEquals(parseRecord(comment), record);
+    assertEquals(parseRecord(recordSchema, comment), record);
     for (const [k, v] of Object.entries(tags)) assert(comment.includes(tagFragment(k, v)));
     const has = Object.hasOwn(tags, key) && tags[key] === value;
     // Tags are found by a text search of the JSON comment. The only allowed false match is a tag whose key
@@ -206,7 +207,7 @@ Deno.test("records round-trip and contain a searchable fragment for each tag", (
     if (!has && comment.includes(tagFragment(key, value))) assert(["name", "createdAt"].includes(key));
   }));
   for (const wrong of ["", "{", "[]", `{"tags":1}`]) {
-    assertThrows(() => parseRecord(wrong), Error);
+    assertThrows(() => parseRecord(recordSchema, wrong), Error);
   }
 });
 
