@@ -36,7 +36,7 @@ import {
   replacedByHand,
   unlockedByHand,
 } from "../sql/recovery.ts";
-import { changesHands, releasesName, requestDigest } from "../sql/requests.ts";
+import { allowsChange, changesHands, releasesName, requestDigest } from "../sql/requests.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
 import { type Grant, openGrant, revokeFromTenants } from "./grants.ts";
@@ -177,10 +177,7 @@ export class Lifecycle {
     const { database, record: stored, now } = await this.#read();
     if (!locked) throw this.#busy();
     const lock = lockAfter(this.id.name, stored?.lock, request, now);
-    const required = unlock === undefined ? "Available" : "Locked";
-    if (
-      (version ?? sizeGb ?? password ?? disableLogins ?? unlock) !== undefined && database.state !== required
-    ) {
+    if (!allowsChange(database, request)) {
       throw this.#error("busy", "InvalidState", `is in state ${database.providerState}`);
     }
     if (version !== undefined && !this.server.satisfies(version)) {

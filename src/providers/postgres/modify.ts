@@ -11,7 +11,7 @@ import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../sql/names.ts";
 import { lockAfter } from "../sql/recovery.ts";
-import { changesHands } from "../sql/requests.ts";
+import { allowsChange, changesHands } from "../sql/requests.ts";
 import { endAccess, otherLogins } from "./access.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
@@ -123,10 +123,9 @@ function applyChange(
   server: Server,
 ): DatabaseRecord | undefined {
   const { database, row } = found;
-  const { version, sizeGb, tags = {}, password, disableLogins, extensions, unlock } = request;
+  const { version, sizeGb, tags = {}, password, disableLogins, extensions } = request;
   const lock = lockAfter(found.name, found.record?.lock, request, row.now.getTime());
-  const onlyTags = (version ?? sizeGb ?? password ?? disableLogins ?? extensions ?? unlock) === undefined;
-  if (!onlyTags && database.state !== (unlock === undefined ? "Available" : "Locked")) {
+  if (!allowsChange(database, request)) {
     throw new ProviderError("busy", `The database is in state ${database.providerState}`, {
       code: "InvalidState",
     });

@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { TAG } from "../../api/constants.ts";
-import type { CreateRequest, Database } from "../provider.ts";
+import type { CreateRequest, Database, ModifyRequest } from "../provider.ts";
 
 type Tags = Database["tags"];
 
@@ -13,6 +13,15 @@ type Tags = Database["tags"];
 export function requestDigest({ name, engine, version, sizeGb, tags }: CreateRequest): string {
   const parts = [name, engine.toLowerCase(), version, sizeGb, Object.entries(tags).toSorted()];
   return createHash("sha256").update(JSON.stringify(parts)).digest("base64url").slice(0, 22);
+}
+
+/** Returns whether a database in this state accepts the change. Tags can change in any state. */
+export function allowsChange({ state }: Database, request: ModifyRequest): boolean {
+  const { version, sizeGb, password, disableLogins, extensions, unlock, postponePurgeSeconds } = request;
+  if (state === "Locked" && unlock !== undefined) return true;
+  if (state !== "Locked" && (unlock ?? postponePurgeSeconds) !== undefined) return false;
+  return state === "Available" ||
+    (version ?? sizeGb ?? password ?? disableLogins ?? extensions) === undefined;
 }
 
 /** Returns whether new tags give a database to another namespace or cluster. */
