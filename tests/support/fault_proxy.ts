@@ -76,6 +76,8 @@ export class FaultProxy<R = never> {
   stall: (request: R, earlier: readonly R[]) => boolean = () => false;
   /** Returns how many milliseconds to wait before a request is forwarded. */
   delayMs: (request: R) => number = () => 0;
+  /** Awaited before each request is forwarded. */
+  pause: ((request: R) => Promise<void>) | undefined;
 
   readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly port = this.#listener.addr.port;
@@ -154,6 +156,7 @@ export class FaultProxy<R = never> {
             this.requests.push(request);
             const ms = this.delayMs(request);
             if (ms > 0) await delay(ms);
+            await this.pause?.(request);
           }
           await writeAll(server, bytes.subarray(0, length));
         }

@@ -1,6 +1,11 @@
 /** Runs the test suite that all providers share, with only the MySQL privileges in docs/providers/mysql.md. */
 import { providerContract } from "../../contract/provider/suite.ts";
+import { sqlContract } from "../../contract/provider/sql/suite.ts";
+import { LONG } from "../../support/long.ts";
+import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import { ENGINES } from "../support/mysql.ts";
+import { MYSQL_REFUSAL_TESTS } from "./refusals.ts";
+import { subjectOn } from "./subject.ts";
 import { fixture, MUTATES } from "./support.ts";
 
 const isLock = (text = "") => text.startsWith("SELECT GET_LOCK");
@@ -39,4 +44,8 @@ for (const engine of ENGINES) {
       close: setup[Symbol.asyncDispose],
     };
   });
+}
+
+for (const engine of LONG ? ENGINES : ["mariadb"] as const) {
+  sqlContract(engine, () => subjectOn(engine), { ...MYSQL_REFUSAL_TESTS, ...NEWER_FORMAT_TESTS });
 }

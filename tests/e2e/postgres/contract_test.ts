@@ -1,10 +1,16 @@
 import { assertEquals } from "@std/assert";
 import { type ContractFixture, providerContract } from "../../contract/provider/suite.ts";
+import { COPY_RECORD_TESTS } from "../../contract/provider/sql/records.ts";
+import { sqlContract } from "../../contract/provider/sql/suite.ts";
+import { TWO_COPY_CALL_TESTS } from "../../contract/provider/sql/two_calls.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
+import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
-import { leftovers, logsIn, OPERATOR, providerOn, sharedServer } from "./support.ts";
+import { leftovers, logsIn, MAJORS, OPERATOR, providerOn, sharedServer } from "./support.ts";
+import { POSTGRES_REFUSAL_TESTS } from "./refusals.ts";
+import { subjectOn } from "./subject.ts";
 
 const MUTATES = /^(CREATE|COMMENT|ALTER|SET LOCAL|DROP|DELETE|DO)/;
 const LOCKS = /^SELECT pg_(try_)?advisory/;
@@ -56,4 +62,13 @@ async function setUp(major: PostgresMajor): Promise<ContractFixture> {
 
 for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
   providerContract(`postgres ${major}`, () => setUp(major));
+}
+
+for (const major of MAJORS) {
+  sqlContract(`PostgreSQL ${major}`, () => subjectOn(major), {
+    ...COPY_RECORD_TESTS,
+    ...POSTGRES_REFUSAL_TESTS,
+    ...TWO_COPY_CALL_TESTS,
+    ...NEWER_FORMAT_TESTS,
+  });
 }

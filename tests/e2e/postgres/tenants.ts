@@ -47,6 +47,7 @@ export async function hold(server: PostgresServer, login: Login, text = "SELECT 
   await client.connect();
   await client.query(text);
   return {
+    sql: async (text: string) => (await client.query(text)).rows,
     isOpen: () => client.query("SELECT 1").then(() => true, () => false),
     [Symbol.asyncDispose]: () => client.end(),
   };

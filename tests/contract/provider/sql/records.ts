@@ -1,0 +1,115 @@
+/** Tests records that a newer operator wrote. */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { TAG } from "../../../../src/api/constants.ts";
+import type { ModifyRequest } from "../../../../src/providers/provider.ts";
+import { enable, READER, removal, WRITER } from "../../../support/logins.ts";
+import { CALL, failure, listAll } from "../../../support/provider_calls.ts";
+import {
+  copyLogin,
+  create,
+  createEmpty,
+  editRecords,
+  filledTarget,
+  hasData,
+  HOUR,
+  lock,
+  NEW,
+  OLD,
+  owner,
+  purge,
+  records,
+  sourceDetails,
+  type Subject,
+  type Tests,
+} from "./subject.ts";
+
+/** Adds a field to each object in the only record, and checks that `change` keeps all but the one in `removed`. */
+async function assertKeepsFields(f: Subject, change: () => Promise<unknown>, removed?: string) {
+  const [before] = await records(f);
+  const future = (key: string, value: unknown) =>
+    value?.constructor === Object && !["tags", "extensions", "future"].includes(key)
+      ? { ...value, future: { of: key } }
+      : value;
+  const marked = JSON.stringify(JSON.parse(before!), future) + " ";
+  await editRecords(f, before!, marked);
+  await change();
+  const [after] = await records(f);
+  const fields = (text: string) => text.match(/"future":{.*?}/g)!.sort();
+  assert(after !== marked, "the call did not write the record");
+  assertEquals(fields(after!), fields(marked).filter((field) => !field.includes(`"${removed}"`)));
+  assertEquals(JSON.parse(after!).format, 1);
+}
+
+export const RECORD_TESTS: Tests = {
+  async "every change keeps the fields of a record that it does not know"(f) {
+    const database = await create(f);
+    const { id } = database;
+    await enable(f.provider, id, WRITER, OLD);
+    await enable(f.provider, id, READER, OLD);
+    const modify = (request: ModifyRequest) => () => f.provider.modify(id, request, CALL);
+    for (
+      const change of [
+        modify({ password: NEW, sizeGb: 30 }),
+        modify(removal(WRITER)),
+        modify({ password: NEW, login: WRITER }),
+        modify({ tags: { [TAG.namespace]: "other" } }),
+        () => lock(f, database),
+        modify({ postponePurgeSeconds: HOUR }),
+        () => lock(f, database),
+      ]
+    ) await assertKeepsFields(f, change);
+    await assertKeepsFields(f, modify({ unlock: (await f.provider.get(id, CALL)).lock }), "lock");
+  },
+
+  async "a record of a newer format is reported, and no call changes it or its database"(f) {
+    const { provider } = f;
+    const live = await create(f, { databaseName: "db_live" });
+    const locked = await lock(f, await create(f));
+    const dropped = await create(f, { databaseName: "db_dropped" });
+    await f.admin("DROP DATABASE db_dropped");
+    // A newer format need not fit this operator's schema.
+    await editRecords(f, '"format":1', '"format":2');
+    await editRecords(f, '"sizeGb":', '"size":');
+    const neighbor = await create(f, { tags: { [TAG.uid]: "neighbor" } });
+    await provider.lock!(neighbor.id, { owner: "neighbor", windowSeconds: 0 }, CALL);
+    assertEquals((await listAll(provider, neighbor.tags)).unreadable, []);
+    await provider.purge!(neighbor.id, { owner: "neighbor" }, CALL);
+
+    const state = async () => [await records(f), await f.leftovers(), await f.users()];
+    const before = await state();
+    const refused = async (call: Promise<unknown>) => {
+      const { errorClass, message } = await failure(call);
+      assertEquals(errorClass, "retryable");
+      assertStringIncludes(message, "upgrade the operator");
+    };
+    for (const database of [live, locked, dropped]) {
+      const { id } = database;
+      await refused(provider.get(id, CALL));
+      for (const change of [{ tags: { a: "1" } }, { password: NEW }, { unlock: locked.lock }]) {
+        await refused(provider.modify(id, change, CALL));
+      }
+      await refused(lock(f, database));
+      await refused(purge(f, database));
+      await refused(provider.delete(id, CALL));
+      if (provider.copier) await refused(provider.copier.openSource(id, copyLogin(1), CALL));
+    }
+    await refused(createEmpty(f, { databaseName: "db_dropped" }));
+    const { items, unreadable } = await listAll(provider, { [TAG.uid]: owner });
+    assertEquals(items, []);
+    assertEquals(
+      Object.fromEntries(unreadable.map(({ id, tags }) => [id, tags])),
+      Object.fromEntries([live, locked, dropped].map(({ id, tags }) => [id, tags])),
+    );
+    assertEquals([await state(), await hasData(f, locked)], [before, true]);
+    assert(await f.logsIn("db_live", live.access!.username, OLD));
+  },
+};
+
+export const COPY_RECORD_TESTS: Tests = {
+  async "a copy keeps the fields of a record that it does not know"(f) {
+    const source = await sourceDetails(f);
+    const { id } = await filledTarget(f, source);
+    await assertKeepsFields(f, () => f.provider.copier!.openTarget(id, copyLogin(2), source, CALL));
+    await assertKeepsFields(f, () => f.provider.copier!.complete(id, copyLogin(2), CALL), "copy");
+  },
+};

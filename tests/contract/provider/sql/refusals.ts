@@ -1,0 +1,143 @@
+/** Tests the conditions that prevent a drop, purge, lock, recovery, takeover or copy, one by one. */
+import { assertEquals } from "@std/assert";
+import { TAG } from "../../../../src/api/constants.ts";
+import type { Database, ModifyRequest } from "../../../../src/providers/provider.ts";
+import { CALL, classOf, failure } from "../../../support/provider_calls.ts";
+import {
+  create,
+  createEmpty,
+  editRecords,
+  HOUR,
+  lock,
+  NEW,
+  OLD,
+  owner,
+  purge,
+  records,
+  type Subject,
+  type Tests,
+} from "./subject.ts";
+
+/** Prepares a database. */
+export type Given = (f: Subject) => Promise<Database>;
+/** Sends a call. */
+export type Send = (f: Subject, database: Database) => Promise<unknown>;
+
+const stateOf = async (f: Subject) => [await records(f), await f.leftovers(), await f.users()];
+
+/** Returns tests that each call fails with this error code, or does nothing (`ok`), and changes nothing. */
+export function refusals(rows: Record<string, readonly [Given, Send, code: string]>): Tests {
+  return Object.fromEntries(
+    Object.entries(rows).map(([name, [given, send, code]]) => [`refuses ${name}`, async (f) => {
+      const database = await given(f);
+      const before = await stateOf(f);
+      const call = send(f, database);
+      assertEquals(await call.then(() => "ok", async () => (await failure(call)).code), code);
+      assertEquals(await stateOf(f), before);
+    }]),
+  );
+}
+
+/** Returns `given` followed by an administrator's statements. `$db` and `$user` stand for the names. */
+export const after = (given: Given, ...statements: string[]): Given => async (f) => {
+  const database = await given(f);
+  const { databaseName, access } = database;
+  for (const text of statements) {
+    await f.admin(text.replaceAll("$db", databaseName!).replaceAll("$user", access?.username ?? ""));
+  }
+  return database;
+};
+
+/** Returns `given` with a piece of its record replaced. */
+export const edited = (given: Given, before: string, text: string): Given => async (f) => {
+  const database = await given(f);
+  await editRecords(f, before, text);
+  return database;
+};
+
+/** Returns a database with this name, which the operator did not create. */
+export const named = (name: string): Given => async (f) => {
+  const id = `${(await f.provider.info(CALL)).servers![0]!.identity}/${name}`;
+  return { id, databaseName: name } as Database;
+};
+
+export const modify = (request: ModifyRequest): Send => (f, { id }) => f.provider.modify(id, request, CALL);
+export const remove: Send = (f, { id }) => f.provider.delete(id, CALL);
+export const recover: Send = (f, { id, lock }) => f.provider.modify(id, { unlock: lock }, CALL);
+export const adopt = modify({ tags: { [TAG.uid]: owner } });
+
+export const due: Given = async (f) => await lock(f, await create(f));
+export const ofAnother = (given: Given) => edited(given, `"${owner}"`, '"another"');
+export const halfPurged = edited(due, '"lock":', '"deleting":true,"lock":');
+export const unmanaged = after(named("db_legacy"), "CREATE DATABASE $db");
+
+const databaseName = "db_shop";
+const TAGS = { [TAG.uid]: owner, [TAG.namespaceUid]: "shop", [TAG.crName]: "orders" };
+const shop = (tags = {}): Given => (f) => create(f, { databaseName, tags: { ...TAGS, ...tags } });
+const dropped = after(shop(), "DROP DATABASE $db");
+const takeName = (tags = {}): Send => (f) =>
+  createEmpty(f, { databaseName, tags: { ...TAGS, [TAG.uid]: "next", ...tags } });
+/** A dropped database whose name has passed to a database of the same resource, which is due to be purged. */
+const succeeded: Given = async (f) => {
+  const first = await dropped(f);
+  await lock(f, await shop()(f));
+  return first;
+};
+
+export const REFUSAL_TESTS: Tests = {
+  ...refusals({
+    "to lock another resource's database": [ofAnother(create), lock, "OwnerChanged"],
+    "to lock an unmanaged database": [unmanaged, lock, "NotManaged"],
+    "to delete an unmanaged database": [unmanaged, remove, "NotManaged"],
+    "a password for an unmanaged database": [unmanaged, modify({ password: NEW }), "NotManaged"],
+    "a password for a locked database": [due, modify({ password: NEW }), "InvalidState"],
+    "to purge another resource's database": [ofAnother(due), purge, "OwnerChanged"],
+    "to purge a database that is not locked": [create, purge, "InvalidState"],
+    "to purge a database early": [async (f) => await lock(f, await create(f), HOUR), purge, "NotDue"],
+    "to purge the successor of a database": [succeeded, purge, "ok"],
+    "to delete the successor of a database": [succeeded, remove, "NotFound"],
+    "to recover a database from another lock": [
+      due,
+      modify({ unlock: { purgeAt: "2020-01-01T00:00:00.000Z" } }),
+      "InvalidState",
+    ],
+    "to recover a partly purged database": [halfPurged, recover, "InvalidState"],
+    "to postpone a purge that has begun": [
+      halfPurged,
+      modify({ postponePurgeSeconds: HOUR }),
+      "InvalidState",
+    ],
+    "the name of a retained database": [shop({ [TAG.retained]: owner }), takeName(), "NameTaken"],
+    "a dropped database's name to another namespace": [
+      dropped,
+      takeName({ [TAG.namespaceUid]: "b" }),
+      "NameTaken",
+    ],
+    "a dropped database's name to another resource": [dropped, takeName({ [TAG.crName]: "b" }), "NameTaken"],
+  }),
+
+  async "refuses to make a partly purged database recoverable by locking it again"(f) {
+    assertEquals((await lock(f, await halfPurged(f))).state, "Deleting");
+  },
+
+  async "refuses the former tenant's password after a change of cluster or namespace"(f) {
+    for (const tag of [TAG.cluster, TAG.namespace, TAG.namespaceUid]) {
+      const { id, access } = await createEmpty(f, { tags: { [tag]: "a" } });
+      await f.provider.modify(id, { tags: { [tag]: "b" } }, CALL);
+      assertEquals(await f.logsIn(access!.database!, access!.username, OLD), false, tag);
+    }
+  },
+
+  async "refuses every change while another call is changing the database"(f) {
+    const database = await lock(f, await shop()(f));
+    const close: Send = (f, { id }) => f.provider.copier!.close(id, owner, CALL);
+    const sends = [lock, purge, remove, recover, takeName(), ...f.provider.copier ? [close] : []];
+    const outcomes: string[] = [];
+    f.proxy.pause = async (statement) => {
+      if (!f.mutates.test(statement) || outcomes.length > 0) return;
+      for (const send of sends) outcomes.push(await classOf(send(f, database)));
+    };
+    await f.proxied.modify(database.id, { tags: { a: "1" } }, CALL);
+    assertEquals(outcomes, sends.map(() => "busy"));
+  },
+};
