@@ -1,10 +1,12 @@
 /** The refusals that only the mysql provider has. */
+import { assertEquals } from "@std/assert";
 import { adopt, after, due, edited, named, refusals, remove } from "../../contract/provider/sql/refusals.ts";
-import { create, lock, purge } from "../../contract/provider/sql/subject.ts";
+import { create, lock, purge, type Tests } from "../../contract/provider/sql/subject.ts";
+import { classOf } from "../../support/provider_calls.ts";
 
 const unfinished = edited(create, '"ownsData":true', '"ownsData":false');
 
-export const MYSQL_REFUSAL_TESTS = refusals({
+const ROWS = refusals({
   "to lock content that may be someone else's": [unfinished, lock, "DatabaseNotEmpty"],
   "to delete content that may be someone else's": [unfinished, remove, "DatabaseNotEmpty"],
   "to purge a database whose tables changed": [after(due, "DROP TABLE $db.t"), purge, "Replaced"],
@@ -20,3 +22,15 @@ export const MYSQL_REFUSAL_TESTS = refusals({
   ],
   "to adopt the operator's own database": [named("externaldatabase"), adopt, "NotFound"],
 });
+
+export const MYSQL_REFUSAL_TESTS: Tests = {
+  ...ROWS,
+
+  async "refuses to forget a dropped database that its tenant has created again meanwhile"(f) {
+    const database = await after(create, "DROP DATABASE $db")(f);
+    f.proxy.pause = async (statement) => {
+      if (f.mutates.test(statement)) await f.admin(`CREATE DATABASE IF NOT EXISTS ${database.databaseName}`);
+    };
+    assertEquals(await classOf(purge({ provider: f.proxied }, database)), "busy");
+  },
+};

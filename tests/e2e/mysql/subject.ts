@@ -23,11 +23,11 @@ export async function subjectOn(engine: Engine): Promise<Subject> {
       (await server.sql(`SELECT IS_USED_LOCK(${lockName(`'${name}'`)}) AS id`))[0]!["id"] !== null,
     users: async () =>
       (await server.sql(`SELECT user AS n FROM mysql.${unlocked} AND LENGTH(user) = 32`)).map(({ n }) => n!),
-    async logsIn(database, username, password) {
-      using session = await login({ access: { type: "mysql", database, username } }, password)
-        .catch((error) => [...REFUSED, 1044, 1049].includes(error.errno) ? null : Promise.reject(error));
-      return session !== null;
-    },
+    connect: (database, username, password) =>
+      login({ access: { type: "mysql", database, username } }, password).then((session) => ({
+        isOpen: () => session.sql("DO 1").then(() => true, () => false),
+        [Symbol.asyncDispose]: () => Promise.resolve(session[Symbol.dispose]()),
+      }), (error) => [...REFUSED, 1044, 1049].includes(error.errno) ? null : Promise.reject(error)),
     leftovers: () => objectsOn(server),
     async clear() {
       const drops = (await objectsOn(server)).map((object) => `DROP ${object};`);

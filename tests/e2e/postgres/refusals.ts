@@ -1,5 +1,7 @@
 /** The refusals that only the postgres provider has. */
+import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
+import type { Database } from "../../../src/providers/provider.ts";
 import {
   adopt,
   after,
@@ -18,13 +20,17 @@ import {
 import {
   copyLogin,
   create,
+  createEmpty,
   filledTarget,
   lock,
+  logsIn,
+  OLD,
   purge,
   sourceDetails,
+  type Tests,
 } from "../../contract/provider/sql/subject.ts";
-import { CALL } from "../../support/provider_calls.ts";
-import { OPERATOR } from "./support.ts";
+import { CALL, classOf, failure } from "../../support/provider_calls.ts";
+import { OPERATOR, providerOn } from "./support.ts";
 
 let source: { connection: object };
 const target: Given = async (f) => await filledTarget(f, source ??= await sourceDetails(f) as typeof source);
@@ -46,9 +52,12 @@ const legacy = after(
   `CREATE ROLE legacy ADMIN "${OPERATOR.user}"`,
   "ALTER DATABASE $db OWNER TO legacy",
 );
-const otherRole = "CREATE ROLE db_other_aaaaaaaaaaaaaaaaaaaa LOGIN";
+const OTHER = "db_other_aaaaaaaaaaaaaaaaaaaa";
+const otherRole = `CREATE ROLE ${OTHER} LOGIN`;
+/** Adds a membership that an administrator granted, and that the operator therefore cannot revoke. */
+const irrevocable = (given: Given) => after(given, otherRole, `GRANT $user TO ${OTHER}`);
 
-export const POSTGRES_REFUSAL_TESTS = refusals({
+const ROWS = refusals({
   "to lock a database with another owner role": [reowned(create), lock, "Conflict"],
   "to delete a database that was open before it was ready": [
     edited(create, '"ready":true', '"ready":false'),
@@ -77,7 +86,7 @@ export const POSTGRES_REFUSAL_TESTS = refusals({
     "Unlocked",
   ],
   "to purge a database that another tenant can reach": [
-    after(due, otherRole, "GRANT CONNECT ON DATABASE $db TO db_other_aaaaaaaaaaaaaaaaaaaa"),
+    after(due, otherRole, `GRANT CONNECT ON DATABASE $db TO ${OTHER}`),
     purge,
     "Unlocked",
   ],
@@ -112,4 +121,73 @@ export const POSTGRES_REFUSAL_TESTS = refusals({
     "InvalidState",
   ],
   "to complete a locked copy": [lockedTarget, complete(1), "InvalidState"],
+  "to empty an unfinished database that is no copy": [
+    (f) =>
+      target(f).then(f.clear).then(() => edited(create, '"ready":true', '"ready":true,"unchecked":true')(f)),
+    refill(2),
+    "InvalidState",
+  ],
+  "to copy a database whose owner has other privileges": [
+    async (f) => await adopt(f, await after(legacy, "ALTER ROLE legacy CREATEDB")(f)) as Database,
+    read,
+    "UnsafeLogin",
+  ],
+  "to purge a database under another name": [
+    async (f) => ({
+      ...await lock(f, await create(f, { databaseName: "db_shop" })),
+      databaseName: "db_other",
+    }),
+    (f, database) => purge(f, { ...database, id: database.id.replace("/db_shop/", "/db_other/") }),
+    "ok",
+  ],
+  "to adopt the class's template": [legacy, async (f, { id }) => {
+    await using provider = providerOn(f.url, { template: "db_legacy" });
+    await provider.modify(id, { tags: { a: "1" } }, CALL);
+  }, "InvalidParameter"],
 });
+
+export const POSTGRES_REFUSAL_TESTS: Tests = {
+  ...ROWS,
+
+  async "refuses to hand over a database that the former tenant can still reach"(f) {
+    const { id } = await irrevocable(create)(f);
+    const { code } = await failure(f.provider.modify(id, { tags: { [TAG.namespace]: "other" } }, CALL));
+    assertEquals([code, (await f.provider.get(id, CALL)).tags[TAG.namespace]], ["AccessRemains", "shop"]);
+  },
+
+  async "refuses to complete a copy that another tenant can reach, or has objects in"(f) {
+    const intruded: Given = async (f) => {
+      const database = await after(target, otherRole)(f);
+      await f.admin(`ALTER TABLE t OWNER TO ${OTHER}`, database.databaseName);
+      return database;
+    };
+    for (const given of [irrevocable(target), intruded]) {
+      const database = await given(f);
+      const { code } = await failure(complete(1)(f, database));
+      assertEquals([code, (await f.provider.get(database.id, CALL)).state], ["CannotCopy", "Provisioning"]);
+      await f.clear();
+    }
+  },
+
+  async "refuses to disable a role that owns another database"(f) {
+    const database = await after(create, "CREATE DATABASE db_clone OWNER $user")(f);
+    await remove(f, database);
+    assert(await logsIn(f, "db_clone", database.access!.username, OLD));
+  },
+
+  async "refuses to roll back a failed create if its database may hold data"(f) {
+    // An administrator opens the database early, or closes it after the operator has opened it.
+    for (const [statement, open] of [[/"ready":true/, true], [/ LOGIN.*"ready":true/s, false]] as const) {
+      f.proxy.pause = async (text) => {
+        if (!statement.test(text)) return;
+        f.proxy.pause = undefined;
+        await f.admin(`ALTER DATABASE db_shop ALLOW_CONNECTIONS ${open}`);
+        await f.admin(`ALTER TABLE externaldatabase.records ADD CONSTRAINT fails CHECK (false) NOT VALID`);
+      };
+      const outcome = await classOf(createEmpty({ ...f, provider: f.proxied }, { databaseName: "db_shop" }));
+      await f.admin("ALTER TABLE externaldatabase.records DROP CONSTRAINT fails");
+      assertEquals([outcome, (await f.leftovers()).includes("database db_shop")], ["unknown", true]);
+      await f.clear();
+    }
+  },
+};

@@ -3,7 +3,7 @@ import type { Subject } from "../../contract/provider/sql/subject.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
 import { leftovers, OPERATOR, providerOn, sharedServer, sql, STORE } from "./support.ts";
-import { hold, outcome } from "./tenants.ts";
+import { hold } from "./tenants.ts";
 
 export async function subjectOn(major: PostgresMajor): Promise<Subject> {
   const server = await sharedServer(major);
@@ -31,7 +31,9 @@ export async function subjectOn(major: PostgresMajor): Promise<Subject> {
     users: async () =>
       (await store.sql("SELECT rolname FROM pg_roles WHERE rolcanlogin AND rolname ~ '^db_' ORDER BY 1"))
         .map(({ rolname }) => rolname),
-    logsIn: async (database, user, password) => await outcome(server, { database, user, password }) === "ok",
+    connect: (database, user, password) =>
+      hold(server, { database, user, password })
+        .catch((error) => /^(28...|3D000|42501|55000)$/.test(error.code) ? null : Promise.reject(error)),
     leftovers: () => leftovers(server),
     clear,
     [Symbol.asyncDispose]: () => stack.disposeAsync(),

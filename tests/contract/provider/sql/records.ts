@@ -13,6 +13,7 @@ import {
   hasData,
   HOUR,
   lock,
+  logsIn,
   NEW,
   OLD,
   owner,
@@ -101,7 +102,7 @@ export const RECORD_TESTS: Tests = {
       Object.fromEntries([live, locked, dropped].map(({ id, tags }) => [id, tags])),
     );
     assertEquals([await state(), await hasData(f, locked)], [before, true]);
-    assert(await f.logsIn("db_live", live.access!.username, OLD));
+    assert(await logsIn(f, "db_live", live.access!.username, OLD));
   },
 };
 

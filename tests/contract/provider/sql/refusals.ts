@@ -9,6 +9,7 @@ import {
   editRecords,
   HOUR,
   lock,
+  logsIn,
   NEW,
   OLD,
   owner,
@@ -96,6 +97,11 @@ export const REFUSAL_TESTS: Tests = {
     "to purge a database early": [async (f) => await lock(f, await create(f), HOUR), purge, "NotDue"],
     "to purge the successor of a database": [succeeded, purge, "ok"],
     "to delete the successor of a database": [succeeded, remove, "NotFound"],
+    "to delete the remains of a dropped successor": [
+      after(edited(succeeded, '"lock":', '"former":'), "DROP DATABASE $db"),
+      remove,
+      "NotFound",
+    ],
     "to recover a database from another lock": [
       due,
       modify({ unlock: { purgeAt: "2020-01-01T00:00:00.000Z" } }),
@@ -120,11 +126,27 @@ export const REFUSAL_TESTS: Tests = {
     assertEquals((await lock(f, await halfPurged(f))).state, "Deleting");
   },
 
+  async "a database is Locked only once the sessions of its tenant have ended"(f) {
+    const database = await create(f);
+    await using session = await f.connect(database.databaseName!, database.access!.username, OLD);
+    const seen = new Set<string>();
+    f.proxy.pause = async () => {
+      const { state } = await f.provider.get(database.id, CALL);
+      seen.add(`${state} ${await session!.isOpen() ? "with" : "without"} a session`);
+    };
+    await lock({ provider: f.proxied }, database);
+    assertEquals([...seen], [
+      "Available with a session",
+      "Available without a session",
+      "Locked without a session",
+    ]);
+  },
+
   async "refuses the former tenant's password after a change of cluster or namespace"(f) {
     for (const tag of [TAG.cluster, TAG.namespace, TAG.namespaceUid]) {
       const { id, access } = await createEmpty(f, { tags: { [tag]: "a" } });
       await f.provider.modify(id, { tags: { [tag]: "b" } }, CALL);
-      assertEquals(await f.logsIn(access!.database!, access!.username, OLD), false, tag);
+      assertEquals(await logsIn(f, access!.database!, access!.username, OLD), false, tag);
     }
   },
 

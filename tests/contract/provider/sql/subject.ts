@@ -26,11 +26,16 @@ export interface Subject extends AsyncDisposable {
   holdsMutex(name: string): Promise<boolean>;
   /** Lists the generated users that are not disabled. */
   users(): Promise<string[]>;
-  logsIn(database: string, user: string, password: string): Promise<boolean>;
+  /** Logs in as a tenant. Returns `null` if the server refuses. */
+  connect(database: string, user: string, password: string): Promise<Session | null>;
   /** Lists the tenants' databases and users. */
   leftovers(): Promise<string[]>;
   /** Removes those, and all records. */
   clear(): Promise<void>;
+}
+
+interface Session extends AsyncDisposable {
+  isOpen(): Promise<boolean>;
 }
 
 /** Tests by name. */
@@ -57,6 +62,11 @@ export async function fill(f: Subject, database: Database): Promise<Database> {
   const role = database.access?.owner;
   await f.admin(`${role ? `SET ROLE ${role};` : ""} CREATE TABLE t (n INT)`, database.databaseName);
   return database;
+}
+
+export async function logsIn(f: Subject, ...login: Parameters<Subject["connect"]>): Promise<boolean> {
+  await using session = await f.connect(...login);
+  return session !== null;
 }
 
 export function hasData(f: Subject, { databaseName }: Database): Promise<boolean> {

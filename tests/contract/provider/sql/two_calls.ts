@@ -17,6 +17,7 @@ import {
   hasData,
   HOUR,
   lock,
+  logsIn,
   NEW,
   OLD,
   purge,
@@ -30,8 +31,8 @@ async function inspect(f: Subject, given: Database) {
   const [database] = (await listAll(f.provider)).items;
   const working = new Map<string | undefined, string>();
   for (const user of await f.users()) {
-    if (await f.logsIn(given.databaseName!, user, OLD)) working.set(user, OLD);
-    else if (await f.logsIn(given.databaseName!, user, NEW)) working.set(user, NEW);
+    if (await logsIn(f, given.databaseName!, user, OLD)) working.set(user, OLD);
+    else if (await logsIn(f, given.databaseName!, user, NEW)) working.set(user, NEW);
   }
   const listed = database?.lock ? [] : database?.access?.logins?.map(({ username }) => username) ?? [];
   const isCopyLogin = (user = "") => user.startsWith("db_copy__") && !database?.lock;
