@@ -14,6 +14,9 @@ export interface Bug {
   readonly test: readonly [file: string, filter: string];
 }
 
+const POSTGRES = "tests/e2e/postgres/contract_test.ts";
+const MYSQL = "tests/e2e/mysql/contract.ts";
+
 /** The planted bugs by name. */
 export const BUGS: Readonly<Record<string, Bug>> = {
   "create does not wait for the consistency window": {
@@ -194,5 +197,123 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/account/purger.ts",
     edit: ["unseenMs > OVERDUE_MS + periodMs()", "false"],
     test: ["tests/simulation/recovery_oracles_test.ts", "purge is postponed"],
+  },
+  "PostgreSQL's purge takes no mutex": {
+    file: "src/providers/postgres/remove.ts",
+    edit: [
+      "if (!await session.lock(id.name)) throw lockedByAnother();\n    const found = await server.read",
+      "const found = await server.read",
+    ],
+    test: [POSTGRES, "a recovery during a purge"],
+  },
+  "PostgreSQL's lock takes no mutex": {
+    file: "src/providers/postgres/remove.ts",
+    edit: [
+      "if (!await session.lock(id.name)) throw lockedByAnother();\n    const found = await server.get",
+      "const found = await server.get",
+    ],
+    test: [POSTGRES, "a password change during a lock"],
+  },
+  "PostgreSQL's lock is recorded before access ends": {
+    file: "src/providers/postgres/remove.ts",
+    edit: [
+      "{ ...record, logins: [] })]",
+      "{ ...record, logins: [], lock: newLock(record.lock, request, [], row.now.getTime()) })]",
+    ],
+    test: [POSTGRES, "is Locked only once"],
+  },
+  "MySQL's purge takes no mutex": {
+    file: "src/providers/mysql/lifecycle.ts",
+    edit: ["if (!await this.#acquire()) throw this.#busy();", ""],
+    test: [MYSQL, "a recovery during a purge"],
+  },
+  "MySQL's lock takes no mutex": {
+    file: "src/providers/mysql/lifecycle.ts",
+    edit: [
+      "const locked = await this.#acquire();\n    const entry = await this.#read();",
+      "const locked = true;\n    const entry = await this.#read();",
+    ],
+    test: [MYSQL, "a password change during a lock"],
+  },
+  "MySQL's lock is recorded before access ends": {
+    file: "src/providers/mysql/lifecycle.ts",
+    edit: [
+      "await this.#save(record);\n    const others",
+      "await this.#save({ ...record, lock: newLock(record.lock, request, [], entry.now) });\n    const others",
+    ],
+    test: [MYSQL, "a password change during a lock"],
+  },
+  "a copy does not check its source's owner tags": {
+    file: "src/providers/postgres/copy.ts",
+    edit: [
+      "requireState(found, login.owner, found.database.state",
+      "requireState(found, found.database.tags[TAG.uid]!, found.database.state",
+    ],
+    test: [POSTGRES, "to copy another resource's"],
+  },
+  "any attempt of a copy can be completed": {
+    file: "src/providers/postgres/copy.ts",
+    edit: [" && recorded === attempt", ""],
+    test: [POSTGRES, "to complete another attempt"],
+  },
+  "a copy's steps take no mutex": {
+    file: "src/providers/postgres/copy.ts",
+    edit: ["if (!await session.lock(id.name)) throw lockedByAnother();", ""],
+    test: [POSTGRES, "a copy's retry during a copy's completion"],
+  },
+  "a late request empties a copy": {
+    file: "src/providers/postgres/copy.ts",
+    edit: [" && copy.attempt < attempt", ""],
+    test: [POSTGRES, "to empty a copy for"],
+  },
+  "PostgreSQL's purge ignores the owner tag": {
+    file: "src/providers/postgres/remove.ts",
+    edit: ["if (record !== undefined) checkOwner(name, record.tags, request);", ""],
+    test: [POSTGRES, "to purge another"],
+  },
+  "MySQL's purge ignores the owner tag": {
+    file: "src/providers/mysql/lifecycle.ts",
+    edit: ["checkOwner(name, entry.database.tags, request);", ""],
+    test: [MYSQL, "to purge another"],
+  },
+  "PostgreSQL's purge ignores the purge time": {
+    file: "src/providers/postgres/remove.ts",
+    edit: ["checkDue(name, record?.lock, row.now.getTime());", ""],
+    test: [POSTGRES, "to purge a database early"],
+  },
+  "MySQL's purge ignores the purge time": {
+    file: "src/providers/mysql/lifecycle.ts",
+    edit: ["checkDue(name, record!.lock, now);", ""],
+    test: [MYSQL, "to purge a database early"],
+  },
+  "PostgreSQL's purge drops a database that was created again": {
+    file: "src/providers/postgres/remove.ts",
+    edit: [" || isReplaced(row, record)", ""],
+    test: [POSTGRES, "that was created again"],
+  },
+  "MySQL's purge drops the next database of the same name": {
+    file: "src/providers/mysql/lifecycle.ts",
+    edit: ["record !== undefined && record.derived !== derived", "false"],
+    test: [MYSQL, "to purge the successor"],
+  },
+  "MySQL drops content that may be someone else's": {
+    file: "src/providers/mysql/lifecycle.ts",
+    edit: ["await this.#refuseForeignData(entry);\n    await this.#users.disc", "await this.#users.disc"],
+    test: [MYSQL, "to delete content"],
+  },
+  "a partly purged database can be recovered": {
+    file: "src/providers/sql/requests.ts",
+    edit: ["(unlock ?? postponePurgeSeconds) !== undefined", "postponePurgeSeconds !== undefined"],
+    test: [POSTGRES, "to recover a partly"],
+  },
+  "a record of a newer format is changed": {
+    file: "src/providers/sql/record.ts",
+    edit: ["format > FORMAT", "false"],
+    test: [POSTGRES, "a record of a newer format"],
+  },
+  "an unreadable database is replaced by an empty one": {
+    file: "src/account/inventory.ts",
+    edit: ["of unreadable", "of []"],
+    test: [POSTGRES, "waits for an upgrade"],
   },
 };

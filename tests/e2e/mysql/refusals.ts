@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { adopt, after, due, edited, named, refusals, remove } from "../../contract/provider/sql/refusals.ts";
 import { create, lock, purge, type Tests } from "../../contract/provider/sql/subject.ts";
-import { classOf } from "../../support/provider_calls.ts";
+import { CALL, classOf } from "../../support/provider_calls.ts";
 
 const unfinished = edited(create, '"ownsData":true', '"ownsData":false');
 
@@ -25,6 +25,17 @@ const ROWS = refusals({
 
 export const MYSQL_REFUSAL_TESTS: Tests = {
   ...ROWS,
+
+  async "refuses to call a database absent that lost its record and was adopted under its plain name"(f) {
+    const given = after(
+      (f) => create(f, { databaseName: "db_shop" }),
+      "DELETE FROM externaldatabase.records",
+    );
+    const { id } = await given(f);
+    await adopt(f, await named("db_shop")(f));
+    const { tags, conflict } = await f.provider.get(id, CALL);
+    assertEquals([tags, typeof conflict], [{}, "string"]);
+  },
 
   async "refuses to forget a dropped database that its tenant has created again meanwhile"(f) {
     const database = await after(create, "DROP DATABASE $db")(f);

@@ -27,24 +27,26 @@ import {
   OLD,
   purge,
   sourceDetails,
+  type Subject,
   type Tests,
 } from "../../contract/provider/sql/subject.ts";
-import { CALL, classOf, failure } from "../../support/provider_calls.ts";
-import { OPERATOR, providerOn } from "./support.ts";
+import { CALL, classOf, failure, waitFor } from "../../support/provider_calls.ts";
+import { newServer, OPERATOR, providerOn } from "./support.ts";
 
-let source: { connection: object };
-const target: Given = async (f) => await filledTarget(f, source ??= await sourceDetails(f) as typeof source);
+let details: Promise<unknown> | undefined;
+const sourceOf = (f: Subject) => (details ??= sourceDetails(f)) as Promise<{ connection: object }>;
+const target: Given = async (f) => await filledTarget(f, await sourceOf(f));
 const lockedTarget: Given = async (f) => await lock(f, await target(f));
 const complete = (attempt: number): Send => (f, { id }) =>
   f.provider.copier!.complete(id, copyLogin(attempt), CALL);
 const completed: Given = async (f) =>
   await f.provider.copier!.complete((await target(f)).id, copyLogin(1), CALL);
 const read: Send = (f, { id }) => f.provider.copier!.openSource(id, copyLogin(1), CALL);
-const refill = (attempt: number, connection = {}): Send => (f, { id }) =>
-  f.provider.copier!.openTarget(id, copyLogin(attempt), {
-    ...source,
-    connection: { ...source.connection, ...connection },
-  }, CALL);
+const refill = (attempt: number, change = {}): Send => async (f, { id }) => {
+  const source = await sourceOf(f);
+  const connection = { ...source.connection, ...change };
+  await f.provider.copier!.openTarget(id, copyLogin(attempt), { ...source, connection }, CALL);
+};
 
 const reowned = (given: Given) => after(given, `ALTER DATABASE $db OWNER TO "${OPERATOR.user}"`);
 const legacy = after(
@@ -122,8 +124,7 @@ const ROWS = refusals({
   ],
   "to complete a locked copy": [lockedTarget, complete(1), "InvalidState"],
   "to empty an unfinished database that is no copy": [
-    (f) =>
-      target(f).then(f.clear).then(() => edited(create, '"ready":true', '"ready":true,"unchecked":true')(f)),
+    edited(create, '"ready":true', '"ready":true,"unchecked":true'),
     refill(2),
     "InvalidState",
   ],
@@ -133,10 +134,7 @@ const ROWS = refusals({
     "UnsafeLogin",
   ],
   "to purge a database under another name": [
-    async (f) => ({
-      ...await lock(f, await create(f, { databaseName: "db_shop" })),
-      databaseName: "db_other",
-    }),
+    async (f) => await lock(f, await create(f, { databaseName: "db_shop" })),
     (f, database) => purge(f, { ...database, id: database.id.replace("/db_shop/", "/db_other/") }),
     "ok",
   ],
@@ -167,6 +165,18 @@ export const POSTGRES_REFUSAL_TESTS: Tests = {
       assertEquals([code, (await f.provider.get(database.id, CALL)).state], ["CannotCopy", "Provisioning"]);
       await f.clear();
     }
+  },
+
+  async "refuses to call a database absent if another server has taken over the address"(f) {
+    await using other = await newServer(18);
+    const { id } = await createEmpty({ ...f, provider: f.proxied });
+    f.proxy.target = other.port;
+    f.proxy.reset();
+    const code = await waitFor("a new connection", async () => {
+      const { code } = await failure(f.proxied.get(id, CALL));
+      return code !== "Unreachable" && code;
+    });
+    assertEquals(code, "ServerChanged");
   },
 
   async "refuses to disable a role that owns another database"(f) {
