@@ -22,6 +22,7 @@ export const NEWER_FORMAT_TESTS: Tests = {
     await cluster.restart();
     await cluster.create("neighbor", { recoveryWindow: "0s" });
     await cluster.delete("neighbor");
+    assertEquals((await cluster.reports("undone", ["DatabaseExists", "Available"])).providerId, undefined);
     for (const name of names) {
       await cluster.reports(
         name,
