@@ -25,6 +25,7 @@ import type {
 import { MAIN_LOGIN } from "../provider.ts";
 import { formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
 import { type DatabaseId, formatId, nameTaken } from "../sql/names.ts";
+import { formatRecord } from "../sql/record.ts";
 import {
   checkDue,
   checkOwner,
@@ -35,7 +36,7 @@ import {
   replacedByHand,
   unlockedByHand,
 } from "../sql/recovery.ts";
-import { changesHands, releasesName, requestDigest } from "../sql/requests.ts";
+import { allowsChange, changesHands, releasesName, requestDigest } from "../sql/requests.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
 import { type Grant, openGrant, revokeFromTenants } from "./grants.ts";
@@ -176,10 +177,7 @@ export class Lifecycle {
     const { database, record: stored, now } = await this.#read();
     if (!locked) throw this.#busy();
     const lock = lockAfter(this.id.name, stored?.lock, request, now);
-    const required = unlock === undefined ? "Available" : "Locked";
-    if (
-      (version ?? sizeGb ?? password ?? disableLogins ?? unlock) !== undefined && database.state !== required
-    ) {
+    if (!allowsChange(database, request)) {
       throw this.#error("busy", "InvalidState", `is in state ${database.providerState}`);
     }
     if (version !== undefined && !this.server.satisfies(version)) {
@@ -494,7 +492,7 @@ export class Lifecycle {
   }
 
   async #save(record: DatabaseRecord): Promise<void> {
-    const json = JSON.stringify({ ...record, address: this.server.label });
+    const json = formatRecord({ ...record, address: this.server.label });
     await this.session.mutate(
       `REPLACE INTO ${SCHEMA}.records (name, record) VALUES (${this.#name}, ${literal(json)})`,
     );
