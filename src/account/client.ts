@@ -29,7 +29,8 @@ import {
 } from "../providers/provider.ts";
 import { withAllowNetAdvice } from "../providers/classify.ts";
 import { eachPage, throwIfUnreadable } from "../providers/paging.ts";
-import { type MutationKind, MutationLock, type Permit } from "./mutation_lock.ts";
+import type { CallContext, ProviderCall } from "./call_context.ts";
+import { type MutationKind, MutationLock } from "./mutation_lock.ts";
 import { NamespaceShares } from "./namespace_shares.ts";
 import { type Priority, QueueFullError, type RateLimiter } from "./rate_limiter.ts";
 import { redactPassword } from "./redact.ts";
@@ -41,21 +42,6 @@ export interface TimedResponse<T> {
   readonly value: T;
   readonly sentAt: number;
   readonly receivedAt: number;
-}
-
-/** A finished provider call. */
-export interface ProviderCall {
-  /**
-   * The abort signal of the operation that made the call. Each operation has its own, so it serves as an ID.
-   */
-  readonly signal: AbortSignal;
-  readonly verb: string;
-  readonly outcome: string;
-  /** Send time in monotonic milliseconds. */
-  readonly sentAt: number;
-  readonly request?: CreateRequest | ModifyRequest | undefined;
-  readonly error?: unknown;
-  readonly response?: unknown;
 }
 
 /**
@@ -113,20 +99,25 @@ export interface ProviderClientOptions {
  */
 const MAX_LOOKUP_PAGES = 50;
 
-/** A call to be queued in the rate limiter. */
-interface PendingCall<T> {
-  readonly verb: string;
+/** How to queue a mutation, and what to check before it is sent. */
+export interface MutationCall {
   readonly priority: Priority;
-  readonly signal: AbortSignal;
+  readonly context: CallContext;
+  /** Awaited after the call leaves the queue and before it is sent. */
+  readonly prepare?: (() => Promise<void>) | undefined;
+  /** Runs immediately before sending, and throws to cancel the call. */
+  readonly precondition: () => void;
+}
+
+/** A call to be queued in the rate limiter. Only a mutation has a `precondition`. */
+interface PendingCall<T> extends Omit<MutationCall, "precondition"> {
+  readonly verb: string;
   readonly call: (options: CallOptions) => Promise<T>;
   /** The ID of the database that the call reads or changes through the connection pool. */
   readonly id?: string;
-  /** Set for mutations. Runs immediately before sending, and throws to cancel the call. */
   readonly precondition?: () => void;
   /** The create or modify request, which is passed to `onCall` for the call history. */
   readonly request?: CreateRequest | ModifyRequest;
-  /** Awaited after the call leaves the queue and before it is sent. */
-  readonly prepare?: (() => Promise<void>) | undefined;
   /** When the target database was last read, in monotonic milliseconds. */
   readonly readAt?: number;
 }
@@ -140,18 +131,7 @@ export class ProviderClient {
   readonly #o: ProviderClientOptions;
   #provider: DatabaseProvider;
   readonly #lock: MutationLock;
-  /**
-   * For each operation (keyed by its signal), the names of the databases that it has read, by database ID.
-   * Updates and deletes include the name, so that the provider can refuse them if the database was renamed
-   * after the read.
-   */
-  readonly #identifiers = new WeakMap<AbortSignal, Map<string, string>>();
   #mutations = 0;
-  /**
-   * How long each operation waited for a concurrency slot. The trace span of its first call reports this
-   * time.
-   */
-  readonly #slotWaitMs = new WeakMap<AbortSignal, number>();
 
   constructor(options: ProviderClientOptions) {
     this.#o = options;
@@ -193,48 +173,48 @@ export class ProviderClient {
 
   /**
    * Runs `work` as one of the concurrent calls that the rate limiter allows. Provider calls that `work` makes
-   * with `signal` do not count toward that limit again.
+   * with `context` do not count toward that limit again.
    */
-  withSlot<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  withSlot<T>(priority: Priority, context: CallContext, work: () => Promise<T>): Promise<T> {
     const { clock, limiter, tracing = noTracing } = this.#o;
     const queuedAt = clock.monotonic();
     const timed = () => {
-      if (tracing.enabled) this.#slotWaitMs.set(signal, clock.monotonic() - queuedAt);
+      if (tracing.enabled) context.slotWaitMs = clock.monotonic() - queuedAt;
       return work();
     };
-    return this.shares.run("slots", signal, () => limiter.withSlot(priority, signal, tracing.bind(timed)))
+    return this.shares.run("slots", context, () => limiter.withSlot(priority, context, tracing.bind(timed)))
       .catch(retryIfFull);
   }
 
   /** Returns the provider's account ID and capabilities. */
-  async info(signal: AbortSignal): Promise<ProviderInfo> {
+  async info(context: CallContext): Promise<ProviderInfo> {
     const call = (o: CallOptions) => this.#provider.info(o);
-    return (await this.#traced({ verb: "info", priority: "urgent", signal, call })).value;
+    return (await this.#traced({ verb: "info", priority: "urgent", context, call })).value;
   }
 
   /** Reads a database by ID. `onSend` gives the caller the time of the request even if the read fails. */
   get(
     id: string,
     priority: Priority,
-    signal: AbortSignal,
+    context: CallContext,
     onSend: (sentAt: number) => void = () => {},
   ): Promise<TimedResponse<Database>> {
     const call = async (o: CallOptions) => {
-      this.#lock.read(id, signal);
-      onSend(this.#o.clock.monotonic());
+      const sentAt = this.#o.clock.monotonic();
+      const reads = context.reads ??= new Map();
+      reads.set(id, { ...reads.get(id), sentAt });
+      onSend(sentAt);
       const database = await this.#indexed(this.#provider.get(id, o));
-      if (database.identifier !== undefined) {
-        this.#identifiers.set(signal, new Map(this.#identifiers.get(signal)).set(id, database.identifier));
-      }
+      reads.set(id, { sentAt, identifier: database.identifier });
       return database;
     };
-    return this.#traced({ verb: "get", id, priority, signal, call });
+    return this.#traced({ verb: "get", id, priority, context, call });
   }
 
   /** Reads a snapshot by name. Returns `undefined` if there is none. */
-  async snapshot(name: string, priority: Priority, signal: AbortSignal): Promise<Snapshot | undefined> {
+  async snapshot(name: string, priority: Priority, context: CallContext): Promise<Snapshot | undefined> {
     const call = async (o: CallOptions) => await this.#provider.snapshot?.(name, o);
-    return (await this.#traced({ verb: "snapshot", priority, signal, call })).value;
+    return (await this.#traced({ verb: "snapshot", priority, context, call })).value;
   }
 
   /** Reads what the provider logged about a database in the last `seconds`. */
@@ -242,10 +222,10 @@ export class ProviderClient {
     id: string,
     seconds: number,
     priority: Priority,
-    signal: AbortSignal,
+    context: CallContext,
   ): Promise<readonly string[]> {
     const call = async (o: CallOptions) => await this.#provider.events?.(id, seconds, o) ?? [];
-    return (await this.#traced({ verb: "get", priority, signal, call })).value;
+    return (await this.#traced({ verb: "get", priority, context, call })).value;
   }
 
   /**
@@ -256,10 +236,10 @@ export class ProviderClient {
     id: string,
     credentials: LoginCredentials,
     priority: Priority,
-    signal: AbortSignal,
+    context: CallContext,
   ): Promise<string | undefined> {
     const call = async (o: CallOptions) => await this.#provider.tryLogin?.(id, credentials, o);
-    return (await this.#traced({ verb: "login", priority, signal, call })).value;
+    return (await this.#traced({ verb: "login", priority, context, call })).value;
   }
 
   /** Lists one page of the databases that have the tags. */
@@ -267,11 +247,11 @@ export class ProviderClient {
     tags: Readonly<Record<string, string>>,
     pageToken: string | undefined,
     priority: Priority,
-    signal: AbortSignal,
+    context: CallContext,
     scope: Pick<CallOptions, "requiredServers"> = {},
   ): Promise<TimedResponse<DatabasePage>> {
     const call = (o: CallOptions) => this.#provider.list({ ...o, ...scope, tags, pageToken });
-    return this.#traced({ verb: "list", priority, signal, call });
+    return this.#traced({ verb: "list", priority, context, call });
   }
 
   /**
@@ -281,14 +261,14 @@ export class ProviderClient {
   async lookup(
     tags: Readonly<Record<string, string>>,
     priority: Priority,
-    signal: AbortSignal,
+    context: CallContext,
     scope: Pick<CallOptions, "requiredServers"> = {},
   ): Promise<TimedResponse<readonly Database[]>> {
     const found: Database[] = [];
     let nonEmptyPages = 0;
     let sentAt = Number.POSITIVE_INFINITY;
     let receivedAt = Number.NEGATIVE_INFINITY;
-    const send = (pageToken: string | undefined) => this.page(tags, pageToken, priority, signal, scope);
+    const send = (pageToken: string | undefined) => this.page(tags, pageToken, priority, context, scope);
     const broken = (how: "circle" | "endless") =>
       new ProviderError(
         "retryable",
@@ -309,108 +289,51 @@ export class ProviderClient {
     return { value: found, sentAt, receivedAt };
   }
 
-  /**
-   * Creates a database. `prepare` is awaited when the call leaves the queue, and `precondition` runs
-   * immediately before sending. The caller must ensure that no earlier create used the same idempotency
-   * token.
-   */
-  create(
-    request: CreateRequest,
-    priority: Priority,
-    signal: AbortSignal,
-    precondition: () => void,
-    prepare?: () => Promise<void>,
-    placement?: Placement,
-  ): Promise<TimedResponse<Database>> {
+  /** Creates a database. The caller must ensure that no earlier create used the same idempotency token. */
+  create(request: CreateRequest, how: MutationCall, placement?: Placement): Promise<TimedResponse<Database>> {
     const call = (o: CallOptions) =>
       this.#indexed(this.#provider.create(request, { ...o, tokenUnused: true, placement }));
-    return this.#traced({ verb: "create", priority, signal, precondition, call, request, prepare });
+    return this.#traced({ ...how, verb: "create", call, request });
   }
 
-  /** Modifies a database. The callbacks work as in {@linkcode create}. */
-  modify(
-    id: string,
-    request: ModifyRequest,
-    priority: Priority,
-    signal: AbortSignal,
-    precondition: () => void,
-    prepare?: () => Promise<void>,
-  ): Promise<TimedResponse<Database>> {
-    const permit = this.#lock.permit(id, kindOf(request), {
-      tags: request.tags !== undefined,
-      reader: signal,
-    });
-    const identifier = this.#identifiers.get(signal)?.get(id);
-    const call = (o: CallOptions) => this.#indexed(this.#provider.modify(id, request, { ...o, identifier }));
+  modify(id: string, request: ModifyRequest, how: MutationCall): Promise<TimedResponse<Database>> {
+    const call = (o: CallOptions) => this.#indexed(this.#provider.modify(id, request, o));
     return this.#mutate(
-      { verb: "modify", id, priority, signal, precondition, call, request, prepare },
-      permit,
+      { ...how, verb: "modify", id, call, request },
+      kindOf(request),
+      request.tags !== undefined,
     );
   }
 
-  /**
-   * Deletes a database, taking a snapshot first if `finalSnapshot` is set. The callbacks work as in
-   * {@linkcode create}.
-   */
-  delete(
-    id: string,
-    priority: Priority,
-    signal: AbortSignal,
-    precondition: () => void,
-    prepare?: () => Promise<void>,
-    finalSnapshot?: string,
-  ): Promise<TimedResponse<void>> {
-    const more = finalSnapshot === undefined ? {} : { finalSnapshot };
-    const permit = this.#lock.permit(id, "delete", { reader: signal });
+  /** Deletes a database, taking a snapshot first if `finalSnapshot` is set. */
+  delete(id: string, how: MutationCall, finalSnapshot?: string): Promise<TimedResponse<void>> {
     const call = async (o: CallOptions) => {
-      await this.#provider.delete(id, { ...o, ...more, identifier: this.#identifiers.get(signal)?.get(id) });
+      await this.#provider.delete(id, { ...o, finalSnapshot });
       this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
     };
-    return this.#mutate({ verb: "delete", id, priority, signal, precondition, call, prepare }, permit);
+    return this.#mutate({ ...how, verb: "delete", id, call }, "delete");
   }
 
-  /** Locks a database for its recovery window. The callbacks work as in {@linkcode create}. */
-  lock(
-    id: string,
-    request: LockRequest,
-    priority: Priority,
-    signal: AbortSignal,
-    precondition: () => void,
-    prepare?: () => Promise<void>,
-  ): Promise<TimedResponse<Database>> {
-    const permit = this.#lock.permit(id, "delete", { reader: signal });
+  /** Locks a database for its recovery window. */
+  lock(id: string, request: LockRequest, how: MutationCall): Promise<TimedResponse<Database>> {
     const call = (o: CallOptions) => this.#indexed(this.#provider.lock!(id, request, o));
-    return this.#mutate({ verb: "lock", id, priority, signal, precondition, call, prepare }, permit);
+    return this.#mutate({ ...how, verb: "lock", id, call }, "delete");
   }
 
-  /** Purges a locked or missing database. The callbacks work as in {@linkcode create}. */
-  purge(
-    id: string,
-    request: PurgeRequest,
-    priority: Priority,
-    signal: AbortSignal,
-    precondition: () => void,
-    prepare?: () => Promise<void>,
-  ): Promise<TimedResponse<void>> {
-    const permit = this.#lock.permit(id, "delete", { reader: signal });
+  /** Purges a locked or missing database. */
+  purge(id: string, request: PurgeRequest, how: MutationCall): Promise<TimedResponse<void>> {
     const call = async (o: CallOptions) => {
       await this.#provider.purge!(id, request, o);
       this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
     };
-    return this.#mutate({ verb: "purge", id, priority, signal, precondition, call, prepare }, permit);
+    return this.#mutate({ ...how, verb: "purge", id, call }, "delete");
   }
 
-  /**
-   * Calls the provider's {@linkcode Copier} for a database. The callbacks work as in {@linkcode create}. Requests
-   * and responses hold passwords, so the history gets neither.
-   */
+  /** Calls the provider's {@linkcode Copier}. Requests and responses hold passwords, so the history gets neither. */
   async copy<T>(
     id: string,
     send: (copier: Copier, options: CallOptions) => Promise<T>,
-    priority: Priority,
-    signal: AbortSignal,
-    precondition: () => void,
-    prepare?: () => Promise<void>,
+    how: MutationCall,
   ): Promise<T> {
     let response: T | undefined;
     const call = async (o: CallOptions) => {
@@ -420,7 +343,7 @@ export class ProviderClient {
       }
       response = await send(copier, o);
     };
-    await this.#traced({ verb: "copy", id, priority, signal, precondition, call, prepare });
+    await this.#traced({ ...how, verb: "copy", id, call });
     return response as T;
   }
 
@@ -430,13 +353,22 @@ export class ProviderClient {
     return database;
   }
 
-  async #mutate<T>(pending: PendingCall<T>, permit: Permit): Promise<TimedResponse<T>> {
+  /** Sends a mutation under the database's lock. `tags` says whether it writes tags. */
+  async #mutate<T>(
+    pending: PendingCall<T> & { id: string },
+    kind: MutationKind,
+    tags = false,
+  ): Promise<TimedResponse<T>> {
+    const { sentAt: readAt = this.#o.clock.monotonic(), identifier } =
+      pending.context.reads?.get(pending.id) ?? {};
+    const permit = this.#lock.permit(pending.id, kind, { tags, readAt });
     const precondition = () => {
       pending.precondition?.();
       permit.acquire();
     };
+    const call = (o: CallOptions) => pending.call({ ...o, identifier });
     try {
-      const response = await this.#traced({ ...pending, precondition, readAt: permit.readAt });
+      const response = await this.#traced({ ...pending, call, precondition, readAt });
       permit.release();
       return response;
     } catch (error) {
@@ -485,13 +417,17 @@ export class ProviderClient {
   }
 
   #call<T>(
-    { verb, id, priority, signal, precondition, call, request, prepare, readAt }: PendingCall<T>,
+    { verb, id, priority, context, precondition, call, request, prepare, readAt }: PendingCall<T>,
     span: Span,
   ): Promise<TimedResponse<T>> {
     const { clock, limiter, metrics, callTimeoutMs, onCall, tracing = noTracing } = this.#o;
     const { databaseClass } = this;
-    const queuedAt = clock.monotonic() - (this.#slotWaitMs.get(signal) ?? 0);
-    this.#slotWaitMs.delete(signal);
+    const queuedAt = clock.monotonic() - (context.slotWaitMs ?? 0);
+    context.slotWaitMs = undefined;
+    const report = (finished: ProviderCall) => {
+      onCall?.(finished);
+      context.onCall?.(finished);
+    };
     const send = async () => {
       if (prepare !== undefined) await prepare();
       const sentAt = clock.monotonic();
@@ -507,10 +443,10 @@ export class ProviderClient {
       try {
         this.#fence(); // only the leader may call the provider, even to read
         const value = await withDeadline(
-          { clock, ms: callTimeoutMs, action: `${verb} at ${this.name}`, signal },
+          { clock, ms: callTimeoutMs, action: `${verb} at ${this.name}`, signal: context.signal },
           (inner) => call({ signal: inner, beforeSend }),
         );
-        onCall?.({ signal, verb, outcome, sentAt, request, response: value });
+        report({ verb, outcome, sentAt, request, response: value });
         return { value, sentAt, receivedAt: clock.monotonic() };
       } catch (error) {
         // Redact the password before the error reaches the history or a trace.
@@ -530,7 +466,7 @@ export class ProviderClient {
           }
         } else outcome = "notSent";
         if (sent && ["unknown", "exists", "notSent"].includes(outcome)) this.#o.onUnknownOutcome?.();
-        onCall?.({ signal, verb, outcome, sentAt, request, error: failure });
+        report({ verb, outcome, sentAt, request, error: failure });
         throw failure;
       } finally {
         if (precondition !== undefined) this.#mutations--;
@@ -545,11 +481,11 @@ export class ProviderClient {
     };
     // Keep the caller's trace context. Otherwise, a queued call would join the trace of the call that ran
     // before it.
-    const sendInTurn = tracing.bind(() => this.shares.withConnection(this.#poolOf(verb, id), signal, send));
+    const sendInTurn = tracing.bind(() => this.shares.withConnection(this.#poolOf(verb, id), context, send));
     // The `info` call takes no concurrency slot. Otherwise, operations that hold all slots while they wait
     // for its result would deadlock.
     const needsSlot = verb !== "info";
-    return this.shares.run("slots", signal, () => limiter.run(priority, signal, sendInTurn, { needsSlot }))
+    return this.shares.run("slots", context, () => limiter.run(priority, context, sendInTurn, { needsSlot }))
       .catch(retryIfFull);
   }
 }

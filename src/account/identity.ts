@@ -215,7 +215,7 @@ export class AccountIdentity {
     const sentAt = clock.monotonic();
     try {
       const before = this.#info;
-      const info = await client.info(signal);
+      const info = await client.info({ signal });
       this.#info = info;
       const changed = before !== undefined && before.account !== info.account;
       const receivedAt = clock.monotonic();

@@ -23,14 +23,12 @@ const TAGGED_MS = 3_600_000;
 export interface PermitOptions {
   /** Whether the mutation writes tags, which determine the database's owner. */
   readonly tags?: boolean | undefined;
-  /** Identifies the calling operation, so that the lock can look up when that operation read the database. */
-  readonly reader?: AbortSignal | undefined;
+  /** When the read that the mutation is based on was sent, in monotonic milliseconds. @default now */
+  readonly readAt?: number;
 }
 
 /** A handle with which one mutation acquires and releases the lock on a database. */
 export interface Permit {
-  /** Send time of the read that the mutation is based on, in monotonic milliseconds. */
-  readonly readAt: number;
   /**
    * Acquires the lock. Call immediately before sending.
    * @throws {ProviderError} A retryable error if another mutation conflicts.
@@ -55,25 +53,18 @@ export class MutationLock {
   readonly #pendingTags = new Map<string, number>();
   /** Time of the last tag write that succeeded or may have succeeded. */
   readonly #taggedAt = new Map<string, number>();
-  /** When each operation last read each database. Operations are keyed by their abort signals. */
-  readonly #reads = new WeakMap<AbortSignal, Map<string, number>>();
 
   /** `effectBoundMs` returns how long a call can still take effect after it times out. */
   constructor(private readonly clock: Clock, private readonly effectBoundMs: () => number) {}
 
-  /** Records that an operation sent a read for the database. */
-  read(id: string, reader: AbortSignal): void {
-    const reads = this.#reads.get(reader) ?? new Map<string, number>();
-    this.#reads.set(reader, reads.set(id, this.clock.monotonic()));
-  }
-
   /** Returns a permit for a mutation of the database, without acquiring the lock yet. */
-  permit(id: string, kind: MutationKind, { tags = false, reader }: PermitOptions = {}): Permit {
+  permit(
+    id: string,
+    kind: MutationKind,
+    { tags = false, readAt = this.clock.monotonic() }: PermitOptions = {},
+  ): Permit {
     let acquired = false;
-    const read = reader && this.#reads.get(reader)?.get(id);
-    const readAt = read ?? this.clock.monotonic();
     return {
-      readAt,
       acquire: () => {
         if (acquired) return;
         if (this.#inFlight.has(id)) throw conflict("is in progress");

@@ -8,6 +8,7 @@
  * @module
  */
 import { Semaphore } from "../util/semaphore.ts";
+import type { CallContext } from "./call_context.ts";
 
 /**
  * The most that a namespace can hold, in the order in which an operation takes them. Keeping to that order
@@ -35,8 +36,6 @@ export interface SharedAccount {
 
 /** The shares of the namespaces in one provider account. */
 export class NamespaceShares {
-  /** The namespace of each operation, and what the operation holds. Operations are keyed by their signals. */
-  readonly #operations = new WeakMap<AbortSignal, { readonly namespace: string; held?: Set<Shared> }>();
   /** A semaphore for each share and pool in use. `users` counts the calls that hold it or wait for it. */
   readonly #inUse = new Map<string, { readonly turns: Semaphore; users: number }>();
 
@@ -50,23 +49,18 @@ export class NamespaceShares {
     return Math.max(1, Math.min(SHARES[shared], total - 1));
   }
 
-  /** Counts the calls that are made with `signal` toward the shares of a namespace. */
-  assign(signal: AbortSignal, namespace: string): void {
-    if (this.account.poolSize() !== undefined) this.#operations.set(signal, { namespace });
-  }
-
   /**
    * Waits for the namespace's turn at `shared`, then runs `work`. An operation does not wait for what it
    * already holds, and work without a namespace, such as a poll, never waits. The queues are bounded by the
    * namespace's share of reconciles. Rejects with the signal's reason if it aborts first.
    */
-  run<T>(shared: Shared, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    const operation = this.#operations.get(signal);
-    if (operation === undefined) return work();
-    const held = operation.held ??= new Set();
+  run<T>(shared: Shared, context: CallContext, work: () => Promise<T>): Promise<T> {
+    const { namespace, signal } = context;
+    if (namespace === undefined || this.account.poolSize() === undefined) return work();
+    const held = context.shares ??= new Set();
     if (held.has(shared)) return work();
 
-    return this.#inTurn(`${shared}/${operation.namespace}`, this.limitOf(shared), signal, () => {
+    return this.#inTurn(`${shared}/${namespace}`, this.limitOf(shared), signal, () => {
       held.add(shared);
       return work();
     }).finally(() => held.delete(shared));
@@ -76,10 +70,10 @@ export class NamespaceShares {
    * Waits for the namespace's turn at a connection, then until fewer calls of all namespaces use `pool` than it
    * has connections, and runs `work`. The rate limiter bounds that queue.
    */
-  withConnection<T>(pool: string | undefined, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  withConnection<T>(pool: string | undefined, context: CallContext, work: () => Promise<T>): Promise<T> {
     const size = this.account.poolSize();
-    if (pool === undefined || size === undefined) return this.run("connections", signal, work);
-    return this.run("connections", signal, () => this.#inTurn(`pool/${pool}`, size, signal, work));
+    if (pool === undefined || size === undefined) return this.run("connections", context, work);
+    return this.run("connections", context, () => this.#inTurn(`pool/${pool}`, size, context.signal, work));
   }
 
   #inTurn<T>(key: string, limit: number, signal: AbortSignal, work: () => Promise<T>): Promise<T> {

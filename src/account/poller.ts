@@ -243,7 +243,7 @@ export class Poller {
     let unidentified: string | undefined;
     let sentAt = Number.POSITIVE_INFINITY;
     let pages = 0;
-    const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", signal);
+    const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", { signal });
     const broken = () =>
       new ProviderError(
         "retryable",

@@ -117,8 +117,7 @@ export class Purger {
 
   async #attempt(id: string, purge: Purge, running: AbortSignal): Promise<void> {
     const { clock, log, periodMs, warn } = this.#o;
-    // The client tells operations apart by their signals.
-    const obstacle = await this.#purge(id, purge, AbortSignal.any([running])).catch((error: unknown) =>
+    const obstacle = await this.#purge(id, purge, running).catch((error: unknown) =>
       error instanceof ProviderError && error.errorClass === "absent" ? undefined : messageOf(error)
     );
     if (purge.checkAt <= clock.monotonic()) purge.checkAt = clock.monotonic() + periodMs();
@@ -135,7 +134,8 @@ export class Purger {
   /** Purges a database if it is due. Returns the obstacle, if there is one. */
   async #purge(id: string, purge: Purge, signal: AbortSignal): Promise<string | undefined> {
     const { client, clock, log, periodMs, kept, warn } = this.#o;
-    const { value: database } = await client.get(id, "poll", signal);
+    const how = { priority: "poll", context: { signal }, precondition: () => {} } as const;
+    const { value: database } = await client.get(id, how.priority, how.context);
     const { lock, tags } = database;
     if (lock?.purgeAt !== purge.purgeAt || !kept().some((each) => each.id === id)) return undefined;
     if (lock.remainingSeconds > 0) {
@@ -151,13 +151,7 @@ export class Purger {
     const intact = database.state !== "Deleting";
     const unseenMs = Math.min(-lock.remainingSeconds * 1_000, clock.monotonic() - purge.seenDueAt);
     if (intact && unseenMs > OVERDUE_MS + periodMs()) {
-      const { value } = await client.modify(
-        id,
-        { postponePurgeSeconds: POSTPONE_SECONDS },
-        "poll",
-        signal,
-        () => {},
-      );
+      const { value } = await client.modify(id, { postponePurgeSeconds: POSTPONE_SECONDS }, how);
       const note =
         `The purge of database ${
           quote(id)
@@ -170,10 +164,10 @@ export class Purger {
 
     const namespace = tags[TAG.namespace] ?? "";
     let listed: readonly ExternalDatabase[] = [];
-    await client.purge(id, { owner: tags[TAG.uid] ?? "" }, "poll", signal, () => {
-      if (intact) this.#assertUnused(database, listed);
-    }, async () => {
-      listed = await this.#list(namespace, signal);
+    await client.purge(id, { owner: tags[TAG.uid] ?? "" }, {
+      ...how,
+      prepare: async () => void (listed = await this.#list(namespace, signal)),
+      precondition: () => void (intact && this.#assertUnused(database, listed)),
     });
     log.log("info", "Purged a deleted database after its recovery window", {
       code: "DatabasePurged",

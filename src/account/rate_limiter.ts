@@ -9,6 +9,7 @@
  */
 import { type BackoffPolicy, exponentialMs } from "../util/backoff.ts";
 import type { Clock, TimerId } from "../util/clock.ts";
+import type { CallContext } from "./call_context.ts";
 
 /** Call priorities, highest first. */
 export const PRIORITIES = ["urgent", "create", "followUp", "poll"] as const;
@@ -85,12 +86,6 @@ export class RateLimiter {
    * (see `withSlot`). They start before all other calls.
    */
   readonly #slotted = new Queue();
-  /**
-   * The operations that are running in `withSlot`, keyed by their signals. Starting an operation counts as
-   * one call toward the rate limit. `prepaid` exempts the operation's first call, so that it is not counted
-   * twice.
-   */
-  readonly #holders = new WeakMap<AbortSignal, { prepaid: boolean }>();
   #slots = 0;
   #running = 0;
   #waiting = 0;
@@ -221,7 +216,7 @@ export class RateLimiter {
    */
   run<T>(
     priority: Priority,
-    signal: AbortSignal,
+    { signal, slot }: CallContext,
     work: () => Promise<T>,
     { needsSlot = true } = {},
   ): Promise<T> {
@@ -237,23 +232,22 @@ export class RateLimiter {
         this.#running--;
       }
     };
-    const holder = this.#holders.get(signal);
-    if (holder?.prepaid && this.#rate > 0) this.#tokens += 1;
-    if (holder) holder.prepaid = false;
-    return this.#enqueue(needsSlot && !holder ? priority : undefined, signal, call);
+    if (slot?.prepaid && this.#rate > 0) this.#tokens += 1;
+    if (slot) slot.prepaid = false;
+    return this.#enqueue(needsSlot && !slot ? priority : undefined, signal, call);
   }
 
   /**
-   * Holds one concurrency slot while `work` runs. Calls made with `signal` share it, but are still rate
+   * Holds one concurrency slot while `work` runs. Calls made with `context` share it, but are still rate
    * limited.
    */
-  withSlot<T>(priority: Priority, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    return this.#enqueue(priority, signal, async () => {
-      this.#holders.set(signal, { prepaid: true });
+  withSlot<T>(priority: Priority, context: CallContext, work: () => Promise<T>): Promise<T> {
+    return this.#enqueue(priority, context.signal, async () => {
+      context.slot = { prepaid: true };
       try {
         return await work();
       } finally {
-        this.#holders.delete(signal);
+        context.slot = undefined;
       }
     });
   }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { CallContext } from "../account/call_context.ts";
 import { NotSentError, type ProviderClient } from "../account/client.ts";
 import type { ClassSpec } from "../api/class_schema.ts";
 import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
@@ -132,6 +133,14 @@ export interface OperationRun {
   /** The state that started the operation, with its `Ready` and `Synced` conditions. */
   readonly report: StateReport;
   readonly signal: AbortSignal;
+  /** The context of the operation's calls to `env.client`. */
+  readonly call: CallContext;
+}
+
+/** Returns the context for an operation's calls to any account. What it holds in its own counts only there. */
+export function contextFor({ env, call }: OperationRun, client: ProviderClient): CallContext {
+  const { signal, namespace, onCall } = call;
+  return client === env.client ? call : { signal, namespace, onCall };
 }
 
 /** A top-level statechart state, such as Available, with its `Ready` and `Synced` conditions. */

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { NotSentError, type TimedResponse } from "../account/client.ts";
+import { type MutationCall, NotSentError, type TimedResponse } from "../account/client.ts";
 import type { Priority } from "../account/rate_limiter.ts";
 import {
   type CallOptions,
@@ -58,7 +58,7 @@ export function guardedMutation<T>(
   options: MutationOptions,
   work: (mutation: Mutation) => Promise<T>,
 ): Promise<T> {
-  return run.env.client.withSlot(options.priority, run.signal, async () => {
+  return run.env.client.withSlot(options.priority, run.call, async () => {
     const mutation = new Mutation(run, options);
     await mutation.verify();
     return await work(mutation);
@@ -110,8 +110,8 @@ export class Mutation {
   async create(request: CreateRequest, placement: Placement): Promise<Database> {
     const { env, ctx } = this.run;
     return this.#cache(
-      await this.#send("create", undefined, async (...args) => {
-        const response = await env.client.create(request, ...args, placement);
+      await this.#send("create", undefined, async (how) => {
+        const response = await env.client.create(request, how, placement);
         if (!belongsToOther(ctx, response.value)) return response;
         const message =
           "Cannot create the database because the request's idempotency token was already used " +
@@ -124,7 +124,7 @@ export class Mutation {
   /** Updates the resource's database and caches the response. */
   async update(id: string, request: ModifyRequest): Promise<Database> {
     return this.#cache(
-      await this.#send("update", id, (...args) => this.run.env.client.modify(id, request, ...args)),
+      await this.#send("update", id, (how) => this.run.env.client.modify(id, request, how)),
     );
   }
 
@@ -141,7 +141,7 @@ export class Mutation {
   ): Promise<Database> {
     const request = { tags, ...(lock && { unlock: { purgeAt: lock.purgeAt } }) };
     const { client } = this.run.env;
-    return (await this.#send(kind, id, (...args) => client.modify(id, request, ...args), isAllowed)).value;
+    return (await this.#send(kind, id, (how) => client.modify(id, request, how), isAllowed)).value;
   }
 
   /** Locks the resource's database and caches the response. `isAllowed` is an additional precondition. */
@@ -153,13 +153,13 @@ export class Mutation {
     const { env, ctx } = this.run;
     const request = { owner: ctx.object.metadata.uid, windowSeconds };
     return this.#cache(
-      await this.#send("lock", id, (...args) => env.client.lock(id, request, ...args), isAllowed),
+      await this.#send("lock", id, (how) => env.client.lock(id, request, how), isAllowed),
     );
   }
 
   /** Sends a request that prepares or completes the resource's database as a copy. */
   copy<T>(id: string, send: (copier: Copier, options: CallOptions) => Promise<T>): Promise<T> {
-    return this.#send("update", id, (...args) => this.run.env.client.copy(id, send, ...args));
+    return this.#send("update", id, (how) => this.run.env.client.copy(id, send, how));
   }
 
   /** Removes what a missing database left on its server. */
@@ -168,7 +168,7 @@ export class Mutation {
     await this.#send(
       "purge",
       id,
-      (...args) => env.client.purge(id, { owner: ctx.object.metadata.uid }, ...args),
+      (how) => env.client.purge(id, { owner: ctx.object.metadata.uid }, how),
     );
   }
 
@@ -180,7 +180,7 @@ export class Mutation {
     const { receivedAt } = await this.#send(
       "delete",
       id,
-      (...args) => env.client.delete(id, ...args, finalSnapshot),
+      (how) => env.client.delete(id, how, finalSnapshot),
       isAllowed,
     );
     stores.cache.clear(receivedAt);
@@ -218,15 +218,10 @@ export class Mutation {
   async #send<T>(
     kind: LogEntry["kind"],
     id: string | undefined,
-    call: (
-      priority: Priority,
-      signal: AbortSignal,
-      beforeSend: () => void,
-      prepare: () => Promise<void>,
-    ) => Promise<T>,
+    call: (how: MutationCall) => Promise<T>,
     isAllowed: (ctx: Context) => boolean = () => true,
   ): Promise<T> {
-    const { run } = this;
+    const { run, options: { priority } } = this;
     let sentAt: number | undefined;
     // The provider client calls this synchronously just before it sends the request, so the preconditions
     // cannot change in between.
@@ -235,7 +230,12 @@ export class Mutation {
       sentAt = run.env.clock.monotonic();
     };
     try {
-      const response = await call(this.options.priority, run.signal, beforeSend, () => this.verify());
+      const response = await call({
+        priority,
+        context: run.call,
+        precondition: beforeSend,
+        prepare: () => this.verify(),
+      });
       this.log(kind, id, "accepted");
       return response;
     } catch (error) {

@@ -109,12 +109,12 @@ export async function readById(
   id: string,
   priority = priorityOf(run),
 ): Promise<Observation> {
-  const { env, signal } = run;
+  const { env, call } = run;
   // Note when the request leaves the rate limiter. If the credentials change, that time shows which provider
   // account received the request.
   let sentAt = env.clock.monotonic();
   try {
-    const { value: database } = await env.client.get(id, priority, signal, (at) => sentAt = at);
+    const { value: database } = await env.client.get(id, priority, call, (at) => sentAt = at);
     return { kind: "present", database, sentAt };
   } catch (error) {
     if (error instanceof ProviderError && error.errorClass === "absent") {
@@ -152,11 +152,11 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
 
 /** Finds and caches the databases that carry the resource's UID tag. */
 export async function lookUp(run: OperationRun): Promise<Lookup> {
-  const { env, stores, ctx, signal } = run;
+  const { env, stores, ctx, call } = run;
   const { value: found, sentAt } = await env.client.lookup(
     { [TAG.uid]: ctx.object.metadata.uid },
     priorityOf(run),
-    signal,
+    call,
     { requiredServers: requiredServers(stores.context()) },
   );
   stores.cache.putLookup({ found, sentAt }, env.clock.monotonic());

@@ -52,9 +52,7 @@ export class LoginChecker {
         try {
           const ctx = forSecret(stores.context(), secret);
           if (runner.finished || !isLoginCheckable(ctx)) continue;
-          // A signal identifies an operation, so each check needs its own.
-          const run = { env, stores, ctx, signal: AbortSignal.any([signal]) };
-          env.client.shares.assign(run.signal, object.metadata.namespace);
+          const run = { env, stores, ctx, signal, call: { signal, namespace: object.metadata.namespace } };
           if (!await checkLogin(run)) runner.resync();
         } catch (error) {
           if (error instanceof SupersededError || signal.aborted) continue;

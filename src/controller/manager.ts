@@ -28,7 +28,6 @@ import { fencedCluster, fencedJobs, fencedSecrets } from "./fenced_cluster.ts";
 import { ClusterIdentity } from "./cluster_identity.ts";
 import { ClassRegistry } from "./classes/registry.ts";
 import type { OperatorDeps } from "./deps.ts";
-import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
 import { ReconcileTracer } from "../actor/reconcile_tracer.ts";
 import { type AccountResources, type AccountSettings, ProviderAccount } from "../account/account.ts";
 import { sharedNamespaceReads } from "./shared_namespace_reads.ts";
@@ -84,7 +83,7 @@ export class Operator {
       deps.fence?.();
       restores.check();
     };
-    const cluster = fencedCluster(recordedCluster(deps.cluster, history?.calls), writeFence);
+    const cluster = fencedCluster(deps.cluster, writeFence);
     this.#identity = new ClusterIdentity({ ...deps, given: deps.clusterId });
     this.#leaderSince = clock.monotonic();
     const settings: AccountSettings = {
@@ -159,7 +158,7 @@ export class Operator {
     });
     const common: Omit<OperationEnv, keyof AccountEnv> = {
       cluster,
-      secrets: fencedSecrets(recordedSecrets(deps.secrets, history?.calls), writeFence),
+      secrets: fencedSecrets(deps.secrets, writeFence),
       jobs: fencedJobs(deps.jobs, writeFence),
       accountNamed: (name) => this.#classAccount(name),
       entropy: deps.entropy ?? systemEntropy,

@@ -68,7 +68,7 @@ export async function refusalOf(
   if (database?.access?.logins === undefined) return undefined;
   const user = enabledLogin(ctx, alternate)?.username;
   if (user === undefined) return "the login is disabled";
-  return await run.env.client.tryLogin(database.id, { user, password }, priority, run.signal);
+  return await run.env.client.tryLogin(database.id, { user, password }, priority, run.call);
 }
 
 /** Sets the Secret's password on the database in `status.providerId`. The operation is idempotent. */

@@ -1,10 +1,9 @@
 /**
- * Records the provider and Kubernetes calls of each operation. A call's `AbortSignal` identifies its
- * operation.
+ * Records the provider and Kubernetes calls of an operation.
  *
  * @module
  */
-import type { ProviderCall } from "../../account/client.ts";
+import type { ProviderCall } from "../../account/call_context.ts";
 import { type Cluster, type JsonPatchOperation, KubeError } from "../../kube/port.ts";
 import type { Secrets } from "../../kube/secrets_port.ts";
 import type { CreateRequest, Login, ModifyRequest } from "../../providers/provider.ts";
@@ -15,31 +14,24 @@ import type { CallRecord } from "./types.ts";
 /** Maximum number of calls recorded per operation. */
 const MAX_CALLS = 12;
 
-/** Collects the calls of running operations. Ignores other calls, such as polls. */
+/** Collects the calls of one operation. */
 export class CallRecorder {
-  readonly #operations = new WeakMap<AbortSignal, CallRecord[]>();
+  readonly calls: CallRecord[] = [];
 
   /** `guarded` catches errors from recording a call, so that they cannot fail the call itself. */
   constructor(private readonly clock: Clock, private readonly guarded: (record: () => void) => void) {}
 
-  /** Starts recording an operation. Returns the list that its calls are appended to. */
-  begin(signal: AbortSignal): readonly CallRecord[] {
-    const calls: CallRecord[] = [];
-    this.#operations.set(signal, calls);
-    return calls;
-  }
-
   /** Records a provider call. */
   cloud(call: ProviderCall): void {
-    this.#add("cloud", call, () => summarize(call));
+    this.guarded(() => this.#add("cloud", call, () => summarize(call)));
   }
 
   /**
    * Awaits a Kubernetes request and records its outcome. `names` lists the patched fields or the Secret's
    * name.
    */
-  async kubernetes<T>(verb: string, names: string[], signal: AbortSignal, response: Promise<T>): Promise<T> {
-    const call = { signal, verb, outcome: "ok", sentAt: this.clock.monotonic(), error: undefined as unknown };
+  async kubernetes<T>(verb: string, names: string[], response: Promise<T>): Promise<T> {
+    const call = { verb, outcome: "ok", sentAt: this.clock.monotonic(), error: undefined as unknown };
     try {
       return await response;
     } catch (error) {
@@ -53,17 +45,17 @@ export class CallRecorder {
 
   #add(
     to: CallRecord["to"],
-    { signal, verb, outcome, sentAt, error }: FinishedCall,
+    { verb, outcome, sentAt, error }: FinishedCall,
     summary: () => string,
   ): void {
-    const calls = this.#operations.get(signal);
-    if (calls === undefined || calls.length >= MAX_CALLS) return;
+    const { calls } = this;
+    if (calls.length >= MAX_CALLS) return;
     const detail = error === undefined ? summary() : errorText(error);
     calls.push({ to, verb, outcome, detail, durationMs: Math.round(this.clock.monotonic() - sentAt) });
   }
 }
 
-type FinishedCall = Pick<ProviderCall, "signal" | "sentAt" | "error"> & Pick<CallRecord, "verb" | "outcome">;
+type FinishedCall = Pick<ProviderCall, "sentAt" | "error"> & Pick<CallRecord, "verb" | "outcome">;
 
 const REQUEST_FIELDS = [
   "engine",
@@ -97,13 +89,21 @@ function loginText({ user = "main", access, alternate }: Login): string {
   return `${user} (${access}${alternate ? ", alternate" : ""})`;
 }
 
+/** Returns an environment whose Kubernetes clients record their calls. */
+export function recordedEnv<Env extends { cluster: Cluster; secrets: Secrets | undefined }>(
+  env: Env,
+  calls: CallRecorder,
+): Env {
+  const secrets = env.secrets && recordedSecrets(env.secrets, calls);
+  return { ...env, cluster: recordedCluster(env.cluster, calls), secrets };
+}
+
 /** Wraps a cluster client to record gets and patches of resources. */
-export function recordedCluster(cluster: Cluster, calls: CallRecorder | undefined): Cluster {
-  if (calls === undefined) return cluster;
+function recordedCluster(cluster: Cluster, calls: CallRecorder): Cluster {
   const recorded = (verb: "patch" | "patchStatus"): Cluster["patch"] => (key, patch, options) =>
-    calls.kubernetes(verb, writtenPaths(patch), options.signal, cluster[verb](key, patch, options));
+    calls.kubernetes(verb, writtenPaths(patch), cluster[verb](key, patch, options));
   return {
-    get: (key, options) => calls.kubernetes("get", [], options.signal, cluster.get(key, options)),
+    get: (key, options) => calls.kubernetes("get", [], cluster.get(key, options)),
     patch: recorded("patch"),
     patchStatus: recorded("patchStatus"),
     list: (request) => cluster.list(request),
@@ -115,17 +115,15 @@ export function recordedCluster(cluster: Cluster, calls: CallRecorder | undefine
 }
 
 /** Wraps a Secret client to record its calls. Only the Secret's name is stored. */
-export function recordedSecrets(secrets?: Secrets, calls?: CallRecorder): Secrets | undefined {
-  if (secrets === undefined || calls === undefined) return secrets;
+function recordedSecrets(secrets: Secrets, calls: CallRecorder): Secrets {
   return {
-    get: (key, options) =>
-      calls.kubernetes("getSecret", [key.name], options.signal, secrets.get(key, options)),
+    get: (key, options) => calls.kubernetes("getSecret", [key.name], secrets.get(key, options)),
     create: (body, options) =>
-      calls.kubernetes("createSecret", [body.metadata.name], options.signal, secrets.create(body, options)),
+      calls.kubernetes("createSecret", [body.metadata.name], secrets.create(body, options)),
     patch: (key, patch, options) =>
-      calls.kubernetes("patchSecret", [key.name], options.signal, secrets.patch(key, patch, options)),
+      calls.kubernetes("patchSecret", [key.name], secrets.patch(key, patch, options)),
     delete: (key, uid, options) =>
-      calls.kubernetes("deleteSecret", [key.name], options.signal, secrets.delete(key, uid, options)),
+      calls.kubernetes("deleteSecret", [key.name], secrets.delete(key, uid, options)),
     list: (request) => secrets.list(request),
     watch: (request) => secrets.watch(request),
   };

@@ -9,7 +9,7 @@
  */
 import { LRUCache } from "lru-cache";
 import type { InspectionEvent } from "xstate";
-import type { ProviderCall } from "../../account/client.ts";
+import type { ProviderCall } from "../../account/call_context.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Conditions } from "../../statechart/conditions/condition.ts";
 import type { Context } from "../../statechart/context.ts";
@@ -44,7 +44,6 @@ type Microstep = Extract<InspectionEvent, { type: "@xstate.microstep" }>;
 
 /** The history recorder that all actors share. */
 export class History {
-  readonly calls: CallRecorder;
   readonly #live = new Map<string, ResourceHistory>();
   readonly #gone = new Map<string, ResourceHistory>();
   /**
@@ -72,7 +71,6 @@ export class History {
     });
     this.#onFailure = onFailure;
     this.#transitions = new Counts(clock);
-    this.calls = new CallRecorder(clock, (record) => this.#guarded(record));
   }
 
   /** Returns the history of a live or recently deleted resource. */
@@ -155,12 +153,16 @@ export class History {
     });
   }
 
-  /** Starts recording an operation of the current step. Returns the function that records its result. */
-  begin(operation: Operation, { object, backoff }: Context, signal: AbortSignal): (error?: Error) => void {
+  /** Starts recording an operation of the current step. `end` records its result and the `recorder`'s calls. */
+  begin(
+    operation: Operation,
+    { object, backoff }: Context,
+    signal: AbortSignal,
+  ): { recorder: CallRecorder; end: (error?: Error) => void } {
     const history = this.#live.get(object.metadata.uid);
     const step = history?.current;
-    const calls = this.calls.begin(signal);
-    return (error) =>
+    const recorder = new CallRecorder(this.clock, (record) => this.#guarded(record));
+    const end = (error?: Error) =>
       this.#guarded(() => {
         if (!history || !step) return;
         const failure = error instanceof OperationError && !signal.aborted
@@ -170,18 +172,18 @@ export class History {
         const detail = failure && `${errorText(error)} (${retryText(failure)})`;
         // Use concat and slice instead of push, which allocates spare capacity. Every step has these arrays,
         // so the waste would add up.
-        step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice() });
+        step.results = step.results.concat({ operation, outcome, detail, calls: recorder.calls.slice() });
         if (step === history.current) this.#append(history);
       });
+    return { recorder, end };
   }
 
-  /** Records a completed provider call. "Not found" does not count as a failure. */
+  /** Counts a completed provider call. "Not found" does not count as a failure. */
   cloudCall(account: string, call: ProviderCall): void {
     this.#guarded(() => {
       const { calls, failures } = this.tally(account);
       calls.add(call.verb);
       if (call.outcome !== "ok" && call.outcome !== "absent") failures.add(call.outcome);
-      this.calls.cloud(call);
     });
   }
 

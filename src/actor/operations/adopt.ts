@@ -182,7 +182,7 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
   const observation = await readTarget(run, id, namespaceUid);
   if (observation.kind === "absent") throw notFound(id);
   const { database } = observation;
-  const { byGrant } = await authorizeAccess(env, object, namespaceUid, database, signal);
+  const { byGrant } = await authorizeAccess(run, namespaceUid, database);
   // Refuse the database that a blue/green switchover leaves behind. An outdated manifest can still name it.
   if (
     object.status?.providerId === undefined && database.tags[TAG.uid] !== undefined &&

@@ -14,7 +14,7 @@ import { isOriginal, isSuccessor } from "../../statechart/model/ownership.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
-import type { OperationEnv } from "../env.ts";
+import type { OperationEnv, OperationRun } from "../env.ts";
 
 /**
  * Reads the resource's namespace and checks that the class accepts it.
@@ -65,12 +65,11 @@ export async function checkNamespaceSelector(
  * @throws {OperationError} {@linkcode accessRefused}, or the error of a failed read.
  */
 export async function authorizeAccess(
-  env: OperationEnv,
-  object: ExternalDatabase,
+  run: OperationRun,
   namespaceUid: string,
   database: Database,
-  signal: AbortSignal,
 ): Promise<{ readonly byGrant: boolean }> {
+  const { env, ctx: { object }, signal } = run;
   const { id, tags } = database;
   const { namespace, uid } = object.metadata;
   const byGrant = isGranted(namespace, database, env.view(uid));
@@ -89,7 +88,7 @@ export async function authorizeAccess(
   if (byGrant) return { byGrant };
 
   const original = isOriginal(database) ??
-    (tagged === undefined && await isSoleCandidate(env, database, signal));
+    (tagged === undefined && await isSoleCandidate(run, database));
   if (!original) throw accessRefused(id);
   return { byGrant };
 }
@@ -165,12 +164,8 @@ function mayOwn(resource: ExternalDatabase, database: Database): boolean {
     isSuccessor(resource, database);
 }
 
-async function isSoleCandidate(
-  env: OperationEnv,
-  { id, tags }: Database,
-  signal: AbortSignal,
-): Promise<boolean> {
+async function isSoleCandidate({ env, call }: OperationRun, { id, tags }: Database): Promise<boolean> {
   const uid = tags[TAG.uid];
   return uid !== undefined &&
-    (await env.client.lookup({ [TAG.uid]: uid }, "create", signal)).value.every((d) => d.id === id);
+    (await env.client.lookup({ [TAG.uid]: uid }, "create", call)).value.every((d) => d.id === id);
 }

@@ -22,6 +22,7 @@ import { databaseOf } from "../../statechart/queries/observation.ts";
 import { newPassword } from "../../util/passwords.ts";
 import { messageOf, quote } from "../../util/text.ts";
 import {
+  contextFor,
   keyOf,
   type OperationRun,
   precondition,
@@ -92,9 +93,11 @@ async function startJob(
   const { bytes, details } = await source.client.copy(
     source.database.id,
     (copier, options) => copier.openSource(source.database.id, loginOf(source.record.uid), options),
-    "create",
-    signal,
-    () => precondition(!isCopyUnwanted(requireUnchanged(run)) && source.isAuthorized()),
+    {
+      priority: "create",
+      context: contextFor(run, source.client),
+      precondition: () => precondition(!isCopyUnwanted(requireUnchanged(run)) && source.isAuthorized()),
+    },
   );
   const { notices, ...program } = await guardedMutation(
     run,
@@ -192,9 +195,7 @@ async function cleanUp(run: OperationRun): Promise<void> {
     client.copy(
       id,
       (copier, o) => copier.close(id, object.metadata.uid, o),
-      priorityOf(run),
-      signal,
-      () => {},
+      { priority: priorityOf(run), context: contextFor(run, client), precondition: () => {} },
     );
   const sourceLogin = `login to database ${quote(source.providerId)}`;
   const steps = {

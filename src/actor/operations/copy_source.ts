@@ -16,7 +16,7 @@ import { isTerminating } from "../../statechart/model/resource.ts";
 import { desiredSpec, isObserveOnly } from "../../statechart/model/spec.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
-import type { OperationRun } from "../env.ts";
+import { contextFor, type OperationRun } from "../env.ts";
 import { notAllowed } from "./authorize.ts";
 
 /** A database that the resource may copy. */
@@ -79,10 +79,11 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   }
 
   const { client } = account;
-  client.shares.assign(signal, object.metadata.namespace);
-  const { value: database } = await client.get(providerId, "create", signal).catch((error: unknown) => {
-    throw error instanceof ProviderError && error.errorClass === "absent" ? unavailable : error;
-  });
+  const { value: database } = await client.get(providerId, "create", contextFor(run, client)).catch(
+    (error: unknown) => {
+      throw error instanceof ProviderError && error.errorClass === "absent" ? unavailable : error;
+    },
+  );
   const { tags, state, conflict, offline } = database;
   const isOwned = tags[TAG.uid] === uid && tags[TAG.cluster] === env.clusterId() && conflict === undefined;
   if (!isOwned || offline || (state !== "Available" && state !== "Modifying")) throw unavailable;

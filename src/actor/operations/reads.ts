@@ -48,7 +48,7 @@ export async function observe(run: OperationRun): Promise<void> {
   }
   if (observation.kind === "absent") return storeRead(run, observation);
   if (observation.database.tags[TAG.uid] !== object.metadata.uid) {
-    await authorizeAccess(env, object, namespaceUid, observation.database, signal);
+    await authorizeAccess(run, namespaceUid, observation.database);
   }
   storeRead(run, { ...observation, onlyObserved: true });
 }

@@ -24,12 +24,12 @@ export async function readTarget(
   namespaceUid: string,
   knownId: string = target,
 ): Promise<Observation> {
-  const { env, ctx: { object }, signal } = run;
+  const { object } = run.ctx;
   const observation = await readById(run, target);
   if (observation.kind === "absent" || observation.database.id === knownId) return observation;
   const { database } = observation;
   if (database.tags[TAG.uid] !== object.metadata.uid) {
-    await authorizeAccess(env, object, namespaceUid, database, signal).catch((error: unknown) => {
+    await authorizeAccess(run, namespaceUid, database).catch((error: unknown) => {
       throw error instanceof OperationError && error.errorClass === "taken" ? accessRefused(target) : error;
     });
   }

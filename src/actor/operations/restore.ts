@@ -71,8 +71,8 @@ export async function prepareCopy(run: OperationRun, namespace: NamespaceInfo): 
  * namespace and class and was not a copy such as a replica.
  */
 async function prepareSnapshot(run: OperationRun, name: string, namespace: NamespaceInfo): Promise<Restore> {
-  const { env, ctx: { object }, signal } = run;
-  const snapshot = await env.client.snapshot(name, "create", signal);
+  const { env, ctx: { object }, call } = run;
+  const snapshot = await env.client.snapshot(name, "create", call);
   if (snapshot === undefined) throw refused(name);
   const own = isLocal(env, object, namespace.uid, snapshot) && isOriginal(snapshot) === true;
   const isAuthorized = (view: View) => own || isGranted(object.metadata.namespace, snapshot, view);

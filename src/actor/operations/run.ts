@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { CallContext } from "../../account/call_context.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import type { Operation } from "../../statechart/vocabulary.ts";
 import type { Random } from "../../util/random.ts";
@@ -10,6 +11,7 @@ import { disableLogin, setPassword } from "../connection_secret/password.ts";
 import { revokeUsers } from "../connection_secret/revoke.ts";
 import { writeSecret } from "../connection_secret/write.ts";
 import { type OperationRun, SupersededError, toOperationError } from "../env.ts";
+import { recordedEnv } from "../history/calls.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { adopt, recover } from "./adopt.ts";
 import { completeCopy, endCopy, resetCopy, startCopy, watchCopy } from "./copy.ts";
@@ -58,17 +60,18 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
  */
 export async function runOperation(
   operation: Operation,
-  run: OperationRun,
+  run: Omit<OperationRun, "call">,
   random: Random,
 ): Promise<Error | undefined> {
   const { env: { clock, history, tracer, metrics, log }, ctx: { object, backoff, secret }, signal } = run;
   const { namespace, name, uid } = object.metadata;
   const startedAt = clock.monotonic();
-  const work = () => IMPLEMENTATIONS[operation](run);
   let error: SupersededError | OperationError | undefined;
-  run.env.client.shares.assign(signal, namespace);
   backoff.start(startedAt);
-  const record = history?.begin(operation, run.ctx, signal);
+  const { recorder, end: record } = history?.begin(operation, run.ctx, signal) ?? {};
+  const env = recorder ? recordedEnv(run.env, recorder) : run.env;
+  const call: CallContext = { signal, namespace, onCall: recorder && ((call) => recorder.cloud(call)) };
+  const work = () => IMPLEMENTATIONS[operation]({ ...run, env, call });
   try {
     await (tracer ? tracer.operation(object, operation, work) : work());
   } catch (thrown) {

@@ -134,7 +134,8 @@ Deno.test("after a class changes, mutations wait until its account is verified",
       clientToken: "x-1",
     };
     const { signal } = new AbortController();
-    const create = () => runtime.client.create(request, "create", signal, () => {});
+    const create = () =>
+      runtime.client.create(request, { priority: "create", context: { signal }, precondition() {} });
     await assertRejects(create, NotSentError);
     await world.waitFor(() => runtime.identity.info?.account === "account-other", 10_000);
     const created = create();

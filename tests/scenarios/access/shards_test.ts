@@ -230,7 +230,12 @@ for (
     await world.run(20_000);
     const id = world.get("x")!.status!.providerId!;
     const refused = assertRejects(
-      () => client.delete(id, "urgent", new AbortController().signal, () => {}),
+      () =>
+        client.delete(id, {
+          priority: "urgent",
+          context: { signal: new AbortController().signal },
+          precondition() {},
+        }),
       NotSentError,
     );
     world.cluster.edit("default", "x", { sizeGb: 30 });

@@ -57,30 +57,50 @@ const silent = () => new Promise<never>(() => {});
 
 Deno.test("a process that is not the leader sends no provider calls, including reads", async () => {
   const { client, sent } = createClient(new ManualClock(), fenced, silent);
-  await assertRejects(() => client.get("db-1", "poll", signal), NotSentError);
-  await assertRejects(() => client.create(request, "create", signal, () => {}), NotSentError);
-  await assertRejects(() => client.delete("db-1", "urgent", signal, () => {}), NotSentError);
+  await assertRejects(() => client.get("db-1", "poll", { signal }), NotSentError);
+  await assertRejects(
+    () => client.create(request, { priority: "create", context: { signal }, precondition() {} }),
+    NotSentError,
+  );
+  await assertRejects(
+    () => client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} }),
+    NotSentError,
+  );
   assertEquals(sent, []);
 });
 
 Deno.test("a mutation is not sent if the lease is lost while connecting", async () => {
   let count = 0;
   const { client, sent } = createClient(new ManualClock(), () => count++ > 0 ? fenced() : undefined, silent);
-  await assertRejects(() => client.create(request, "create", signal, () => {}), NotSentError);
+  await assertRejects(
+    () => client.create(request, { priority: "create", context: { signal }, precondition() {} }),
+    NotSentError,
+  );
   assertEquals([sent, client.mutationsInFlight], [[], 0]);
 });
 
 Deno.test("a second concurrent mutation of a database is rejected without being sent", async () => {
   const clock = new ManualClock();
   const { client, sent } = createClient(clock, () => {}, silent);
-  const first = client.modify("db-1", { sizeGb: 30 }, "urgent", signal, () => {}).catch((e: unknown) => e);
-  const other = client.modify("db-2", { sizeGb: 30 }, "urgent", signal, () => {}).catch((e: unknown) => e);
+  const first = client.modify("db-1", { sizeGb: 30 }, {
+    priority: "urgent",
+    context: { signal },
+    precondition() {},
+  }).catch((e: unknown) => e);
+  const other = client.modify("db-2", { sizeGb: 30 }, {
+    priority: "urgent",
+    context: { signal },
+    precondition() {},
+  }).catch((e: unknown) => e);
   await settle();
-  const second = await client.delete("db-1", "urgent", signal, () => {}).catch((e: unknown) => e);
+  const second = await client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} })
+    .catch((e: unknown) => e);
   assertEquals([(second as ProviderError).errorClass, sent], ["retryable", ["modify", "modify"]]);
   await clock.advance(30_001);
   await Promise.all([first, other]);
-  const third = client.delete("db-1", "urgent", signal, () => {}).catch((e: unknown) => e);
+  const third = client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} }).catch((
+    e: unknown,
+  ) => e);
   await settle();
   assertEquals(sent, ["modify", "modify", "delete"]);
   await clock.advance(30_001);
@@ -90,8 +110,10 @@ Deno.test("a second concurrent mutation of a database is rejected without being 
 Deno.test("a timeout gives a mutation an unknown outcome and makes a read retryable", async () => {
   const clock = new ManualClock();
   const { client, sent } = createClient(clock, () => {}, silent);
-  const create = client.create(request, "create", signal, () => {}).catch((e: unknown) => e);
-  const get = client.get("db-1", "poll", signal).catch((e: unknown) => e);
+  const create = client.create(request, { priority: "create", context: { signal }, precondition() {} }).catch(
+    (e: unknown) => e,
+  );
+  const get = client.get("db-1", "poll", { signal }).catch((e: unknown) => e);
   await settle();
   assertEquals([sent.toSorted(), client.mutationsInFlight], [["create", "get"], 1]);
   await clock.advance(30_001);
@@ -104,8 +126,8 @@ Deno.test("Retry-After is capped at five minutes", async () => {
   const throttled = () =>
     Promise.reject(new ProviderError("throttled", "slow down", { retryAfterMs: 3_600_000 }));
   const { client, sent } = createClient(clock, () => {}, throttled);
-  await assertRejects(() => client.get("db-1", "poll", signal), ProviderError);
-  client.get("db-2", "poll", signal).catch(() => {}); // Queued until the Retry-After pause ends.
+  await assertRejects(() => client.get("db-1", "poll", { signal }), ProviderError);
+  client.get("db-2", "poll", { signal }).catch(() => {}); // Queued until the Retry-After pause ends.
   await clock.advance(299_000);
   assertEquals(sent.length, 1);
   await clock.advance(2_000);
@@ -139,7 +161,7 @@ Deno.test("a stopping operator sends no new provider calls", () =>
     const ended = process.stop();
     await settle(); // Let the process handle the signal.
     const { client } = process.operator.shorthand!;
-    await assertRejects(() => client.get("db-1", "poll", signal), NotSentError);
+    await assertRejects(() => client.get("db-1", "poll", { signal }), NotSentError);
     await ended;
   }));
 
@@ -161,7 +183,7 @@ function listing(page: (n: number) => DatabasePage) {
       fence: () => {},
     },
   });
-  return { lookUp: () => client.lookup({}, "create", signal), count };
+  return { lookUp: () => client.lookup({}, "create", { signal }), count };
 }
 
 Deno.test("a lookup continues past many empty pages", async () => {
@@ -185,9 +207,9 @@ Deno.test("a not-found result has the time at which the read was sent, not queue
   const absent = () => Promise.reject(new ProviderError("absent", "NotFound"));
   let calls = 0;
   const { client } = createClient(clock, () => {}, () => calls++ === 0 ? silent() : absent(), 1);
-  client.get("db-1", "poll", signal).catch(() => {});
+  client.get("db-1", "poll", { signal }).catch(() => {});
   const from = clock.monotonic();
-  const run = { env: { clock, client }, signal } as unknown as OperationRun;
+  const run = { env: { clock, client }, call: { signal } } as unknown as OperationRun;
   const read = readById(run, "db-2", "poll");
   await settle();
   await clock.advance(30_001); // The first read times out, which lets the second read start.
@@ -219,7 +241,7 @@ for (const { host, ...spec } of REMOTE_CLASSES) {
     const provider = createProvider({ ...spec, credentials }, { clock, random: seededRandom(1) });
     const { client } = createClient(clock, () => {}, silent);
     client.setProvider(provider);
-    const { message, errorClass } = await assertRejects(() => client.info(signal), ProviderError);
+    const { message, errorClass } = await assertRejects(() => client.info({ signal }), ProviderError);
     await provider.close?.();
     assertEquals(errorClass, "unauthorized");
     assertMatch(message, new RegExp(`${host}.*allowNet`));

@@ -9,7 +9,7 @@ import {
 } from "../../../src/account/rate_limiter.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 
-const never = new AbortController().signal;
+const never = { signal: new AbortController().signal };
 
 /** Creates a limiter whose calls take `ms` and are recorded in `started`. */
 function busy(ms: number, options: Partial<RateLimiterOptions> = {}) {
@@ -17,8 +17,8 @@ function busy(ms: number, options: Partial<RateLimiterOptions> = {}) {
   const limiter = new RateLimiter({ clock, concurrency: 1, ...options });
   const started: { priority: Priority; at: number }[] = [];
   const origin = clock.monotonic();
-  const add = (priority: Priority, signal = never) =>
-    limiter.run(priority, signal, async () => {
+  const add = (priority: Priority, context = never) =>
+    limiter.run(priority, context, async () => {
       started.push({ priority, at: clock.monotonic() - origin });
       if (ms > 0) await sleep(clock, ms);
     });
@@ -182,13 +182,13 @@ Deno.test("an aborted call leaves the queue and never starts", async () => {
   const { clock, limiter, started, add } = busy(100);
   add("poll");
   const abort = new AbortController();
-  const waiting = add("urgent", abort.signal);
+  const waiting = add("urgent", abort);
   const after = add("poll");
   assertEquals(limiter.depth, 2);
   abort.abort(new Error("no longer wanted"));
   await assertRejects(() => waiting, Error, "no longer wanted");
   assertEquals(limiter.depth, 1);
-  await assertRejects(() => add("urgent", abort.signal), Error, "no longer wanted");
+  await assertRejects(() => add("urgent", abort), Error, "no longer wanted");
   await clock.advance(300);
   await after;
   assertEquals(started.map((s) => s.priority), ["poll", "poll"]);
@@ -198,7 +198,7 @@ Deno.test("a running call keeps its slot after its signal aborts", async () => {
   const clock = new ManualClock();
   const limiter = new RateLimiter({ clock, concurrency: 1 });
   const abort = new AbortController();
-  const running = limiter.run("poll", abort.signal, () => sleep(clock, 100));
+  const running = limiter.run("poll", abort, () => sleep(clock, 100));
   abort.abort(new Error("too late"));
   assertEquals([limiter.running, limiter.depth], [1, 0]);
   await clock.advance(100);
@@ -209,7 +209,7 @@ Deno.test("a running call keeps its slot after its signal aborts", async () => {
 Deno.test("a full queue rejects calls, and canceled calls free their place", async () => {
   const { clock, limiter, add } = busy(10, { limit: 3 });
   const abort = new AbortController();
-  const calls = [add("poll"), add("poll"), add("poll"), add("poll", abort.signal)];
+  const calls = [add("poll"), add("poll"), add("poll"), add("poll", abort)];
   await assertRejects(() => add("urgent"), QueueFullError, "3");
   assertEquals([limiter.depth, limiter.queue.poll], [3, 3]);
   calls.pop()?.catch(() => {});
@@ -227,7 +227,7 @@ Deno.test("calls that are canceled during a pause do not accumulate in memory", 
   let rejected = 0;
   for (let i = 0; i < 20_000; i++) {
     const abort = new AbortController();
-    add("poll", abort.signal).catch(() => rejected++);
+    add("poll", abort).catch(() => rejected++);
     abort.abort(new Error("canceled"));
   }
   await settle();
@@ -255,7 +255,7 @@ Deno.test("canceling the last queued call during a pause clears the timer", asyn
   const { clock, limiter, add } = busy(0);
   limiter.pause(60_000);
   const abort = new AbortController();
-  const waiting = add("poll", abort.signal);
+  const waiting = add("poll", abort);
   await settle();
   assertEquals(clock.pending, 1);
   abort.abort(new Error("canceled"));
@@ -286,18 +286,18 @@ Deno.test("pausedMs counts elapsed time, and overlapping pauses only once", asyn
 
 Deno.test("withSlot keeps its slot across calls and releases it after a failure", async () => {
   const { clock, limiter, started, add } = busy(10);
-  const { signal } = new AbortController();
+  const context = { ...never };
   const failed = assertRejects(() =>
-    limiter.withSlot("create", signal, async () => {
-      await add("create", signal);
-      await add("create", signal);
+    limiter.withSlot("create", context, async () => {
+      await add("create", context);
+      await add("create", context);
       throw new RangeError();
     }), RangeError);
   await clock.advance(1);
   add("urgent");
   await clock.advance(24);
   await failed;
-  add("poll", signal);
+  add("poll", context);
   await clock.advance(20);
   assertEquals(started.map((s) => `${s.priority} ${s.at}`), [
     "create 0",
@@ -309,8 +309,9 @@ Deno.test("withSlot keeps its slot across calls and releases it after a failure"
 
 Deno.test("calls inside withSlot obey the rate limit, and the slot costs no extra token", async () => {
   const { clock, limiter, started, add } = busy(0, { ratePerSecond: 1 });
-  limiter.withSlot("create", never, async () => {
-    for (let i = 0; i < 3; i++) await add("create");
+  const context = { ...never };
+  limiter.withSlot("create", context, async () => {
+    for (let i = 0; i < 3; i++) await add("create", context);
   });
   await clock.advance(5_000);
   assertEquals(started.map((s) => s.at), [0, 1_000, 2_000]);

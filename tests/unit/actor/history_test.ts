@@ -14,6 +14,7 @@ import type { HistoryEntry } from "../../../src/dashboard/server/api/types.ts";
 import { databaseOf, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { inWorld, type World } from "../../support/world.ts";
+import { CallRecorder } from "../../../src/actor/history/calls.ts";
 
 function withHistory(
   world: World,
@@ -231,11 +232,10 @@ Deno.test("in a large fleet, only the most recently active resources keep their 
 Deno.test("credentials in an error's URL are redacted at every truncation point", () => {
   const url = "postgres://operator:hunter2-hunter2@db.example/x";
   for (let before = 330; before < 420; before++) {
-    const history = new History(new ManualClock());
-    const { signal } = new AbortController();
-    const calls = history.calls.begin(signal);
+    const recorder = new CallRecorder(new ManualClock(), (record) => record());
+    const { calls } = recorder;
     const error = new Error(`${"x".repeat(before)} ${url}`);
-    history.cloudCall("", { signal, verb: "get", outcome: "retryable", sentAt: 0, error });
+    recorder.cloud({ verb: "get", outcome: "retryable", sentAt: 0, error });
     assert(!JSON.stringify(calls).includes("hunter2"), `after ${before} characters`);
     assertEquals(calls.length, 1);
   }
@@ -285,13 +285,13 @@ Deno.test("recording errors are counted, logged once and do not affect the actor
 
 Deno.test("a Kubernetes request succeeds even if recording it fails", async () => {
   let failures = 0;
-  const recorder = new History(new ManualClock(), { onFailure: () => failures++ }).calls;
-  const { signal } = new AbortController();
-  const calls = recorder.begin(signal) as unknown[];
-  calls.push = () => {
+  const history = new History(new ManualClock(), { onFailure: () => failures++ });
+  const ctx = { object: { metadata: {} } } as never;
+  const { recorder } = history.begin("observe", ctx, new AbortController().signal);
+  recorder.calls.push = () => {
     throw new RangeError("list is full");
   };
-  assertEquals(await recorder.kubernetes("patch", [], signal, Promise.resolve("done")), "done");
+  assertEquals(await recorder.kubernetes("patch", [], Promise.resolve("done")), "done");
   assertEquals(failures, 1);
 });
 
