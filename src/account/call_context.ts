@@ -3,7 +3,13 @@
  *
  * @module
  */
-import type { CreateRequest, ModifyRequest } from "../providers/provider.ts";
+import type {
+  CreateRequest,
+  DisableRequest,
+  PasswordRequest,
+  TagPatch,
+  UpdateRequest,
+} from "../providers/provider.ts";
 
 /**
  * The context of one operation's calls to one provider account. The operation sets the read-only fields, and the
@@ -25,13 +31,18 @@ export interface CallContext {
   shares?: Set<string>;
 }
 
+/** The parts of a request that a history can describe. */
+export type ShownRequest =
+  & Partial<Omit<CreateRequest, "tags"> | UpdateRequest | PasswordRequest | DisableRequest>
+  & { readonly tags?: TagPatch | undefined; readonly password?: string | undefined };
+
 /** A finished provider call. */
 export interface ProviderCall {
   readonly verb: string;
   readonly outcome: string;
   /** Send time in monotonic milliseconds. */
   readonly sentAt: number;
-  readonly request?: CreateRequest | ModifyRequest | undefined;
+  readonly request?: ShownRequest | undefined;
   readonly error?: unknown;
   readonly response?: unknown;
 }

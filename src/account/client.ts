@@ -16,9 +16,10 @@ import {
   type Database,
   type DatabasePage,
   type DatabaseProvider,
+  type DisableRequest,
   type LockRequest,
   type LoginCredentials,
-  type ModifyRequest,
+  type PasswordRequest,
   type Placement,
   ProviderError,
   type ProviderErrorClass,
@@ -26,10 +27,13 @@ import {
   type PurgeRequest,
   serverOf,
   type Snapshot,
+  type TagPatch,
+  type UnlockRequest,
+  type UpdateRequest,
 } from "../providers/provider.ts";
 import { withAllowNetAdvice } from "../providers/classify.ts";
 import { eachPage, throwIfUnreadable } from "../providers/paging.ts";
-import type { CallContext, ProviderCall } from "./call_context.ts";
+import type { CallContext, ProviderCall, ShownRequest } from "./call_context.ts";
 import { type MutationKind, MutationLock } from "./mutation_lock.ts";
 import { NamespaceShares } from "./namespace_shares.ts";
 import { type Priority, QueueFullError, type RateLimiter } from "./rate_limiter.ts";
@@ -117,7 +121,7 @@ interface PendingCall<T> extends Omit<MutationCall, "precondition"> {
   readonly id?: string;
   readonly precondition?: () => void;
   /** The create or modify request, which is passed to `onCall` for the call history. */
-  readonly request?: CreateRequest | ModifyRequest;
+  readonly request?: ShownRequest;
   /** When the target database was last read, in monotonic milliseconds. */
   readonly readAt?: number;
 }
@@ -213,7 +217,7 @@ export class ProviderClient {
 
   /** Reads a snapshot by name. Returns `undefined` if there is none. */
   async snapshot(name: string, priority: Priority, context: CallContext): Promise<Snapshot | undefined> {
-    const call = async (o: CallOptions) => await this.#provider.snapshot?.(name, o);
+    const call = async (o: CallOptions) => await this.#provider.snapshots?.get(name, o);
     return (await this.#traced({ verb: "snapshot", priority, context, call })).value;
   }
 
@@ -238,7 +242,7 @@ export class ProviderClient {
     priority: Priority,
     context: CallContext,
   ): Promise<string | undefined> {
-    const call = async (o: CallOptions) => await this.#provider.tryLogin?.(id, credentials, o);
+    const call = async (o: CallOptions) => await this.#provider.logins?.test?.(id, credentials, o);
     return (await this.#traced({ verb: "login", priority, context, call })).value;
   }
 
@@ -296,13 +300,28 @@ export class ProviderClient {
     return this.#traced({ ...how, verb: "create", call, request });
   }
 
-  modify(id: string, request: ModifyRequest, how: MutationCall): Promise<TimedResponse<Database>> {
-    const call = (o: CallOptions) => this.#indexed(this.#provider.modify(id, request, o));
-    return this.#mutate(
-      { ...how, verb: "modify", id, call, request },
-      kindOf(request),
-      request.tags !== undefined,
-    );
+  update(id: string, request: UpdateRequest, how: MutationCall) {
+    return this.#modify(id, kindOf(request), request, how, (o) => this.#provider.update(id, request, o));
+  }
+
+  tag(id: string, tags: TagPatch, how: MutationCall) {
+    return this.#modify(id, "metadata", { tags }, how, (o) => this.#provider.tag(id, tags, o));
+  }
+
+  setPassword(id: string, request: PasswordRequest, how: MutationCall) {
+    return this.#modify(id, "values", request, how, (o) => this.#has("logins").setPassword(id, request, o));
+  }
+
+  disableLogins(id: string, request: DisableRequest, how: MutationCall) {
+    return this.#modify(id, "values", request, how, (o) => this.#has("logins").disable!(id, request, o));
+  }
+
+  unlock(id: string, request: UnlockRequest, how: MutationCall) {
+    return this.#modify(id, "metadata", request, how, (o) => this.#has("recovery").unlock(id, request, o));
+  }
+
+  postponePurge(id: string, seconds: number, how: MutationCall) {
+    return this.#modify(id, "values", {}, how, (o) => this.#has("recovery").postpone(id, seconds, o));
   }
 
   /** Deletes a database, taking a snapshot first if `finalSnapshot` is set. */
@@ -316,14 +335,14 @@ export class ProviderClient {
 
   /** Locks a database for its recovery window. */
   lock(id: string, request: LockRequest, how: MutationCall): Promise<TimedResponse<Database>> {
-    const call = (o: CallOptions) => this.#indexed(this.#provider.lock!(id, request, o));
+    const call = (o: CallOptions) => this.#indexed(this.#has("recovery").lock(id, request, o));
     return this.#mutate({ ...how, verb: "lock", id, call }, "delete");
   }
 
   /** Purges a locked or missing database. */
   purge(id: string, request: PurgeRequest, how: MutationCall): Promise<TimedResponse<void>> {
     const call = async (o: CallOptions) => {
-      await this.#provider.purge!(id, request, o);
+      await this.#has("recovery").purge(id, request, o);
       this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
     };
     return this.#mutate({ ...how, verb: "purge", id, call }, "delete");
@@ -336,32 +355,42 @@ export class ProviderClient {
     how: MutationCall,
   ): Promise<T> {
     let response: T | undefined;
-    const call = async (o: CallOptions) => {
-      const { copier, name } = this.#provider;
-      if (copier === undefined) {
-        throw new ProviderError("retryable", `Provider ${name} cannot copy databases`);
-      }
-      response = await send(copier, o);
-    };
+    const call = async (o: CallOptions) => void (response = await send(this.#has("copier"), o));
     await this.#traced({ ...how, verb: "copy", id, call });
     return response as T;
   }
 
-  async #indexed(response: Promise<Database>): Promise<Database> {
+  #has<K extends "logins" | "recovery" | "copier">(name: K): NonNullable<DatabaseProvider[K]> {
+    const capability = this.#provider[name];
+    if (capability !== undefined) return capability;
+    throw new ProviderError("retryable", `Provider ${this.name} lacks the capability "${name}"`);
+  }
+
+  /** Sends a change that metrics and traces call `modify`. */
+  #modify<T extends Database>(
+    id: string,
+    kind: MutationKind,
+    request: ShownRequest,
+    how: MutationCall,
+    send: (options: CallOptions) => Promise<T>,
+  ): Promise<TimedResponse<T>> {
+    return this.#mutate({ ...how, verb: "modify", id, request, call: (o) => this.#indexed(send(o)) }, kind);
+  }
+
+  async #indexed<T extends Database>(response: Promise<T>): Promise<T> {
     const database = await response;
     this.#o.inventory?.update(database.id, database, this.#o.clock.monotonic());
     return database;
   }
 
-  /** Sends a mutation under the database's lock. `tags` says whether it writes tags. */
+  /** Sends a mutation under the database's lock. */
   async #mutate<T>(
     pending: PendingCall<T> & { id: string },
     kind: MutationKind,
-    tags = false,
   ): Promise<TimedResponse<T>> {
     const { sentAt: readAt = this.#o.clock.monotonic(), identifier } =
       pending.context.reads?.get(pending.id) ?? {};
-    const permit = this.#lock.permit(pending.id, kind, { tags, readAt });
+    const permit = this.#lock.permit(pending.id, kind, { tags: pending.request?.tags !== undefined, readAt });
     const precondition = () => {
       pending.precondition?.();
       permit.acquire();
@@ -496,10 +525,8 @@ function retryIfFull(error: unknown): never {
     : error;
 }
 
-/** Returns `metadata` if the request changes only tags, the lock or deletion protection, and `values` otherwise. */
-function kindOf(
-  { tags: _, userTags: __, deletionProtection: ___, unlock: ____, ...values }: ModifyRequest,
-): MutationKind {
+/** Returns `metadata` if the request changes only tags or deletion protection, and `values` otherwise. */
+function kindOf({ userTags: _, deletionProtection: __, ...values }: UpdateRequest): MutationKind {
   return Object.values(values).every((value) => value === undefined) ? "metadata" : "values";
 }
 

@@ -151,7 +151,7 @@ export class Purger {
     const intact = database.state !== "Deleting";
     const unseenMs = Math.min(-lock.remainingSeconds * 1_000, clock.monotonic() - purge.seenDueAt);
     if (intact && unseenMs > OVERDUE_MS + periodMs()) {
-      const { value } = await client.modify(id, { postponePurgeSeconds: POSTPONE_SECONDS }, how);
+      const { value } = await client.postponePurge(id, POSTPONE_SECONDS, how);
       const note =
         `The purge of database ${
           quote(id)

@@ -14,9 +14,13 @@ import {
   type Copier,
   type CreateRequest,
   type Database,
-  type ModifyRequest,
+  type DisableRequest,
+  type PasswordRequest,
   type Placement,
   ProviderError,
+  type Tagged,
+  type TagPatch,
+  type UpdateRequest,
 } from "../providers/provider.ts";
 import type { Context } from "../statechart/context.ts";
 import { leftUnrecordedCreate } from "../statechart/guards/deletion.ts";
@@ -35,6 +39,8 @@ import { freshWriteAt, readRecorded, readResource, storeRead } from "./requests.
  */
 export const MAX_READ_AGE_MS = 10_000;
 
+type Check = (ctx: Context) => boolean;
+
 /** Options for {@linkcode guardedMutation}. */
 export interface MutationOptions {
   readonly priority: Priority;
@@ -42,7 +48,7 @@ export interface MutationOptions {
    * Returns whether the change is still wanted. Checked after rereading the resource, and again before each
    * request.
    */
-  readonly isWanted: (ctx: Context) => boolean;
+  readonly isWanted: Check;
   /** When the API server last returned the resource. If that was recent, the resource is not read again. */
   readonly readAt?: number;
 }
@@ -121,35 +127,32 @@ export class Mutation {
     );
   }
 
-  /** Updates the resource's database and caches the response. */
-  async update(id: string, request: ModifyRequest): Promise<Database> {
-    return this.#cache(
-      await this.#send("update", id, (how) => this.run.env.client.modify(id, request, how)),
-    );
+  /** Updates the resource's database and caches the response, like the next two methods. */
+  update(id: string, request: UpdateRequest): Promise<Database> {
+    return this.#change(id, (how) => this.run.env.client.update(id, request, how));
   }
 
-  /**
-   * Merges tags into a database's tags. `null` removes a tag. A locked database is unlocked in the same
-   * request, because a resource tags only a database that it wants to keep. `isAllowed` is an additional
-   * precondition.
-   */
-  async tag(
-    kind: "adopt" | "tag",
-    { id, lock }: Database,
-    tags: Readonly<Record<string, string | null>>,
-    isAllowed?: (ctx: Context) => boolean,
-  ): Promise<Database> {
-    const request = { tags, ...(lock && { unlock: { purgeAt: lock.purgeAt } }) };
-    const { client } = this.run.env;
-    return (await this.#send(kind, id, (how) => client.modify(id, request, how), isAllowed)).value;
+  setPassword(id: string, request: PasswordRequest): Promise<Database> {
+    return this.#change(id, (how) => this.run.env.client.setPassword(id, request, how));
+  }
+
+  disableLogins(id: string, request: DisableRequest): Promise<Database> {
+    return this.#change(id, (how) => this.run.env.client.disableLogins(id, request, how));
+  }
+
+  /** Changes a database's tags. `isAllowed` is an additional precondition. */
+  async tag(kind: "adopt" | "tag", { id }: Database, tags: TagPatch, isAllowed?: Check): Promise<Tagged> {
+    return (await this.#send(kind, id, (how) => this.run.env.client.tag(id, tags, how), isAllowed)).value;
+  }
+
+  /** Like {@linkcode tag} for a locked database, whose purge the same request cancels. */
+  async unlock(kind: "adopt" | "tag", { id, lock }: Database, tags: TagPatch, isAllowed?: Check) {
+    const send = (how: MutationCall) => this.run.env.client.unlock(id, { lock: lock!, tags }, how);
+    return (await this.#send(kind, id, send, isAllowed)).value;
   }
 
   /** Locks the resource's database and caches the response. `isAllowed` is an additional precondition. */
-  async lock(
-    id: string,
-    windowSeconds: number,
-    isAllowed: (ctx: Context) => boolean,
-  ): Promise<Database> {
+  async lock(id: string, windowSeconds: number, isAllowed: Check): Promise<Database> {
     const { env, ctx } = this.run;
     const request = { owner: ctx.object.metadata.uid, windowSeconds };
     return this.#cache(
@@ -165,17 +168,13 @@ export class Mutation {
   /** Removes what a missing database left on its server. */
   async purge(id: string): Promise<void> {
     const { env, ctx } = this.run;
-    await this.#send(
-      "purge",
-      id,
-      (how) => env.client.purge(id, { owner: ctx.object.metadata.uid }, how),
-    );
+    await this.#send("purge", id, (how) => env.client.purge(id, { owner: ctx.object.metadata.uid }, how));
   }
 
   /**
    * Deletes the resource's database and drops it from the cache. `isAllowed` is an additional precondition.
    */
-  async delete(id: string, finalSnapshot?: string, isAllowed?: (ctx: Context) => boolean): Promise<void> {
+  async delete(id: string, finalSnapshot?: string, isAllowed?: Check): Promise<void> {
     const { env, stores } = this.run;
     const { receivedAt } = await this.#send(
       "delete",
@@ -210,6 +209,10 @@ export class Mutation {
     return ctx;
   }
 
+  async #change(id: string, send: (how: MutationCall) => Promise<TimedResponse<Database>>) {
+    return this.#cache(await this.#send("update", id, send));
+  }
+
   #cache({ value: database, sentAt, receivedAt }: TimedResponse<Database>): Database {
     this.run.stores.cache.writeThrough({ kind: "present", database, sentAt }, receivedAt);
     return database;
@@ -219,7 +222,7 @@ export class Mutation {
     kind: LogEntry["kind"],
     id: string | undefined,
     call: (how: MutationCall) => Promise<T>,
-    isAllowed: (ctx: Context) => boolean = () => true,
+    isAllowed: Check = () => true,
   ): Promise<T> {
     const { run, options: { priority } } = this;
     let sentAt: number | undefined;

@@ -3,16 +3,32 @@
  *
  * @module
  */
-import type { Copier, DatabaseProvider } from "./provider.ts";
+import type { DatabaseProvider } from "./provider.ts";
 
-/**
- * Creates a provider that calls `load` on first use, and again after a failed load or `close`. `copies` says
- * whether the loaded provider has a `copier`.
- */
+const CAPABILITIES = {
+  logins: ["setPassword", "disable", "test"],
+  recovery: ["lock", "unlock", "postpone", "purge"],
+  copier: ["openSource", "openTarget", "close", "complete"],
+  snapshots: ["get"],
+} as const satisfies { [K in keyof DatabaseProvider]?: (keyof NonNullable<DatabaseProvider[K]>)[] };
+
+const METHODS = [
+  "info",
+  "get",
+  "list",
+  "events",
+  "checkCreate",
+  "create",
+  "update",
+  "tag",
+  "delete",
+] as const;
+
+/** Creates a provider that has these `capabilities`. It calls `load` on first use, and after a failed load or `close`. */
 export function createLazyProvider(
   name: string,
   load: () => Promise<DatabaseProvider>,
-  { copies = false } = {},
+  capabilities: readonly (keyof typeof CAPABILITIES)[],
 ): DatabaseProvider {
   let loading: Promise<DatabaseProvider> | undefined;
   const loaded = () => {
@@ -22,31 +38,20 @@ export function createLazyProvider(
     });
     return loading;
   };
-  const copier: Copier = {
-    openSource: async (...args) => await (await loaded()).copier!.openSource(...args),
-    openTarget: async (...args) => await (await loaded()).copier!.openTarget(...args),
-    close: async (...args) => await (await loaded()).copier!.close(...args),
-    complete: async (...args) => await (await loaded()).copier!.complete(...args),
-  };
+  // An optional method that the loaded provider lacks returns `undefined`.
+  const forward = (methods: readonly string[], partOf: (provider: DatabaseProvider) => object) =>
+    Object.fromEntries(methods.map((method) => [method, async (...args: unknown[]) => {
+      const part = partOf(await loaded());
+      return await Reflect.get(part, method)?.apply(part, args);
+    }]));
   return {
+    ...forward(METHODS, (provider) => provider) as Pick<DatabaseProvider, typeof METHODS[number]>,
+    ...Object.fromEntries(capabilities.map((key) => [key, forward(CAPABILITIES[key], (each) => each[key]!)])),
     name,
-    ...(copies ? { copier } : {}),
     async close() {
       const previous = loading;
       loading = undefined;
       await (await previous?.catch(() => undefined))?.close?.();
     },
-    info: async (options) => await (await loaded()).info(options),
-    get: async (id, options) => await (await loaded()).get(id, options),
-    list: async (options) => await (await loaded()).list(options),
-    snapshot: async (name, options) => await (await loaded()).snapshot?.(name, options),
-    events: async (id, seconds, options) => await (await loaded()).events?.(id, seconds, options),
-    tryLogin: async (id, credentials, options) => await (await loaded()).tryLogin?.(id, credentials, options),
-    checkCreate: async (request, options) => await (await loaded()).checkCreate?.(request, options),
-    create: async (request, options) => await (await loaded()).create(request, options),
-    modify: async (id, request, options) => await (await loaded()).modify(id, request, options),
-    delete: async (id, options) => await (await loaded()).delete(id, options),
-    lock: async (id, request, options) => await (await loaded()).lock!(id, request, options),
-    purge: async (id, request, options) => await (await loaded()).purge!(id, request, options),
   };
 }

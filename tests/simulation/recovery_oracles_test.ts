@@ -127,13 +127,23 @@ const VIOLATIONS: readonly [oracle: string, what: string, plan: Plan, planted: R
     "purge-early",
     "a window that is too short",
     EXPIRES,
-    replacing((p) => ({ lock: (id, request, o) => p.lock!(id, { ...request, windowSeconds: 50 }, o) })),
+    replacing((p) => ({
+      recovery: {
+        ...p.recovery!,
+        lock: (id, request, o) => p.recovery!.lock(id, { ...request, windowSeconds: 50 }, o),
+      },
+    })),
   ],
   [
     "purge-early",
     "a delete in place of a lock",
     EXPIRES,
-    replacing((p) => ({ lock: (id, _, o) => p.delete(id, o).then(() => p.get(id, { signal: o.signal })) })),
+    replacing((p) => ({
+      recovery: {
+        ...p.recovery!,
+        lock: (id, _, o) => p.delete(id, o).then(() => p.get(id, { signal: o.signal })),
+      },
+    })),
   ],
   [
     "purge-early",
@@ -160,7 +170,7 @@ const VIOLATIONS: readonly [oracle: string, what: string, plan: Plan, planted: R
     "purge-expired",
     "a database that is never purged",
     EXPIRES,
-    replacing(() => ({ purge: () => Promise.resolve() })),
+    replacing((p) => ({ recovery: { ...p.recovery!, purge: () => Promise.resolve() } })),
   ],
   [
     "recovery",
@@ -183,7 +193,7 @@ const VIOLATIONS: readonly [oracle: string, what: string, plan: Plan, planted: R
     "L1",
     "a database that is never recovered",
     RECOVERS,
-    replacing((p) => ({ modify: (id, { unlock: _, ...request }, o) => p.modify(id, request, o) })),
+    replacing((p) => ({ recovery: { ...p.recovery!, unlock: (id, { tags }, o) => p.tag(id, tags!, o) } })),
   ],
 ];
 

@@ -15,6 +15,7 @@ import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { FakeClasses } from "./kube/classes.ts";
 import { type Process, type ProcessDeps, World } from "./world.ts";
+import { aroundChanges } from "./provider_calls.ts";
 
 /** The default namespace for class credentials. */
 export const OWN_NAMESPACE = "operator-system";
@@ -80,16 +81,20 @@ export class Accounts {
       await allowed();
       return await call(...args);
     };
+    const changes = aroundChanges(inner, guarded((send) => send()));
     return {
       name: "simulated",
       info: guarded(async (o: CallOptions) => ({ ...await inner.info(o), ...this.infos.get(name) })),
       get: guarded((...a: Parameters<DatabaseProvider["get"]>) => inner.get(...a)),
       list: guarded((...a: Parameters<DatabaseProvider["list"]>) => inner.list(...a)),
       create: guarded((...a: Parameters<DatabaseProvider["create"]>) => inner.create(...a)),
-      modify: guarded((...a: Parameters<DatabaseProvider["modify"]>) => inner.modify(...a)),
+      ...changes,
       delete: guarded((...a: Parameters<DatabaseProvider["delete"]>) => inner.delete(...a)),
-      lock: guarded(inner.lock!),
-      purge: guarded(inner.purge!),
+      recovery: {
+        ...changes.recovery!,
+        lock: guarded(inner.recovery!.lock),
+        purge: guarded(inner.recovery!.purge),
+      },
     };
   }
 }

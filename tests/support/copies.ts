@@ -18,6 +18,7 @@ import {
 import type { Random } from "../../src/util/random.ts";
 import { sleep } from "../../src/util/wait.ts";
 import type { Observed } from "../simulation/harness/oracles/observed.ts";
+import { aroundChanges } from "./provider_calls.ts";
 
 /** The size of every source. */
 export const SOURCE_BYTES = 200 * 2 ** 20;
@@ -143,7 +144,7 @@ export class SimulatedCopies {
       },
       create: async ({ copyFrom: _, ...request }, options) =>
         this.#show(await inner.create(request, options)),
-      modify: async (id, request, options) => this.#show(await inner.modify(id, request, options)),
+      ...aroundChanges(inner, async (send) => this.#show(await send())),
     };
   }
 

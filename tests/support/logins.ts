@@ -2,9 +2,11 @@
 import {
   type Database,
   type DatabaseProvider,
+  type DisableRequest,
   isSameLogin,
   type Login,
   MAIN_LOGIN,
+  type PasswordRequest,
 } from "../../src/providers/provider.ts";
 import { CALL } from "./provider_calls.ts";
 
@@ -30,8 +32,19 @@ export async function enable(
   login: Login,
   password: string,
 ): Promise<string> {
-  return usernameIn(await provider.modify(id, { login, password }, CALL), login)!;
+  return usernameIn(await provider.logins!.setPassword(id, { login, password }, CALL), login)!;
 }
 
 /** Returns the request that removes the user of a login. */
-export const removal = (login: Login) => ({ disableLogins: [login, other(login)], endSessions: true });
+export const removal = (login: Login) => ({ logins: [login, other(login)], endSessions: true });
+
+export type LoginChange = PasswordRequest | DisableRequest;
+
+/** Sets a password or disables logins. */
+export function changeLogins(
+  { logins }: DatabaseProvider,
+  id: string,
+  change: LoginChange,
+): Promise<Database> {
+  return "password" in change ? logins!.setPassword(id, change, CALL) : logins!.disable!(id, change, CALL);
+}

@@ -8,7 +8,14 @@ import { delay } from "@std/async";
 import { TAG } from "../../src/api/constants.ts";
 import { printable } from "../../src/providers/classify.ts";
 import { eachPage } from "../../src/providers/paging.ts";
-import { type CreateRequest, type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
+import {
+  type CallOptions,
+  type CreateRequest,
+  type Database,
+  type DatabaseProvider,
+  ProviderError,
+  type UpdateRequest,
+} from "../../src/providers/provider.ts";
 
 /** Options for a call that is never aborted. */
 export const CALL = { signal: new AbortController().signal };
@@ -80,5 +87,45 @@ export async function listAll(provider: DatabaseProvider, tags: Record<string, s
   return {
     items: pages.flatMap((page) => page.items),
     unreadable: pages.flatMap((page) => page.unreadable ?? []),
+  };
+}
+
+/** A call that changes an existing database and keeps it. */
+interface Change {
+  readonly id: string;
+  readonly request: UpdateRequest & { readonly password?: string };
+  readonly options: CallOptions;
+}
+
+/** Returns the members of a provider that make such calls, each wrapped in `around`. */
+export function aroundChanges(
+  { update, tag, logins, recovery }: DatabaseProvider,
+  around: (send: (options?: CallOptions) => Promise<Database>, change: Change) => Promise<Database>,
+): Pick<DatabaseProvider, "update" | "tag" | "logins" | "recovery"> {
+  const wrap = <R>(
+    method: (id: string, request: R, options: CallOptions) => Promise<Database>,
+    shown = (request: R) => request as object,
+  ) =>
+  (id: string, request: R, options: CallOptions) =>
+    around((other = options) => method(id, request, other), {
+      id,
+      request: shown(request) as Change["request"],
+      options,
+    });
+  return {
+    update: wrap(update),
+    tag: wrap(tag, (tags) => ({ tags })),
+    logins: logins &&
+      {
+        ...logins,
+        setPassword: wrap(logins.setPassword),
+        ...logins.disable && { disable: wrap(logins.disable) },
+      },
+    recovery: recovery &&
+      {
+        ...recovery,
+        unlock: wrap(recovery.unlock),
+        postpone: wrap(recovery.postpone, (seconds) => ({ seconds })),
+      },
   };
 }

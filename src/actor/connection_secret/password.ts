@@ -98,7 +98,7 @@ export function setPassword(run: OperationRun): Promise<void> {
         "Cannot set the password because the connection Secret is for an additional database user, which the provider does not support. Delete the Secret so that the operator recreates it",
       );
     }
-    const updated = await mutation.update(id, { password, ...(login && { login }) });
+    const updated = await mutation.setPassword(id, { password, ...(login && { login }) });
     if (ctx.secret.suspect && !rotates) {
       const refusal = await refusalOf(run, stored, priority);
       if (refusal !== undefined) {
@@ -129,7 +129,7 @@ export function disableLogin(run: OperationRun): Promise<void> {
     const ctx = currentContext(run);
     const login = previousLogin(ctx);
     precondition(login && ctx.view.now >= disableDueAt(ctx));
-    await mutation.update(id, { disableLogins: [loginOf(ctx.object, login.user, login.alternate)] });
+    await mutation.disableLogins(id, { logins: [loginOf(ctx.object, login.user, login.alternate)] });
     emitLoginDisabled(run, [login]);
   });
 }

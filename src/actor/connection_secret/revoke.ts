@@ -27,10 +27,10 @@ export async function revokeUsers(run: OperationRun): Promise<void> {
     if (logins.length === 0) return;
     // Include both logins of each user. One that a rotation disabled earlier can still have sessions.
     const pairs = new Map(logins.map(({ user, access }) => [`${user}/${access}`, { user, access }]));
-    const disableLogins = [...pairs.values()].flatMap((pair) =>
+    const both = [...pairs.values()].flatMap((pair) =>
       [false, true].map((alternate) => ({ ...pair, alternate }))
     );
-    await mutation.update(id, { disableLogins, endSessions: true });
+    await mutation.disableLogins(id, { logins: both, endSessions: true });
     emitLoginDisabled(run, logins);
   });
 

@@ -6,7 +6,13 @@
 import type { ProviderCall } from "../../account/call_context.ts";
 import { type Cluster, type JsonPatchOperation, KubeError } from "../../kube/port.ts";
 import type { Secrets } from "../../kube/secrets_port.ts";
-import type { CreateRequest, Login, ModifyRequest } from "../../providers/provider.ts";
+import type {
+  CreateRequest,
+  DisableRequest,
+  Login,
+  PasswordRequest,
+  UpdateRequest,
+} from "../../providers/provider.ts";
 import type { Clock } from "../../util/clock.ts";
 import { errorText, list, valueText } from "./text.ts";
 import type { CallRecord } from "./types.ts";
@@ -68,7 +74,9 @@ const REQUEST_FIELDS = [
 
 /** Summarizes a provider call for display: the values that a write requested, or what a read returned. */
 function summarize(call: ProviderCall): string {
-  const request = call.request as Partial<CreateRequest & ModifyRequest> | undefined;
+  const request = call.request as
+    | Partial<CreateRequest & UpdateRequest & PasswordRequest & DisableRequest>
+    | undefined;
   if (request === undefined) {
     const { providerState, items } = (call.response ?? {}) as { providerState?: string; items?: unknown[] };
     return list([items && `${items.length} found`, providerState && `state ${valueText(providerState)}`]);
@@ -80,7 +88,7 @@ function summarize(call: ProviderCall): string {
       .map(([name, value]) => `${name} ${valueText(value)}`),
     request.password !== undefined && "a password",
     request.login && `login ${loginText(request.login)}`,
-    request.disableLogins && `disable ${request.disableLogins.map(loginText).join(", ")}`,
+    request.logins && `disable ${request.logins.map(loginText).join(", ")}`,
     call.verb === "modify" && request.tags && `tags ${Object.keys(request.tags).join(", ")}`,
   ]);
 }

@@ -81,7 +81,7 @@ export async function recover(run: OperationRun): Promise<void> {
         precondition(isRecoverable(stores.context(), database));
         // A resource that records an adopted database goes on treating it as adopted.
         const adopted = isAdopted(object) ? object.metadata.uid : null;
-        await mutation.tag("adopt", database, {
+        await mutation.unlock("adopt", database, {
           ...ownerTags(run, database, namespaceUid),
           [TAG.adopted]: adopted,
         });
@@ -229,7 +229,7 @@ export async function writeOwnerTags(
   };
 
   if (database.lock || Object.entries(tags).some(([key, value]) => (database.tags[key] ?? null) !== value)) {
-    const { otherLogins = [] } = await mutation.tag(
+    const { otherLogins = [] } = await mutation[database.lock ? "unlock" : "tag"](
       "adopt",
       database,
       tags,

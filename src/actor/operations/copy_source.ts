@@ -37,7 +37,7 @@ export interface CopySource {
  * while it is not available.
  */
 export async function readSource(run: OperationRun, namespace: NamespaceInfo): Promise<CopySource> {
-  const { env, ctx: { object, view }, signal } = run;
+  const { env, ctx: { object, view } } = run;
   if (env.client.copiesWithJobs) jobsOf(run); // Refuse before a database is created.
   const key = desiredSpec(object).restoreFrom!.database as ObjectKey;
   const name = keyText(key);

@@ -48,7 +48,8 @@ export async function setRetained(
   if (database === undefined || ownership(ctx, database) !== "ours") return;
   if (database.state === "Deleting" || (isRetained(database) === retained && !database.lock)) return;
   try {
-    await mutation.tag("tag", database, {
+    // The resource wants to keep the database, so a purge must not follow.
+    await mutation[database.lock ? "unlock" : "tag"]("tag", database, {
       [TAG.retained]: retained ? ctx.object.metadata.uid : null,
       [TAG.original]: originalTag(database),
     });

@@ -21,5 +21,6 @@ export const awsRds: ProviderDefinition<RdsParameters> = {
     createLazyProvider(
       "aws-rds",
       async () => (await import("./provider.ts")).createRdsProvider({ ...options, ...request }),
+      ["logins", "snapshots"],
     ),
 };

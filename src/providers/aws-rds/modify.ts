@@ -6,7 +6,7 @@
 import { type DBInstance, ModifyDBInstanceCommand } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
 import { InvalidResponseError } from "../http/response.ts";
-import { type Database, type ModifyRequest, ProviderError } from "../provider.ts";
+import { type Database, ProviderError, type TagPatch, type UpdateRequest } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 import { forMutation } from "./describe.ts";
@@ -27,6 +27,9 @@ import {
   userTagPatches,
 } from "./tags.ts";
 import { versionInput } from "./upgrade.ts";
+
+/** An update, a password or tags. Each can affect the tags with which the provider tracks an instance. */
+export type ModifyRequest = UpdateRequest & { readonly password?: string; readonly tags?: TagPatch };
 
 /**
  * Updates an instance. The class parameter `applyImmediately` determines whether a disruptive change, such as

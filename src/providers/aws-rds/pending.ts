@@ -6,7 +6,8 @@
  */
 import type { DBInstance } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
-import { digest, type TagPatch, tagsOf } from "./tags.ts";
+import type { TagPatch } from "../provider.ts";
+import { digest, tagsOf } from "./tags.ts";
 
 /** Returns an instance's pending values by RDS field, apart from the password, which never waits. */
 export function pendingValues({ PendingModifiedValues = {} }: DBInstance): [field: string, value: unknown][] {

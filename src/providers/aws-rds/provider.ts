@@ -21,7 +21,7 @@ import { byIdOrName } from "./describe.ts";
 import { asProviderError } from "./errors.ts";
 import { recentEvents } from "./events.ts";
 import { listPage } from "./list.ts";
-import { modify } from "./modify.ts";
+import { modify, type ModifyRequest } from "./modify.ts";
 import { databaseOf } from "./record.ts";
 import { remove } from "./remove.ts";
 import { withSettings } from "./settings.ts";
@@ -84,6 +84,12 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     return { ...database, access: { ...database.access, sslmode: "verify-full", caCert } };
   }
 
+  async function change(id: string, request: ModifyRequest, options: CallOptions): Promise<Database> {
+    const own = withSettings(parameters, request.settings);
+    const work = (call: Call) => modify(clients, call, id, request, own, now, options.identifier);
+    return withCa(await perform("modify", options, work, [request.password]));
+  }
+
   const warnings = [
     !parameters.subnetGroup && "Without parameters.subnetGroup, RDS creates instances in the default VPC.",
     !parameters.securityGroups &&
@@ -135,8 +141,8 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     async events(id, seconds, options) {
       return await perform("get", options, (call) => recentEvents(clients, call, id, seconds));
     },
-    async snapshot(name, options) {
-      return await perform("get", options, (call) => snapshotByName(clients, call, name));
+    snapshots: {
+      get: (name, options) => perform("get", options, (call) => snapshotByName(clients, call, name)),
     },
     checkCreate: (request) =>
       Promise.try(() => void commonInput(request, withSettings(parameters, request.settings))),
@@ -145,11 +151,9 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
       const work = (call: Call) => create(clients, call, request, own, { now, entropy });
       return withCa(await perform("create", options, work, [request.password]));
     },
-    async modify(id, request, options) {
-      const own = withSettings(parameters, request.settings);
-      const work = (call: Call) => modify(clients, call, id, request, own, now, options.identifier);
-      return withCa(await perform("modify", options, work, [request.password]));
-    },
+    update: change,
+    tag: (id, tags, options) => change(id, { tags }, options),
+    logins: { setPassword: change },
     async delete(id, options) {
       await perform("delete", options, (call) => {
         return remove(clients, call, id, options.finalSnapshot, parameters, now, options.identifier);

@@ -13,14 +13,11 @@ import { isReservedTag, tagSyntaxProblem } from "../../api/tags.ts";
 import { checksum } from "../../util/checksum.ts";
 import { printable } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
-import { ProviderError } from "../provider.ts";
+import { ProviderError, type TagPatch } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 
 type Tags = Readonly<Record<string, string>>;
-
-/** Changes to tags. `null` removes a tag. */
-export type TagPatch = Readonly<Record<string, string | null>>;
 
 /** RDS refuses tag keys and values with these prefixes. See `Tag` in the API reference. */
 const RESERVED = /^(aws|rds):/i;

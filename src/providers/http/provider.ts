@@ -23,6 +23,7 @@ import {
 } from "./response.ts";
 import type { CallOptions, DatabaseProvider } from "../provider.ts";
 import { noCredentials, ProviderError } from "../provider.ts";
+import type { ModifyBody } from "./protocol.ts";
 import { createTokenSource, type TokenOptions } from "./token.ts";
 import { createTransport, type Fetch, innermostReason, neverConnected } from "../transport.ts";
 
@@ -166,6 +167,17 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     }
   }
 
+  async function patch(id: string, body: ModifyBody, call: CallOptions) {
+    const apiRequest: ApiRequest = {
+      verb: "modify",
+      method: "PATCH",
+      path: idPath(id),
+      body,
+      secret: body.masterPassword,
+    };
+    return await sendAndParse(apiRequest, call, (json) => parseDatabase(json, id));
+  }
+
   return {
     name: "http",
     async info(call) {
@@ -208,17 +220,9 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       };
       return await sendAndParse(apiRequest, call, (json) => parseDatabase(json));
     },
-    async modify(id, request, call) {
-      const { password, deletionProtection: _unsupported, ...rest } = request;
-      const apiRequest: ApiRequest = {
-        verb: "modify",
-        method: "PATCH",
-        path: idPath(id),
-        body: { ...rest, ...(password === undefined ? {} : { masterPassword: password }) },
-        secret: password,
-      };
-      return await sendAndParse(apiRequest, call, (json) => parseDatabase(json, id));
-    },
+    update: (id, { version, sizeGb }, call) => patch(id, { version, sizeGb }, call),
+    tag: (id, tags, call) => patch(id, { tags }, call),
+    logins: { setPassword: (id, { password }, call) => patch(id, { masterPassword: password }, call) },
     async delete(id, call) {
       const snapshot = call.finalSnapshot;
       const query = snapshot === undefined ? "" : `?finalSnapshot=${encodeURIComponent(snapshot)}`;

@@ -30,6 +30,7 @@ export const mysql: ProviderDefinition<z.output<typeof parameters>> = {
   engines: ["mysql", "mariadb"],
   open(request, options) {
     const all = { ...options, ...request.parameters, ...serverListOf(request) };
-    return createLazyProvider("mysql", async () => (await import("./provider.ts")).createMysqlProvider(all));
+    const load = async () => (await import("./provider.ts")).createMysqlProvider(all);
+    return createLazyProvider("mysql", load, ["logins", "recovery"]);
   },
 };

@@ -18,9 +18,9 @@ import type {
   Database,
   LockRequest,
   Login,
-  ModifyRequest,
   ProviderErrorClass,
   PurgeRequest,
+  Tagged,
 } from "../provider.ts";
 import { MAIN_LOGIN } from "../provider.ts";
 import { formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
@@ -36,7 +36,13 @@ import {
   replacedByHand,
   unlockedByHand,
 } from "../sql/recovery.ts";
-import { allowsChange, changesHands, releasesName, requestDigest } from "../sql/requests.ts";
+import {
+  allowsChange,
+  changesHands,
+  type ModifyRequest,
+  releasesName,
+  requestDigest,
+} from "../sql/requests.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
 import { type Grant, openGrant, revokeFromTenants } from "./grants.ts";
@@ -171,8 +177,8 @@ export class Lifecycle {
   }
 
   /** Changes a database's tags, size quota, users or lock. Tagging an unmanaged database adopts it. */
-  async modify(request: ModifyRequest): Promise<Database> {
-    const { version, sizeGb, tags = {}, password, login = MAIN_LOGIN, disableLogins, unlock } = request;
+  async modify(request: ModifyRequest): Promise<Tagged> {
+    const { version, sizeGb, tags = {}, password, login = MAIN_LOGIN, disable, unlock } = request;
     const locked = await this.#acquire();
     const { database, record: stored, now } = await this.#read();
     if (!locked) throw this.#busy();
@@ -192,13 +198,13 @@ export class Lifecycle {
       );
     }
     let before = stored;
-    if ((password ?? disableLogins) !== undefined) {
+    if ((password ?? disable) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
       const adopted = stored.request === undefined;
       if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored, login);
       // Disable users before saving the metadata, and enable them only afterward. That way, the metadata
       // lists every user that can log in, even after a crash.
-      if (disableLogins !== undefined) before = await this.#users.disable(stored, request);
+      if (disable !== undefined) before = await this.#users.disable(stored, disable);
     }
     if (stored === undefined && Object.values(tags).every((value) => value === null)) return database;
     before ??= await this.#blankRecord(database.name, database.sizeGb);

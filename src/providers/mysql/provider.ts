@@ -9,13 +9,14 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import type { CallVerb } from "../classify.ts";
 import {
+  type CallOptions,
   type CreateRequest,
   type Database,
   type DatabaseProvider,
   isSameLogin,
   MAIN_LOGIN,
-  type ModifyRequest,
 } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { listPage } from "../sql/list.ts";
@@ -30,6 +31,7 @@ import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
 import { IDLE_SECONDS } from "./session.ts";
 import { charsetSchema, PER_DATABASE } from "./settings.ts";
+import type { ModifyRequest } from "../sql/requests.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServerListOptions, Omit<ServerOptions, "timeoutMs"> {
@@ -89,6 +91,20 @@ export function createMysqlProvider(
     return database;
   }
 
+  const on = <T>(
+    verb: CallVerb,
+    id: string,
+    options: CallOptions,
+    work: (database: Lifecycle) => Promise<T>,
+  ) => servers.perform(verb, options, (call) => withDatabase(call, id, work));
+
+  const change = (id: string, request: ModifyRequest, options: CallOptions) =>
+    servers.perform("modify", options, async (call) => {
+      validate(request);
+      const modified = await withDatabase(call, id, (database) => database.modify(request));
+      return await cachePassword(call, modified, request);
+    });
+
   /** Validates a create request and chooses its server. */
   function serverFor(call: Call, request: CreateRequest): Promise<Server> {
     const engine = request.engine.toLowerCase();
@@ -114,8 +130,7 @@ export function createMysqlProvider(
         defaultOnMissing: "Report",
         settings: PER_DATABASE,
       })),
-    get: (id, options) =>
-      servers.perform("get", options, (call) => withDatabase(call, id, (database) => database.get())),
+    get: (id, options) => on("get", id, options, (database) => database.get()),
     list: (options) =>
       servers.perform(
         "list",
@@ -123,15 +138,6 @@ export function createMysqlProvider(
         (call) =>
           listPage(servers, call, options.pageToken, (server, after) => server.page(call, after, options)),
       ),
-    tryLogin: (text, credentials, options) =>
-      servers.perform("get", options, async (call) => {
-        const { id, server } = await locate(call, text);
-        const { pool, usersRequireTls } = server;
-        // The operator's own TLS would hide that clients which follow the Secret are refused.
-        const stale = usersRequireTls ? undefined : "the user requires TLS, but the class no longer does";
-        return await pool.connectAs(call, id.name, credentials, usersRequireTls)
-          .then((required) => required ? stale : undefined, loginRefusal);
-      }),
     checkCreate: (request, options) =>
       servers.perform("get", options, async (call) => {
         await serverFor(call, request);
@@ -148,12 +154,8 @@ export function createMysqlProvider(
           new Lifecycle(server, session, id).create(request));
         return await cachePassword(call, created, request);
       }),
-    modify: (id, request, options) =>
-      servers.perform("modify", options, async (call) => {
-        validate(request);
-        const modified = await withDatabase(call, id, (database) => database.modify(request));
-        return await cachePassword(call, modified, request);
-      }),
+    update: change,
+    tag: (id, tags, options) => change(id, { tags }, options),
     delete: (id, options) =>
       servers.perform("delete", options, async (call) => {
         if (options.finalSnapshot !== undefined) {
@@ -163,18 +165,25 @@ export function createMysqlProvider(
         }
         await withDatabase(call, id, (database) => database.delete());
       }),
-    lock: (id, request, options) =>
-      servers.perform(
-        "delete",
-        options,
-        (call) => withDatabase(call, id, (database) => database.lock(request)),
-      ),
-    purge: (id, request, options) =>
-      servers.perform(
-        "delete",
-        options,
-        (call) => withDatabase(call, id, (database) => database.purge(request)),
-      ),
+    logins: {
+      setPassword: change,
+      disable: (id, disable, options) => change(id, { disable }, options),
+      test: (text, credentials, options) =>
+        servers.perform("get", options, async (call) => {
+          const { id, server } = await locate(call, text);
+          const { pool, usersRequireTls } = server;
+          // The operator's own TLS would hide that clients which follow the Secret are refused.
+          const stale = usersRequireTls ? undefined : "the user requires TLS, but the class no longer does";
+          return await pool.connectAs(call, id.name, credentials, usersRequireTls)
+            .then((required) => required ? stale : undefined, loginRefusal);
+        }),
+    },
+    recovery: {
+      lock: (id, request, options) => on("delete", id, options, (database) => database.lock(request)),
+      unlock: (id, { lock, tags }, options) => change(id, { unlock: lock, tags }, options),
+      postpone: (id, seconds, options) => change(id, { postponePurgeSeconds: seconds }, options),
+      purge: (id, request, options) => on("delete", id, options, (database) => database.purge(request)),
+    },
     close: () => servers.close(),
   };
 }

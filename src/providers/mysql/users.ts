@@ -7,7 +7,6 @@
  * @module
  */
 import { printable } from "../classify.ts";
-import type { ModifyRequest } from "../provider.ts";
 import { allLogins, loginsIn, noticeOf, userAt, withoutLogins } from "../sql/logins.ts";
 import { isError } from "./errors.ts";
 import { REQUIRE_PROCESS } from "./grants.ts";
@@ -16,6 +15,7 @@ import { kill, revokeAll } from "./privileges.ts";
 import { type DatabaseRecord, grantPattern, isOperatorUser, loginsOf, userOf, usersOf } from "./record.ts";
 import type { Server } from "./server.ts";
 import { account, identifier, literal, type Session } from "./session.ts";
+import type { DisableRequest } from "../provider.ts";
 
 /** An `Owner` gets everything that the operator can grant. */
 const PRIVILEGES = {
@@ -70,10 +70,10 @@ export class Users {
   }
 
   /**
-   * Locks `request.disableLogins` and discards their passwords. They keep their privileges. Returns the record
+   * Locks users and discards their passwords. They keep their privileges. Returns the record
    * to store.
    */
-  async disable(record: DatabaseRecord, request: ModifyRequest): Promise<DatabaseRecord> {
+  async disable(record: DatabaseRecord, request: DisableRequest): Promise<DatabaseRecord> {
     const { next, disabled, owners } = withoutLogins(record, request);
     const namesOf = (numbers: number[]) => numbers.map((n) => userOf(record, n));
     const ending = request.endSessions === true ? namesOf(disabled) : [];

@@ -30,7 +30,7 @@ export const postgres: ProviderDefinition<z.output<typeof parameters>> = {
     return createLazyProvider(
       "postgres",
       async () => (await import("./provider.ts")).createPostgresProvider(all),
-      { copies: true },
+      ["logins", "recovery", "copier"],
     );
   },
 };

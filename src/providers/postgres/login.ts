@@ -11,7 +11,7 @@
  */
 import { type Access, ACCESS_LEVELS } from "../../api/users.ts";
 import { printable } from "../classify.ts";
-import { type Login, type ModifyRequest, ProviderError } from "../provider.ts";
+import { type DisableRequest, type Login, ProviderError } from "../provider.ts";
 import {
   allLogins,
   enabledIn,
@@ -196,12 +196,12 @@ export async function prepareLogin(
   return [record, admit];
 }
 
-/** Disables `request.disableLogins`, and returns the record to store. No role is dropped. */
+/** Disables logins, and returns the record to store. No role is dropped. */
 export async function disableLogins(
   session: Session,
   found: CatalogEntry,
   record: DatabaseRecord,
-  request: ModifyRequest,
+  request: DisableRequest,
 ): Promise<DatabaseRecord> {
   const { next, disabled, owners } = withoutLogins(record, request);
   const existing = (await ownRoles(session, found.key)).map(({ name }) => name);

@@ -6,12 +6,12 @@
  */
 import { clientTokenOf } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
-import { type Database, MAIN_LOGIN, type ModifyRequest, ProviderError } from "../provider.ts";
+import { MAIN_LOGIN, ProviderError, type Tagged } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../sql/names.ts";
 import { lockAfter } from "../sql/recovery.ts";
-import { allowsChange, changesHands } from "../sql/requests.ts";
+import { allowsChange, changesHands, type ModifyRequest } from "../sql/requests.ts";
 import { endAccess, otherLogins } from "./access.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
@@ -30,7 +30,7 @@ export async function modify(
   id: DatabaseId,
   request: ModifyRequest,
   call: Call,
-): Promise<Database> {
+): Promise<Tagged> {
   const { password, login = MAIN_LOGIN } = request;
   if (password !== undefined && !isUsablePassword(password)) {
     throw new ProviderError("rejected", UNUSABLE_PASSWORD, { code: "InvalidParameter" });
@@ -52,7 +52,7 @@ export async function modify(
       await requireConfined(session, found, "extensions");
       record = { ...record, extensions: await installExtensions(session, found, request.extensions) };
     }
-    if (request.disableLogins !== undefined) record = await disableLogins(session, found, record, request);
+    if (request.disable !== undefined) record = await disableLogins(session, found, record, request.disable);
     let admit: string[] = [];
     if (verifier !== undefined) {
       const limit = server.parameters.connectionLimit;
@@ -123,14 +123,14 @@ function applyChange(
   server: Server,
 ): DatabaseRecord | undefined {
   const { database, row } = found;
-  const { version, sizeGb, tags = {}, password, disableLogins, extensions } = request;
+  const { version, sizeGb, tags = {}, password, disable, extensions } = request;
   const lock = lockAfter(found.name, found.record?.lock, request, row.now.getTime());
   if (!allowsChange(database, request)) {
     throw new ProviderError("busy", `The database is in state ${database.providerState}`, {
       code: "InvalidState",
     });
   }
-  if ((password ?? disableLogins ?? extensions) !== undefined && found.record === undefined) {
+  if ((password ?? disable ?? extensions) !== undefined && found.record === undefined) {
     throw new ProviderError(
       "rejected",
       "Cannot change a database that has not been adopted",

@@ -9,12 +9,22 @@
  *
  * @module
  */
-import { printable } from "../classify.ts";
-import type { Database, DatabaseProvider, ListOptions, UnreadableDatabase } from "../provider.ts";
+import { type CallVerb, printable } from "../classify.ts";
+import type {
+  CallOptions,
+  Copier,
+  Database,
+  DatabaseProvider,
+  ListOptions,
+  Logins,
+  Recovery,
+  UnreadableDatabase,
+} from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { listPage, type ServerPage } from "../sql/list.ts";
 import { unreadableRecord } from "../sql/record.ts";
+import type { ModifyRequest } from "../sql/requests.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
 import { createCopier, withProgress } from "./copy.ts";
@@ -42,9 +52,9 @@ export interface PostgresProviderOptions extends ServerListOptions, PostgresPara
 
 /** The provider, which holds connections until it is closed. */
 export interface PostgresProvider extends DatabaseProvider {
-  lock: NonNullable<DatabaseProvider["lock"]>;
-  purge: NonNullable<DatabaseProvider["purge"]>;
-  copier: NonNullable<DatabaseProvider["copier"]>;
+  readonly logins: Required<Logins>;
+  readonly recovery: Recovery;
+  readonly copier: Copier;
   /** Closes all connections; a later call opens new ones. */
   close(): Promise<void>;
 }
@@ -61,9 +71,23 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       new Server(address, new ServerPool({ address, clock, timeoutMs, onStatement }), clock, peers, options),
   });
 
-  async function serverOf(call: Call, id: DatabaseId): Promise<Server> {
-    return await servers.byIdentity(call, id.server);
+  /** Runs a call on the server that holds a database. */
+  async function on<T>(
+    verb: CallVerb,
+    id: string,
+    options: CallOptions,
+    work: (server: Server, id: DatabaseId, call: Call) => Promise<T>,
+  ): Promise<T> {
+    const parsed = idOf(id);
+    return await servers.perform(
+      verb,
+      options,
+      async (call) => await work(await servers.byIdentity(call, parsed.server), parsed, call),
+    );
   }
+
+  const change = (id: string, request: ModifyRequest, options: CallOptions) =>
+    on("modify", id, options, (server, id, call) => modify(server, id, request, call));
 
   return {
     name: "postgres",
@@ -88,20 +112,16 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
         };
       });
     },
-    async get(id, options) {
-      const parsed = idOf(id);
-      return await servers.perform("get", options, async (call): Promise<Database> => {
-        const server = await serverOf(call, parsed);
-        return await server.run(call, async (session) => {
+    get: (id, options) =>
+      on("get", id, options, (server, parsed, call) =>
+        server.run(call, async (session) => {
           const { database } = await server.get(call, session, parsed);
           if (![CREATE_INTERRUPTED, OPEN_TO_ALL].includes(database.providerState)) {
             return await withProgress(session, database);
           }
           // If the lock is held, another session is completing the create.
           return await session.lock(parsed.name) ? await finish(server, parsed, call, session) : database;
-        });
-      });
-    },
+        })),
     async list(options) {
       return await servers.perform("list", options, async (call) => {
         return await listPage(
@@ -112,29 +132,14 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
         );
       });
     },
-    async tryLogin(id, credentials, options) {
-      const parsed = idOf(id);
-      return await servers.perform("get", options, async (call) => {
-        const { pool } = await serverOf(call, parsed);
-        const target = { ...credentials, database: parsed.name };
-        return await pool.runAs(call, target, undefined, () => Promise.resolve()).then(
-          () => undefined,
-          loginRefusal,
-        );
-      });
-    },
     async checkCreate(request, callOptions) {
       await servers.perform("get", callOptions, (call) => checkCreate(servers, request, call, options));
     },
     async create(request, callOptions) {
       return await servers.perform("create", callOptions, (call) => create(servers, request, call, options));
     },
-    async modify(id, request, options) {
-      const parsed = idOf(id);
-      return await servers.perform("modify", options, async (call) => {
-        return await modify(await serverOf(call, parsed), parsed, request, call);
-      });
-    },
+    update: change,
+    tag: (id, tags, options) => change(id, { tags }, options),
     async delete(id, options) {
       if (options.finalSnapshot !== undefined) {
         throw new ProviderError(
@@ -143,29 +148,30 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
           { code: "SnapshotUnsupported" },
         );
       }
-      const parsed = idOf(id);
-      await servers.perform("delete", options, async (call) => {
-        await remove(await serverOf(call, parsed), parsed, call);
-      });
+      await on("delete", id, options, remove);
     },
-    async lock(id, request, options) {
-      const parsed = idOf(id);
-      return await servers.perform("delete", options, async (call) => {
-        return await lock(await serverOf(call, parsed), parsed, request, call);
-      });
+    logins: {
+      setPassword: change,
+      disable: (id, disable, options) => change(id, { disable }, options),
+      test: (id, credentials, options) =>
+        on(
+          "get",
+          id,
+          options,
+          ({ pool }, { name: database }, call) =>
+            pool.runAs(call, { ...credentials, database }, undefined, () => Promise.resolve())
+              .then(() => undefined, loginRefusal),
+        ),
     },
-    async purge(id, request, options) {
-      const parsed = idOf(id);
-      await servers.perform("delete", options, async (call) => {
-        await purge(await serverOf(call, parsed), parsed, request, call);
-      });
+    recovery: {
+      lock: (id, request, options) =>
+        on("delete", id, options, (server, id, call) => lock(server, id, request, call)),
+      unlock: (id, { lock, tags }, options) => change(id, { unlock: lock, tags }, options),
+      postpone: (id, seconds, options) => change(id, { postponePurgeSeconds: seconds }, options),
+      purge: (id, request, options) =>
+        on("delete", id, options, (server, id, call) => purge(server, id, request, call)),
     },
-    copier: createCopier(async (id, options, work) => {
-      const parsed = idOf(id);
-      return await servers.perform("modify", options, async (call) => {
-        return await work(await serverOf(call, parsed), parsed, call);
-      });
-    }),
+    copier: createCopier((id, options, work) => on("modify", id, options, work)),
     async close() {
       await servers.close();
     },

@@ -9,7 +9,13 @@ import type { Clock } from "../../util/clock.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { accessOf, MASTER_USERNAME } from "../access.ts";
 import { type CallVerb, httpError, lostResponseClass } from "../classify.ts";
-import { ConnectionLostError, type DatabaseView, type InfoView, type PageView } from "../http/protocol.ts";
+import {
+  ConnectionLostError,
+  type DatabaseView,
+  type InfoView,
+  type ModifyBody,
+  type PageView,
+} from "../http/protocol.ts";
 import {
   type CallOptions,
   type Database,
@@ -20,7 +26,7 @@ import {
 } from "../provider.ts";
 import { toState } from "../states.ts";
 import type { SimulatedCloud } from "./cloud.ts";
-import { apiVerb, type SimulatedCall } from "./recovery.ts";
+import { apiVerb, type LockChange, type SimulatedCall } from "./recovery.ts";
 
 /** Options for {@linkcode createSimulatedProvider}. */
 export interface SimulatedProviderOptions {
@@ -59,6 +65,9 @@ export function createSimulatedProvider(
     }
   }
 
+  const modify = async (id: string, body: ModifyBody & LockChange, call: CallOptions) =>
+    toDatabase(await send({ verb: "modify", id, body }, call));
+
   return {
     name: "simulated",
     async info(call): Promise<ProviderInfo> {
@@ -80,18 +89,17 @@ export function createSimulatedProvider(
         : { ...rest, masterUsername: MASTER_USERNAME, masterPassword: password };
       return toDatabase(await send<DatabaseView>({ verb: "create", body }, call));
     },
-    async modify(id, { password, ...rest }, call) {
-      const body = password === undefined ? rest : { ...rest, masterPassword: password };
-      return toDatabase(await send<DatabaseView>({ verb: "modify", id, body }, call));
-    },
+    update: modify,
+    tag: (id, tags, call) => modify(id, { tags }, call),
     async delete(id, call) {
       await send<DatabaseView>({ verb: "delete", id, finalSnapshot: call.finalSnapshot }, call);
     },
-    async lock(id, request, call) {
-      return toDatabase(await send<DatabaseView>({ verb: "lock", id, request }, call));
-    },
-    async purge(id, request, call) {
-      await send({ verb: "purge", id, request }, call);
+    logins: { setPassword: (id, { password }, call) => modify(id, { masterPassword: password }, call) },
+    recovery: {
+      lock: async (id, request, call) => toDatabase(await send({ verb: "lock", id, request }, call)),
+      unlock: (id, { lock, tags }, call) => modify(id, { unlock: { purgeAt: lock.purgeAt }, tags }, call),
+      postpone: (id, seconds, call) => modify(id, { postponePurgeSeconds: seconds }, call),
+      purge: async (id, request, call) => void await send({ verb: "purge", id, request }, call),
     },
   };
 }

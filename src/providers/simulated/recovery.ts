@@ -7,7 +7,7 @@
 import { TAG } from "../../api/constants.ts";
 import type { CallVerb } from "../classify.ts";
 import { type CloudCall, conflict, invalid } from "../http/protocol.ts";
-import type { LockRequest, ModifyRequest, PurgeRequest } from "../provider.ts";
+import type { LockRequest, PurgeRequest, UnlockRequest } from "../provider.ts";
 import type { CloudRecord } from "./types.ts";
 
 /** A call that locks or purges a database. */
@@ -16,7 +16,10 @@ export type RecoveryCall =
   | { readonly verb: "purge"; readonly id: string; readonly request: PurgeRequest };
 
 /** The fields that the `recovery` setting adds to a modify call. */
-export type LockChange = Pick<ModifyRequest, "unlock" | "postponePurgeSeconds">;
+export interface LockChange {
+  readonly unlock?: UnlockRequest["lock"] | undefined;
+  readonly postponePurgeSeconds?: number | undefined;
+}
 
 /** Any call to the simulated cloud. */
 export type SimulatedCall = CloudCall | RecoveryCall;

@@ -11,7 +11,7 @@
  */
 import { z } from "zod";
 import { ACCESS_LEVELS, MAX_USERS } from "../../api/users.ts";
-import { type EnabledLogin, type Login, type ModifyRequest, ProviderError } from "../provider.ts";
+import { type DisableRequest, type EnabledLogin, type Login, ProviderError } from "../provider.ts";
 
 /** The number of slots besides the main user's. */
 export const SLOTS = 4 * MAX_USERS;
@@ -110,15 +110,15 @@ export async function withLogin<T extends LoginRecord>(
 }
 
 /**
- * Applies `request.disableLogins`. With `endSessions`, a user that has no enabled login left is removed.
+ * Disables logins in a record. With `endSessions`, a user that has no enabled login left is removed.
  *
  * @returns The record to store afterward, the numbers of the logins to disable, and those of removed owners.
  */
 export function withoutLogins<T extends LoginRecord>(
   record: T,
-  { disableLogins = [], endSessions = false }: ModifyRequest,
+  { logins: unwanted, endSessions = false }: DisableRequest,
 ): { next: T; disabled: number[]; owners: number[] } {
-  const requested = disableLogins.flatMap((login) => numberOf(record, login) ?? []);
+  const requested = unwanted.flatMap((login) => numberOf(record, login) ?? []);
   const logins = enabledIn(record).filter((n) => !requested.includes(n));
   const removed = requested.map((n) => n >> 1)
     .filter((slot) => endSessions && slot > 0 && !loginsIn(slot).some((n) => logins.includes(n)));

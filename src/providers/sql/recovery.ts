@@ -12,11 +12,11 @@ import { printable } from "../classify.ts";
 import {
   type DatabaseLock,
   type LockRequest,
-  type ModifyRequest,
   ProviderError,
   type ProviderErrorClass,
   type PurgeRequest,
 } from "../provider.ts";
+import type { ModifyRequest } from "./requests.ts";
 
 /** The maximum length of {@linkcode DatabaseLock.otherLogins}. */
 export const MAX_OTHER_LOGINS = 10;

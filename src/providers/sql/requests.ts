@@ -5,7 +5,23 @@
  */
 import { createHash } from "node:crypto";
 import { TAG } from "../../api/constants.ts";
-import type { CreateRequest, Database, ModifyRequest } from "../provider.ts";
+import type {
+  CreateRequest,
+  Database,
+  DisableRequest,
+  PasswordRequest,
+  TagPatch,
+  UnlockRequest,
+  UpdateRequest,
+} from "../provider.ts";
+
+/** A change of a database's record. All kinds share one procedure, which locks, reads, checks and saves it. */
+export interface ModifyRequest extends UpdateRequest, Partial<PasswordRequest> {
+  readonly tags?: TagPatch | undefined;
+  readonly disable?: DisableRequest;
+  readonly unlock?: UnlockRequest["lock"];
+  readonly postponePurgeSeconds?: number;
+}
 
 type Tags = Database["tags"];
 
@@ -17,11 +33,11 @@ export function requestDigest({ name, engine, version, sizeGb, tags }: CreateReq
 
 /** Returns whether a database in this state accepts the change. Tags can change in any state. */
 export function allowsChange({ state }: Database, request: ModifyRequest): boolean {
-  const { version, sizeGb, password, disableLogins, extensions, unlock, postponePurgeSeconds } = request;
+  const { version, sizeGb, password, disable, extensions, unlock, postponePurgeSeconds } = request;
   if (state === "Locked" && unlock !== undefined) return true;
   if (state !== "Locked" && (unlock ?? postponePurgeSeconds) !== undefined) return false;
   return state === "Available" ||
-    (version ?? sizeGb ?? password ?? disableLogins ?? extensions) === undefined;
+    (version ?? sizeGb ?? password ?? disable ?? extensions) === undefined;
 }
 
 /** Returns whether new tags give a database to another namespace or cluster. */

@@ -7,7 +7,7 @@ import { TAG } from "../../api/constants.ts";
 import { originOf, parseOrigin } from "../../api/copy.ts";
 import { isSameEngine, majorVersionParts } from "../../api/engines.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../api/schema.ts";
-import type { Database, ModifyRequest } from "../../providers/provider.ts";
+import type { Database, UpdateRequest } from "../../providers/provider.ts";
 import { quote } from "../../util/text.ts";
 import { matchVersion } from "./versions.ts";
 
@@ -236,12 +236,12 @@ function observedValue(name: string, database: Observed): unknown {
 }
 
 /** Returns the `settings` field of a provider request, which is omitted if the spec has no parameters. */
-export function requestSettings({ parameters = {} }: ExternalDatabaseSpec): Pick<ModifyRequest, "settings"> {
+export function requestSettings({ parameters = {} }: ExternalDatabaseSpec): Pick<UpdateRequest, "settings"> {
   return Object.keys(parameters).length === 0 ? {} : { settings: parameters };
 }
 
 /** Returns the request that applies a change to the database of a resource with this spec. */
-export function modifyRequestOf({ tags, ...change }: Change, spec: ExternalDatabaseSpec): ModifyRequest {
+export function modifyRequestOf({ tags, ...change }: Change, spec: ExternalDatabaseSpec): UpdateRequest {
   return { ...change, ...(tags && { userTags: tags }), ...requestSettings(spec) };
 }
 

@@ -124,7 +124,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     assert(!Number.isNaN(Date.parse(ready.createdAt)));
     const { first, next } = versions;
     const change = { sizeGb: 30, ...(next === undefined ? {} : { version: next }) };
-    assertEquals((await provider.modify(id, change, CALL)).id, id);
+    assertEquals((await provider.update(id, change, CALL)).id, id);
     const changed = await eventually("the change", async () => {
       const now = await provider.get(id, CALL);
       return now.state === "Available" && now.sizeGb === 30 ? now : undefined;
@@ -147,7 +147,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const { id } = await provider.create(request(), CALL);
     assertEquals((await provider.get(id, CALL)).id, id);
     await available(id);
-    await provider.modify(id, { tags: { extra: "1" } }, CALL);
+    await provider.tag(id, { extra: "1" }, CALL);
     assertEquals((await provider.get(id, CALL)).tags["extra"], "1");
     await provider.delete(id, CALL);
     const after = await provider.get(id, CALL).then((d) => d.state, (e: ProviderError) => e.errorClass);
@@ -156,7 +156,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
 
   await t.step("merges tags, removes null tags and stays Available", async () => {
     const { id, tags } = shared;
-    const updated = await provider.modify(id, { tags: { a: "1", "kubernetes.io/cr-name": null } }, CALL);
+    const updated = await provider.tag(id, { a: "1", "kubernetes.io/cr-name": null }, CALL);
     assertEquals(updated.state, "Available");
     assertEquals((await provider.get(id, CALL)).tags, {
       "db.my.domain/uid": tags["db.my.domain/uid"]!,
@@ -220,13 +220,13 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const { id } = shared;
     for (const unknown of ["db-unknown", "a/b", "%2F", "ü ?#&", `${id}x`, id.slice(0, -1)]) {
       assertEquals(await classOf(provider.get(unknown, CALL)), "absent", unknown);
-      assertEquals(await classOf(provider.modify(unknown, { sizeGb: 50 }, CALL)), "absent", unknown);
+      assertEquals(await classOf(provider.update(unknown, { sizeGb: 50 }, CALL)), "absent", unknown);
       assertEquals(await classOf(provider.delete(unknown, CALL)), "absent", unknown);
     }
     for (const impossible of ["", ".", ".."]) {
       const classes = ["rejected", "absent"];
       assert(classes.includes(await classOf(provider.get(impossible, CALL))));
-      assert(classes.includes(await classOf(provider.modify(impossible, { sizeGb: 50 }, CALL))));
+      assert(classes.includes(await classOf(provider.update(impossible, { sizeGb: 50 }, CALL))));
       assert(classes.includes(await classOf(provider.delete(impossible, CALL))));
     }
     assertEquals((await provider.list({ ...CALL, tags: { no: "such" } })).items, []);
@@ -236,12 +236,12 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
   await t.step("fails as busy during another operation", async () => {
     if (instant) return;
     const { id } = await provider.create(request(), CALL);
-    const change = classOf(provider.modify(id, { sizeGb: 50 }, CALL));
+    const change = classOf(provider.update(id, { sizeGb: 50 }, CALL));
     const removal = classOf(provider.delete(id, CALL));
     assertEquals(await Promise.all([change, removal]), ["busy", "busy"]);
     await available(id);
-    await provider.modify(id, { sizeGb: 50 }, CALL);
-    assertEquals(await classOf(provider.modify(id, { sizeGb: 60 }, CALL)), "busy");
+    await provider.update(id, { sizeGb: 50 }, CALL);
+    assertEquals(await classOf(provider.update(id, { sizeGb: 60 }, CALL)), "busy");
   });
 
   await t.step("accepts a repeated delete", async () => {
@@ -253,10 +253,10 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
 
   await t.step("rejects invalid sizes and versions", async () => {
     const { id } = shared;
-    assertEquals(await classOf(provider.modify(id, { sizeGb: 10 }, CALL)), "rejected");
+    assertEquals(await classOf(provider.update(id, { sizeGb: 10 }, CALL)), "rejected");
     assertEquals(await classOf(provider.create(request({ sizeGb: -1 }), CALL)), "rejected");
     if (versions.next === undefined) {
-      assertEquals(await classOf(provider.modify(id, { version: "999.1" }, CALL)), "rejected");
+      assertEquals(await classOf(provider.update(id, { version: "999.1" }, CALL)), "rejected");
     }
     assertEquals((await provider.get(id, CALL)).sizeGb, 20);
   });
@@ -282,7 +282,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
       assertEquals(calls, 1);
       if (fixture.onSend !== undefined) assertEquals(sentFresh[0], true);
       sentFresh.length = 0;
-      await provider.modify(id, { tags: { a: "1" } }, call);
+      await provider.tag(id, { a: "1" }, call);
       await provider.delete(id, call);
       assertEquals(calls, 3);
       if (fixture.onSend !== undefined) assertEquals(sentFresh, [true, true]);
@@ -301,7 +301,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     };
     const calls = [
       () => provider.create(request({ tags: { fenced: "yes" } }), call),
-      () => provider.modify(id, { sizeGb: 99 }, call),
+      () => provider.update(id, { sizeGb: 99 }, call),
       () => provider.delete(id, call),
     ];
     for (const send of calls) assertEquals(await send().then(() => "sent", (e) => e), fence);
@@ -315,7 +315,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const call = { signal: AbortSignal.abort() };
     const classes = ["retryable", "unknown"];
     assert(classes.includes(await classOf(provider.create(request(), call))));
-    assert(classes.includes(await classOf(provider.modify(id, { sizeGb: 99 }, call))));
+    assert(classes.includes(await classOf(provider.update(id, { sizeGb: 99 }, call))));
     assert(classes.includes(await classOf(provider.delete(id, call))));
     assertEquals(await classOf(provider.get(id, call)), "retryable");
     assertEquals(await classOf(provider.list({ ...call, tags: {} })), "retryable");
@@ -336,15 +336,14 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     };
     const known = (...all: boolean[]) => logsIn === undefined ? [undefined, undefined] : all;
     assertEquals(await passwords(), known(true, false));
-    assertEquals((await provider.modify(id, { password: second }, CALL)).id, id);
+    assertEquals((await provider.logins!.setPassword(id, { password: second }, CALL)).id, id);
     assertEquals(await passwords(), known(false, true));
-    await provider.modify(id, { password: second }, CALL);
+    await provider.logins!.setPassword(id, { password: second }, CALL);
     assertEquals(await passwords(), known(false, true));
-    await provider.modify(id, { password: first, sizeGb: 30, tags: { a: "1" } }, CALL);
+    await provider.logins!.setPassword(id, { password: first }, CALL);
     assertEquals(await passwords(), known(true, false));
     const after = await provider.get(id, CALL);
-    assertEquals([after.sizeGb, after.tags], [30, { ...tags, a: "1" }]);
-    assert(sizeGb < 30);
+    assertEquals([after.sizeGb, after.tags], [sizeGb, tags]);
     const shown = JSON.stringify([after, (await provider.list({ ...CALL, tags })).items]);
     for (const secret of [first, second]) assert(!shown.includes(JSON.stringify(secret).slice(1, -1)));
   });
@@ -352,7 +351,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
   await t.step("sets a password on a database that has none", async () => {
     if ((await provider.info(CALL)).passwords === undefined) return;
     const { id } = shared;
-    await provider.modify(id, { password: "late-Password-0123456789" }, CALL);
+    await provider.logins!.setPassword(id, { password: "late-Password-0123456789" }, CALL);
     const now = await available(id);
     if (logsIn !== undefined) assertEquals(await logsIn(now, "late-Password-0123456789"), true);
   });
@@ -364,9 +363,8 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const errors = await Promise.all([
       failure(provider.create(request({ sizeGb: -1, password }), CALL)),
       failure(provider.create(request({ engine: "no such", sizeGb: -1, password }), CALL)),
-      failure(provider.modify("db-unknown", { password }, CALL)),
-      failure(provider.modify(id, { sizeGb: 1, password }, CALL)),
-      failure(provider.modify(id, { password }, { signal: AbortSignal.abort() })),
+      failure(provider.logins!.setPassword("db-unknown", { password }, CALL)),
+      failure(provider.logins!.setPassword(id, { password }, { signal: AbortSignal.abort() })),
     ]);
     for (const first of errors) {
       for (let error: unknown = first; error instanceof Error; error = error.cause) {
@@ -407,7 +405,9 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
       const listed = async () =>
         new Set((await provider.get(id, CALL)).access!.logins!.map(({ username }) => username));
       assertEquals([usernames.size, await listed()], [4, usernames]);
-      for (const login of [MIGRATOR, MIGRATOR, WRITER]) await provider.modify(id, removal(login), CALL);
+      for (const login of [MIGRATOR, MIGRATOR, WRITER]) {
+        await provider.logins!.disable!(id, removal(login), CALL);
+      }
       assertEquals(await listed(), new Set([...usernames].slice(0, 2)));
     });
   }
@@ -417,9 +417,9 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const password = "before-the-lock-0123456789";
     const owned = ({ tags }: Database) => ({ owner: tags[TAG.uid]! });
     const lock = (database: Database, windowSeconds: number, call: CallOptions = CALL) =>
-      provider.lock!(database.id, { ...owned(database), windowSeconds }, call);
+      provider.recovery!.lock(database.id, { ...owned(database), windowSeconds }, call);
     const purge = (database: Database, call: CallOptions = CALL) =>
-      provider.purge!(database.id, owned(database), call);
+      provider.recovery!.purge(database.id, owned(database), call);
     const read = ({ id }: Database) => provider.get(id, CALL);
     const expired = async () => {
       const database = await lock(await created(), 1);
@@ -444,22 +444,22 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
       for (const seen of [listed, await read(database), await lock(database, 2 * HOUR)]) {
         assertEquals([seen.state, seen.lock?.purgeAt], ["Locked", locked.lock!.purgeAt]);
       }
-      assertEquals(await classOf(provider.modify(database.id, { password }, CALL)), "busy");
+      assertEquals(await classOf(provider.logins!.setPassword(database.id, { password }, CALL)), "busy");
     });
 
     await t.step("recovers a locked database, whose login needs a new password", async () => {
       const { id, lock: unlock } = await lock(await created({ password }), HOUR);
       const tags = { [TAG.uid]: crypto.randomUUID() };
       const stale = { purgeAt: "2020-01-01T00:00:00.000Z" };
-      assertEquals(await classOf(provider.modify(id, { unlock: stale, tags }, CALL)), "busy");
+      assertEquals(await classOf(provider.recovery!.unlock(id, { lock: stale, tags }, CALL)), "busy");
       const unchanged = await provider.get(id, CALL);
       assertEquals([unchanged.state, unchanged.tags[TAG.uid] === tags[TAG.uid]], ["Locked", false]);
-      await provider.modify(id, { unlock, tags }, CALL);
+      await provider.recovery!.unlock(id, { lock: unlock!, tags }, CALL);
       const recovered = await available(id);
       assertEquals([recovered.lock, recovered.tags[TAG.uid]], [undefined, tags[TAG.uid]]);
-      assertEquals(await classOf(provider.modify(id, { unlock }, CALL)), "busy");
+      assertEquals(await classOf(provider.recovery!.unlock(id, { lock: unlock! }, CALL)), "busy");
       if (logsIn !== undefined) assertEquals(await logsIn(recovered, password), false);
-      await provider.modify(id, { password: `new-${password}` }, CALL);
+      await provider.logins!.setPassword(id, { password: `new-${password}` }, CALL);
       if (logsIn !== undefined) assertEquals(await logsIn(await available(id), `new-${password}`), true);
     });
 
@@ -484,14 +484,14 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
       const former = await expired();
       const tags = { [TAG.uid]: crypto.randomUUID() };
       assertEquals(await classOf(purge({ ...former, tags })), "busy");
-      await provider.modify(former.id, { unlock: former.lock, tags }, CALL);
+      await provider.recovery!.unlock(former.id, { lock: former.lock!, tags }, CALL);
       assertEquals([await classOf(purge(former)), await classOf(lock(former, 1))], ["busy", "busy"]);
       assertEquals((await read(former)).state, "Available");
     });
 
     await t.step("postpones a purge, but never brings it forward", async () => {
       const postpone = ({ id }: Database, postponePurgeSeconds: number) =>
-        provider.modify(id, { postponePurgeSeconds }, CALL);
+        provider.recovery!.postpone(id, postponePurgeSeconds, CALL);
       assertEquals(await classOf(postpone(shared, HOUR)), "busy");
       const database = await expired();
       const postponed = await postpone(database, HOUR);
@@ -528,7 +528,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const call = { signal: abort.signal };
     const all = Promise.all([
       classOf(provider.create(request(), call)),
-      classOf(provider.modify(id, { sizeGb: 99 }, call)),
+      classOf(provider.update(id, { sizeGb: 99 }, call)),
       classOf(provider.delete(other.id, call)),
       classOf(provider.get(id, call)),
       classOf(provider.list({ ...call, tags: {} })),

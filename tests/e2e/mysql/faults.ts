@@ -72,7 +72,7 @@ onEachEngine("one password works after a change is interrupted after any stateme
   let previous = PASSWORD;
   await afterEachStatement(f, async (interrupt) => {
     const password = crypto.randomUUID();
-    const change = () => f.provider.modify(database.id, { password }, CALL);
+    const change = () => f.provider.logins!.setPassword(database.id, { password }, CALL);
     const logins = async () => [await f.logsIn(database, previous), await f.logsIn(database, password)];
     await interrupt(change);
     assertEquals((await logins()).sort(), [false, true]);
@@ -127,7 +127,7 @@ onEachEngine(
           undefined,
         ]);
       }
-      assertEquals(await classOf(f.provider.modify(id, { password: PASSWORD }, CALL)), "busy");
+      assertEquals(await classOf(f.provider.logins!.setPassword(id, { password: PASSWORD }, CALL)), "busy");
       assertEquals((await failure(f.provider.delete(id, CALL))).code, "DatabaseNotEmpty");
       assertEquals(await objectsOn(f.server), [`DATABASE \`${name}\``]);
       await f.server.sql(`DROP DATABASE ${name}`);
@@ -165,7 +165,10 @@ onEachEngine("a refused create is rolled back, and a refused change keeps the pa
   await f.server.sql("REVOKE GRANT OPTION ON `db\\_%`.* FROM edb_operator");
   try {
     assertEquals((await failure(f.create())).code, "ServerClosed");
-    assertEquals(await classOf(f.provider.modify(database.id, { password: "other" }, CALL)), "rejected");
+    assertEquals(
+      await classOf(f.provider.logins!.setPassword(database.id, { password: "other" }, CALL)),
+      "rejected",
+    );
   } finally {
     await f.server.sql("GRANT GRANT OPTION ON `db\\_%`.* TO edb_operator");
   }

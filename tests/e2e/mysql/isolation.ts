@@ -43,9 +43,12 @@ onEachEngine("an adopted database gets a login for exactly its own name", async 
       `CREATE DATABASE ${escapeId(name, true)}; CREATE TABLE ${escapeId(name, true)}.t SELECT 'kept' AS n`,
     );
     assertEquals((await failure(f.provider.delete(id, CALL))).code, "NotManaged");
-    assertEquals((await failure(f.provider.modify(id, { password: PASSWORD }, CALL))).code, "NotManaged");
-    await f.provider.modify(id, { tags: { owner: "a" } }, CALL);
-    const database = await f.provider.modify(id, { password: PASSWORD }, CALL);
+    assertEquals(
+      (await failure(f.provider.logins!.setPassword(id, { password: PASSWORD }, CALL))).code,
+      "NotManaged",
+    );
+    await f.provider.tag(id, { owner: "a" }, CALL);
+    const database = await f.provider.logins!.setPassword(id, { password: PASSWORD }, CALL);
     assertEquals([database.original, database.usedBytes], [false, 16_384]);
     using tenant = await f.login(database);
     assertEquals(await tenant.sql("SELECT n FROM t"), [{ n: "kept" }]);
@@ -60,7 +63,7 @@ onEachEngine("system schemas and other spellings of a managed name cannot be ado
   const aliases = [name.replace("orders", "ORDERS"), `${name} `, name.replace("o", "ö"), `#mysql50#${name}`];
   for (const other of [...aliases, "externaldatabase", "information_schema", "mysql", "db_%", "😀"]) {
     assertEquals(
-      await classOf(f.provider.modify(f.idOf(other), { tags: { a: "1" } }, CALL)),
+      await classOf(f.provider.tag(f.idOf(other), { a: "1" }, CALL)),
       "absent",
       other,
     );
@@ -84,7 +87,7 @@ onEachEngine("a tenant cannot reach other databases, users or the operator's sch
     ]
   ) await assertDenied(tenant.sql(text), text);
   assertEquals(await f.logsIn(other, ""), false);
-  assertEquals(await classOf(f.provider.modify(other.id, { password: "" }, CALL)), "rejected");
+  assertEquals(await classOf(f.provider.logins!.setPassword(other.id, { password: "" }, CALL)), "rejected");
 });
 
 onEachEngine("the documented grants give the operator no access to other databases", async ({ server }) => {
@@ -102,8 +105,8 @@ onEachEngine("the documented grants give the operator no access to other databas
   await server.sql("CREATE DATABASE old_shop; GRANT ALL ON `old\\_shop`.* TO edb_operator WITH GRANT OPTION");
   await using provider = providerOn(server.url());
   const id = `${(await provider.info(CALL)).servers![0]!.identity}/old_shop`;
-  await provider.modify(id, { tags: { a: "1" } }, CALL);
-  await provider.modify(id, { password: PASSWORD }, CALL);
+  await provider.tag(id, { a: "1" }, CALL);
+  await provider.logins!.setPassword(id, { password: PASSWORD }, CALL);
   await provider.delete(id, CALL);
 });
 
@@ -123,9 +126,9 @@ onEachEngine("a tenant's locks block neither lists nor deletion", async (f) => {
 
 onEachEngine("an adopted database gets no login while it has code that runs as another user", async (f) => {
   const id = f.idOf("db_old");
-  const setPassword = () => f.provider.modify(id, { password: PASSWORD }, CALL);
+  const setPassword = () => f.provider.logins!.setPassword(id, { password: PASSWORD }, CALL);
   await f.server.sql("CREATE DATABASE db_old; CREATE TABLE db_old.t (n INT)");
-  const { access } = await f.provider.modify(id, { tags: { a: "1" } }, CALL);
+  const { access } = await f.provider.tag(id, { a: "1" }, CALL);
   const objects = {
     PROCEDURE: "() SELECT n FROM t",
     VIEW: "AS SELECT n FROM t",
@@ -148,7 +151,7 @@ onEachEngine("views that run as the tenant block neither a password change nor d
   const database = await f.create();
   using tenant = await f.login(database);
   await tenant.sql("CREATE VIEW v AS SELECT 1");
-  await f.provider.modify(database.id, { password: "second" }, CALL);
+  await f.provider.logins!.setPassword(database.id, { password: "second" }, CALL);
   assert(await f.logsIn(database, "second"));
   await f.server.sql(
     `CREATE DATABASE db_clone; CREATE DEFINER = ${database.access!.username} VIEW db_clone.v AS SELECT 1`,

@@ -51,13 +51,13 @@ if (LONG) {
 
 onEachEngine("in an adopted database, either login can be a DEFINER, but no other user", async (f) => {
   await f.server.sql("CREATE DATABASE db_legacy; CREATE TABLE db_legacy.t (n INT)");
-  const database = await f.provider.modify(f.idOf("db_legacy"), { tags: { adopted: "yes" } }, CALL);
+  const database = await f.provider.tag(f.idOf("db_legacy"), { adopted: "yes" }, CALL);
   using alternate = await logIn(shared(f), database, ALTERNATE);
   await alternate.sql("CREATE TRIGGER doubles BEFORE INSERT ON t FOR EACH ROW SET NEW.n = NEW.n * 2");
   using primary = await logIn(shared(f), database, MAIN);
   await f.server.sql("CREATE VIEW db_legacy.of_root AS SELECT 1");
   assertEquals((await failure(logIn(shared(f), database, READER))).code, "UnsafeLogin");
-  await f.provider.modify(database.id, { disableLogins: [ALTERNATE] }, CALL);
+  await f.provider.logins!.disable!(database.id, { logins: [ALTERNATE] }, CALL);
   await primary.sql("INSERT INTO t VALUES (1)");
   assertEquals(await primary.sql("SELECT 1 FROM t WHERE n = 2").then((rows) => rows.length), 1);
   await f.provider.delete(database.id, CALL);
@@ -72,8 +72,8 @@ Deno.test("mysql: with validate_password, logins that were never created block n
     const database = await f.create();
     using _reader = await logIn(shared(f), database, READER);
     using _writer = await logIn(shared(f), database, WRITER);
-    await f.provider.modify(database.id, { disableLogins: [ALTERNATE] }, CALL);
-    await f.provider.modify(database.id, removal(WRITER), CALL);
+    await f.provider.logins!.disable!(database.id, { logins: [ALTERNATE] }, CALL);
+    await f.provider.logins!.disable!(database.id, removal(WRITER), CALL);
     if (end === "delete") await f.provider.delete(database.id, CALL);
     else await purge(f, await lock(f, database));
     assertEquals(await objectsOn(f.server), []);
@@ -85,7 +85,7 @@ onEachEngine("the users of a lost record are found and shut out", async (f) => {
   using _writer = await logIn(shared(f), database, { ...WRITER, alternate: true });
   using migrator = await logIn(shared(f), database, MIGRATOR);
   await f.server.sql("DELETE FROM externaldatabase.records");
-  await f.provider.modify(database.id, { tags: database.tags }, CALL);
+  await f.provider.tag(database.id, database.tags, CALL);
   await assertRejects(() => migrator.sql("SELECT 1"));
   await f.provider.delete(database.id, CALL);
   assertEquals(await objectsOn(f.server), []);
@@ -118,7 +118,7 @@ onEachEngine("the documented dump keeps triggers and routines after a rotation, 
     assertEquals(await target.sql("SELECT n FROM t"), [{ n: 2 }]);
   };
   await assertComplete(main);
-  await f.provider.modify(database.id, { disableLogins: [MAIN] }, CALL);
+  await f.provider.logins!.disable!(database.id, { logins: [MAIN] }, CALL);
   for (const login of [ALTERNATE, WRITER, READER]) {
     using client = await logIn(shared(f), database, login);
     assertEquals(await run("mysqldump", client), false, login.access);

@@ -70,7 +70,7 @@ onEachEngine("a chosen name has one winner, and a new id each time that it is us
   const second = await f.create({ databaseName, tags, clientToken: clientTokenOf(tags) });
   assertEquals(second.original, true);
   for (const id of [first!.id, f.idOf(databaseName)]) {
-    assertEquals(await classOf(f.provider.modify(id, { tags: { a: "1" } }, CALL)), "absent");
+    assertEquals(await classOf(f.provider.tag(id, { a: "1" }, CALL)), "absent");
     assertEquals(await classOf(f.provider.delete(id, CALL)), "absent");
   }
   assertEquals((await listAll(f.provider)).items, [second]);

@@ -41,7 +41,7 @@ onEachEngine("a replacement can have the name of the dropped database, and survi
 
 onEachEngine("the name of a retained database is free once it is dropped, without its grants", async (f) => {
   const [first, neighbor] = [await f.create({ databaseName }), await f.create()];
-  await f.provider.modify(first.id, { tags: { [TAG.retained]: first.tags[TAG.uid]! } }, CALL);
+  await f.provider.tag(first.id, { [TAG.retained]: first.tags[TAG.uid]! }, CALL);
   await f.server.sql(
     `GRANT SELECT ON \`db\\_shop\`.* TO ${neighbor.access!.username}; DROP DATABASE db_shop`,
   );
@@ -82,10 +82,10 @@ onEachEngine("a database without its record is a conflict until it is adopted", 
       "rejected",
     ]);
 
-    const repaired = await f.provider.modify(id, { tags }, CALL);
+    const repaired = await f.provider.tag(id, tags, CALL);
     assertEquals([repaired.id, repaired.conflict, await f.logsIn(database)], [id, undefined, false]);
     await assertRejects(() => former.sql("SELECT 1"));
-    using tenant = await f.login(await f.provider.modify(id, { password: "new" }, CALL), "new");
+    using tenant = await f.login(await f.provider.logins!.setPassword(id, { password: "new" }, CALL), "new");
     await tenant.sql("SELECT * FROM v");
     await f.provider.delete(id, CALL);
     assertEquals(await objectsOn(f.server), []);
@@ -102,12 +102,15 @@ onEachEngine("a former tenant keeps no password, session or event after an adopt
     "CREATE VIEW v AS SELECT n FROM t",
     "CREATE EVENT e ON SCHEDULE EVERY 1 SECOND DO DELETE FROM t",
   );
-  await f.provider.modify(before.id, { tags: { [TAG.namespaceUid]: "a", [TAG.uid]: "same tenant" } }, CALL);
+  await f.provider.tag(before.id, { [TAG.namespaceUid]: "a", [TAG.uid]: "same tenant" }, CALL);
   await former.sql("SELECT 1");
 
-  await f.provider.modify(before.id, { tags: { [TAG.namespaceUid]: "b" } }, CALL);
+  await f.provider.tag(before.id, { [TAG.namespaceUid]: "b" }, CALL);
   await assertRejects(() => former.sql("SELECT 1"));
-  using tenant = await f.login(await f.provider.modify(before.id, { password: "new" }, CALL), "new");
+  using tenant = await f.login(
+    await f.provider.logins!.setPassword(before.id, { password: "new" }, CALL),
+    "new",
+  );
   await tenant.sql("INSERT INTO t VALUES (1)");
   await twoEventRuns(f);
   assertEquals([(await tenant.sql("SELECT n FROM v")).length, await f.logsIn(before)], [1, false]);
@@ -152,7 +155,7 @@ onEachEngine("another login of a former tenant loses its grant and its session i
     `CREATE TABLE db_shop.t (n INT); GRANT SELECT ON \`db\\_shop\`.* TO ${reports.access!.username}`,
   );
   using former = await run(f, reports, "USE db_shop");
-  await f.provider.modify(shop.id, { tags: { [TAG.namespaceUid]: "b" } }, CALL);
+  await f.provider.tag(shop.id, { [TAG.namespaceUid]: "b" }, CALL);
   await assertRejects(() => former.sql("SELECT * FROM t"));
   await assertRejects(() => run(f, reports, "SELECT * FROM db_shop.t").then(() => {}));
 });

@@ -11,10 +11,10 @@ import { type Fixture, objectsOn, onEachEngine, PASSWORD } from "./support.ts";
 const ownerOf = ({ tags }: Database) => ({ owner: tags[TAG.uid]! });
 
 export const lock = (f: Fixture, database: Database, windowSeconds = 0) =>
-  f.provider.lock!(database.id, { ...ownerOf(database), windowSeconds }, CALL);
+  f.provider.recovery!.lock(database.id, { ...ownerOf(database), windowSeconds }, CALL);
 
 export const purge = (f: Fixture, database: Database) =>
-  f.provider.purge!(database.id, ownerOf(database), CALL);
+  f.provider.recovery!.purge(database.id, ownerOf(database), CALL);
 
 /** Returns the database with `login` as its user. */
 function as(database: Database, login: Login): Database {
@@ -60,7 +60,9 @@ onEachEngine("a lock stops events, and recovery restores the stored code of both
   const database = await f.create({ databaseName: "db_shop" });
   const others = [];
   for (const login of [ALTERNATE, READER]) {
-    others.push(as(await f.provider.modify(database.id, { login, password: PASSWORD }, CALL), login));
+    others.push(
+      as(await f.provider.logins!.setPassword(database.id, { login, password: PASSWORD }, CALL), login),
+    );
   }
   using primary = await run(
     f,
@@ -89,8 +91,8 @@ onEachEngine("a lock stops events, and recovery restores the stored code of both
   assertEquals([await rows(f, "db_shop.ticks"), locked.access!.logins], [ticks, []]);
   assertEquals((await failure(f.create({ databaseName: "db_shop" }))).code, "NameTaken");
 
-  await f.provider.modify(database.id, { unlock: locked.lock }, CALL);
-  await f.provider.modify(database.id, { password: "new" }, CALL);
+  await f.provider.recovery!.unlock(database.id, { lock: locked.lock! }, CALL);
+  await f.provider.logins!.setPassword(database.id, { password: "new" }, CALL);
   for (const each of [database, ...others]) assertEquals(await f.logsIn(each), false);
   using recovered = await f.login(database, "new");
   await recovered.sql("CALL p()");
@@ -112,13 +114,16 @@ onEachEngine("a lock or a recovery that is interrupted after any statement can b
 
       const { id, lock: unlock } = database;
       const tags = { [TAG.uid]: crypto.randomUUID() };
-      const recover = () => f.provider.modify(id, { unlock, tags }, CALL);
+      const recover = () => f.provider.recovery!.unlock(id, { lock: unlock!, tags }, CALL);
       if (interrupted === "recovery") await interrupt(recover);
       const { state, tags: seen } = await f.provider.get(id, CALL);
       assertEquals(state === "Available", seen[TAG.uid] === tags[TAG.uid]);
       if (state === "Locked") await retryUntil(recover, () => true);
       const reader = { login: READER, password: PASSWORD } as const;
-      database = as((await retryUntil(() => f.provider.modify(id, reader, CALL), () => true))!, READER);
+      database = as(
+        (await retryUntil(() => f.provider.logins!.setPassword(id, reader, CALL), () => true))!,
+        READER,
+      );
       using _reader = await run(f, database, "SELECT n FROM v");
     });
   }
@@ -242,8 +247,7 @@ onEachEngine(
       "DROP USER backup, report, unrelated",
     );
     using tenant = await run(f, neighbor, "SELECT n FROM db_shop.t", "CALL db_shop.p()");
-    const handTo = (namespace: string) =>
-      f.provider.modify(database.id, { tags: { [TAG.namespace]: namespace } }, CALL);
+    const handTo = (namespace: string) => f.provider.tag(database.id, { [TAG.namespace]: namespace }, CALL);
     await handTo("first");
     assertEquals((await handTo("second")).otherLogins?.toSorted(), ["backup", "report"]);
     assertEquals((await lock(f, database)).lock!.otherLogins.toSorted(), ["backup", "report"]);

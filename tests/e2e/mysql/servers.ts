@@ -215,7 +215,7 @@ onEachEngine("a user requires TLS if its Secret does, unless a proxy may connect
     const { id, access } = database;
     assertEquals([access!.sslmode, await plaintextWorks(f, database)], [sslmode, !required], query);
     const credentials = { user: access!.username, password: PASSWORD };
-    assertEquals(await provider.tryLogin!(id, credentials, CALL), undefined, query);
+    assertEquals(await provider.logins!.test!(id, credentials, CALL), undefined, query);
   }
 });
 
@@ -224,13 +224,13 @@ onEachEngine("an existing user follows the class's TLS mode when its password is
   await using lax = providerOn(f.server.url());
   const database = await lax.create(f.request(), CALL);
   const credentials = { user: database.access!.username, password: PASSWORD };
-  assertEquals(await strict.tryLogin!(database.id, credentials, CALL), undefined);
-  await strict.modify(database.id, { password: PASSWORD }, CALL);
+  assertEquals(await strict.logins!.test!(database.id, credentials, CALL), undefined);
+  await strict.logins!.setPassword(database.id, { password: PASSWORD }, CALL);
   assertEquals(await plaintextWorks(f, database), false);
 
   // A refusal makes the operator set the password again.
-  assert(await lax.tryLogin!(database.id, credentials, CALL));
-  await lax.modify(database.id, { password: PASSWORD }, CALL);
+  assert(await lax.logins!.test!(database.id, credentials, CALL));
+  await lax.logins!.setPassword(database.id, { password: PASSWORD }, CALL);
   assertEquals(await plaintextWorks(f, database), true);
 });
 
@@ -238,6 +238,6 @@ Deno.test("mysql: a new password works without TLS for a client that does not fe
   await using f = await fixture("mysql");
   const database = await f.create();
   assert(await plaintextWorks(f, database, false));
-  await f.provider.modify(database.id, { password: PASSWORD }, CALL);
+  await f.provider.logins!.setPassword(database.id, { password: PASSWORD }, CALL);
   assert(await plaintextWorks(f, database, false));
 });

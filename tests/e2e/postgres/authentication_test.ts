@@ -17,13 +17,13 @@ for (const major of MAJORS) {
     const role = access!.username;
     assertEquals([access?.type, access?.database], ["postgresql", role]);
     assertEquals([await logsIn(server, role, FIRST), await logsIn(server, role, SECOND)], [true, false]);
-    await provider.modify(id, { password: SECOND }, CALL);
+    await provider.logins.setPassword(id, { password: SECOND }, CALL);
     assertEquals([await logsIn(server, role, FIRST), await logsIn(server, role, SECOND)], [false, true]);
     // Make a password change fail, so that PostgreSQL logs the full statement. The log must not contain the
     // plaintext password.
     await sql(server, `ALTER ROLE "${role}" SUPERUSER`);
     const refused = await assertRejects(
-      () => provider.modify(id, { password: FIRST }, CALL),
+      () => provider.logins.setPassword(id, { password: FIRST }, CALL),
       ProviderError,
     );
     assert(!refused.message.includes(FIRST), refused.message);

@@ -79,7 +79,9 @@ Deno.test("with optional TLS, clients do not require it, and a tenant's messages
     login,
     `SET LOCAL ROLE NONE; IF ${isTls} THEN RAISE '%', repeat('x', 20000000); END IF`,
   );
-  const { message } = await failure(provider.modify(id, { login: READER, password: "secret" }, CALL));
+  const { message } = await failure(
+    provider.logins.setPassword(id, { login: READER, password: "secret" }, CALL),
+  );
   assertStringIncludes(message, "more than 1 MiB");
 });
 

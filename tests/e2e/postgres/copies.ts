@@ -58,7 +58,7 @@ export async function newCopy(
     async finish(attempt = 1) {
       await steps.close();
       await steps.complete(attempt);
-      return await provider.modify(id, { password: PASSWORD }, CALL);
+      return await provider.logins.setPassword(id, { password: PASSWORD }, CALL);
     },
     /** Closes the copy, and deletes the target. */
     async [Symbol.asyncDispose]() {

@@ -84,8 +84,8 @@ withSource("a copy under write load is consistent and complete", async (server, 
   assertEquals([state, endpoint, progress?.attempt], ["Provisioning", undefined, 2]);
   assert(progress!.bytes! > 1_000_000);
   assertEquals((await listAll(other, { [TAG.uid]: copy.owner })).items[0]?.copy?.attempt, 2);
-  assertEquals(await classOf(other.modify(copy.id, { password: PASSWORD }, CALL)), "busy");
-  assertEquals((await other.modify(copy.id, { tags: { a: "b" } }, CALL)).state, "Provisioning");
+  assertEquals(await classOf(other.logins.setPassword(copy.id, { password: PASSWORD }, CALL)), "busy");
+  assertEquals((await other.tag(copy.id, { a: "b" }, CALL)).state, "Provisioning");
   assertEquals(
     await value(server, `SELECT rolcanlogin FROM pg_roles WHERE rolname = '${copy.login.user}'`),
     false,
@@ -116,13 +116,10 @@ withSource("a copy under write load is consistent and complete", async (server, 
     }],
   );
   const login = { user: "report", access: "ReadOnly", alternate: false } as const;
-  const { access, extensions } = await other.modify(copy.id, {
-    password: PASSWORD,
-    login,
-    extensions: ["ltree"],
-  }, CALL);
+  await other.logins.setPassword(copy.id, { password: PASSWORD, login }, CALL);
+  const { access, extensions } = await other.update(copy.id, { extensions: ["ltree"] }, CALL);
   assert(extensions!.includes("ltree"));
-  const reader = { ...copy.login, user: access!.logins!.find(({ user }) => user === "report")!.username };
+  const reader = { ...copy.login, user: access!.logins.find(({ user }) => user === "report")!.username };
   assertEquals(await value(server, "TABLE t", reader), 1);
 
   await sql(server, "DROP TABLE t", { database: "seeded" });
@@ -396,9 +393,9 @@ withSource(
     assertEquals(await outcome(server, { ...reader, database: other.database }), "42501");
     await using dump = await hold(server, reader, "BEGIN; TABLE t");
     const login = { user: "report", access: "ReadOnly", alternate: false } as const;
-    await provider.modify(source.id, { password: PASSWORD, login }, CALL);
-    await provider.modify(source.id, { disableLogins: [login], endSessions: true }, CALL);
-    await provider.modify(source.id, { password: PASSWORD }, CALL);
+    await provider.logins.setPassword(source.id, { password: PASSWORD, login }, CALL);
+    await provider.logins.disable(source.id, { logins: [login], endSessions: true }, CALL);
+    await provider.logins.setPassword(source.id, { password: PASSWORD }, CALL);
     assertEquals(await dump.isOpen(), true);
 
     await sql(
@@ -412,7 +409,7 @@ withSource(
     assertEquals(await sql(server, `SELECT 1 FROM pg_roles WHERE rolname = '${reader.user}'`), []);
 
     await copy.open(2);
-    await provider.lock(source.id, { owner: source.owner, windowSeconds: 60 }, CALL);
+    await provider.recovery.lock(source.id, { owner: source.owner, windowSeconds: 60 }, CALL);
     assertEquals(await outcome(server, reader), "28P01");
     assertEquals(await classOf(copy.open(3)), "busy");
     await provider.delete(source.id, CALL);
@@ -431,7 +428,7 @@ withSource(
     );
     await sql(server, `GRANT legacy TO "${OPERATOR.user}"`);
     const source = { id: `${id.split("/")[0]}/${encodeURIComponent(name)}`, owner: crypto.randomUUID() };
-    await provider.modify(source.id, { tags: { [TAG.uid]: source.owner } }, CALL);
+    await provider.tag(source.id, { [TAG.uid]: source.owner }, CALL);
     const fill =
       "SET ROLE legacy; CREATE TABLE t AS SELECT chr(233) AS letter; COMMENT ON SCHEMA public IS 'ours'";
     await sql(server, `ALTER DATABASE "${name.replaceAll('"', '""')}" RENAME TO plain`);

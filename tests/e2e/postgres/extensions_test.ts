@@ -29,11 +29,11 @@ for (const major of MAJORS) {
     assertEquals([made.state, made.extensions], ["Available", ["citext", "plpgsql"]]);
     await asTenant("CREATE TABLE t (name citext); CREATE EXTENSION hstore");
 
-    await provider.modify(made.id, { extensions: ["hstore", "uuid-ossp", "uuid-ossp"] }, CALL);
+    await provider.update(made.id, { extensions: ["hstore", "uuid-ossp", "uuid-ossp"] }, CALL);
     assertEquals(await listed(), ["citext", "hstore", "plpgsql", "uuid-ossp"]);
     await asTenant("DROP EXTENSION hstore");
     assertEquals(await listed(), ["citext", "plpgsql", "uuid-ossp"]);
-    await provider.modify(made.id, { extensions: ["hstore"] }, CALL);
+    await provider.update(made.id, { extensions: ["hstore"] }, CALL);
     await asTenant("SELECT name, 'a=>1'::hstore, uuid_generate_v4() FROM t");
     await provider.delete(made.id, CALL);
     assertEquals(await leftovers(server), []);
@@ -46,7 +46,7 @@ Deno.test("hostile and untrusted extensions change nothing, even if the operator
   const made = await provider.create(requestFor(server, { password }), CALL);
   for (const name of [...HOSTILE, "file_fdw", "dblink"]) {
     const extensions = ["citext", name];
-    assertEquals((await failure(provider.modify(made.id, { extensions }, CALL))).code, "InvalidParameter");
+    assertEquals((await failure(provider.update(made.id, { extensions }, CALL))).code, "InvalidParameter");
     assertEquals(
       (await failure(provider.create(requestFor(server, { extensions }), CALL))).code,
       "InvalidParameter",
@@ -100,7 +100,7 @@ Deno.test("a tenant cannot lift the connection limit, and a password change appl
   await assertRejects(() => sql(server, "SELECT 1", tenantOf(made)), Error, "too many connections");
 
   await using raised = providerOn(server.urlOf(OPERATOR), { connectionLimit: 2 });
-  await raised.modify(made.id, { password }, CALL);
+  await raised.logins.setPassword(made.id, { password }, CALL);
   await sql(server, "SELECT 1", tenantOf(made));
   await tenant.end();
   await provider.delete(made.id, CALL);

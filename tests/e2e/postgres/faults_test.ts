@@ -67,7 +67,7 @@ async function recordCalls(
   create.length = 0;
   const { id } = await provider.create(requestFor(server, { password: PASSWORD, ...change }), CALL);
   into = renew;
-  await provider.modify(id, { password: RENEWED }, CALL);
+  await provider.logins!.setPassword(id, { password: RENEWED }, CALL);
   into = remove;
   await provider.delete(id, CALL);
   await provider.close();
@@ -205,9 +205,9 @@ for (const major of MAJORS) {
       const known = databases.get(second);
       const made = known ?? await second.create(requestFor(server, { password: PASSWORD }), CALL);
       databases.set(second, made);
-      if (known !== undefined) await second.modify(made.id, { password: PASSWORD }, CALL);
+      if (known !== undefined) await second.logins!.setPassword(made.id, { password: PASSWORD }, CALL);
       proxy.cutAt(n, cut);
-      const outcome = await classOf(first.modify(made.id, { password: RENEWED }, CALL));
+      const outcome = await classOf(first.logins!.setPassword(made.id, { password: RENEWED }, CALL));
       const expected = n === renew.length - 1 ? "ok" : n < mutation ? "retryable" : "unknown";
       assertEquals(outcome, expected, `cut ${cut} ${renew[n]}`);
       const works = [
@@ -215,7 +215,7 @@ for (const major of MAJORS) {
         await logsIn(server, made.access!.username, RENEWED),
       ];
       assertEquals(works.filter(Boolean).length, 1, `cut ${cut} ${renew[n]}: ${works}`);
-      await retryUntil(() => second.modify(made.id, { password: RENEWED }, CALL), () => true);
+      await retryUntil(() => second.logins!.setPassword(made.id, { password: RENEWED }, CALL), () => true);
       assertEquals([
         await logsIn(server, made.access!.username, PASSWORD),
         await logsIn(server, made.access!.username, RENEWED),
@@ -272,9 +272,9 @@ Deno.test("a locked database is busy, and the server cancels a slow statement", 
   );
   const active = `SELECT 1 FROM pg_stat_activity WHERE application_name = 'externaldatabase-operator'
     AND state = 'active' AND query LIKE 'DELETE%'`;
-  const changing = classOf(impatient.modify(id, { sizeGb: 30 }, CALL));
+  const changing = classOf(impatient.update(id, { sizeGb: 30 }, CALL));
   await retryUntil(() => sql(server, active), (rows) => rows.length === 1);
-  assertEquals(await classOf(provider.modify(id, { sizeGb: 40 }, CALL)), "busy");
+  assertEquals(await classOf(provider.update(id, { sizeGb: 40 }, CALL)), "busy");
   assertEquals(await classOf(provider.delete(id, CALL)), "busy");
   assertEquals(await changing, "retryable"); // statement_timeout rolled the change back.
   await retryUntil(() => sql(server, active), (rows) => rows.length === 0);

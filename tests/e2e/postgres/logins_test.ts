@@ -75,8 +75,8 @@ test("an adopted database gets limited logins, and its owner keeps working", asy
   const inLegacy = (text: string) => sql(server, text, { database: "legacy" });
   await inLegacy("GRANT CREATE ON SCHEMA public TO PUBLIC; CREATE TABLE of_admin (n int)");
   const id = `${(await f.provider.info(CALL)).servers![0]!.identity}/legacy`;
-  const database = await f.provider.modify(id, { tags: { adopted: "yes" } }, CALL);
-  await f.provider.modify(id, { extensions: ["citext"] }, CALL);
+  const database = await f.provider.tag(id, { adopted: "yes" }, CALL);
+  await f.provider.update(id, { extensions: ["citext"] }, CALL);
 
   assertEquals((await failure(logIn(f, database, READER))).code, "UnsafeLogin");
   await inLegacy(`${closePublicSchema("legacy")}; GRANT DELETE ON of_admin TO PUBLIC`);
@@ -85,7 +85,7 @@ test("an adopted database gets limited logins, and its owner keeps working", asy
   using _primary = await logIn(f, database, MAIN);
   using alternate = await logIn(f, database, ALTERNATE);
   using reader = await logIn(f, database, READER);
-  await f.provider.modify(id, { disableLogins: [MAIN] }, CALL);
+  await f.provider.logins!.disable!(id, { logins: [MAIN] }, CALL);
   await alternate.sql("DISCARD ALL"); // As a pooler does between clients.
   await alternate.sql("CREATE TABLE t (n int)");
   using owner = await f.connect({ username: "legacy", password: "old", database: "legacy" });
@@ -121,7 +121,7 @@ test(
         "INSERT INTO b.t DEFAULT VALUES; INSERT INTO c.t DEFAULT VALUES",
       );
     }
-    await f.provider.modify(database.id, removal(MIGRATOR), CALL);
+    await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
     await writer.sql("INSERT INTO b.t DEFAULT VALUES");
     await main.sql("DROP SCHEMA b, c CASCADE");
     await assertDeletes(f, database);
@@ -143,7 +143,7 @@ test("a removed owner keeps no access through a password, a grant or a membershi
   using intruder = await f.connect({ ...outsider, database: main.database });
   await owner.sql(`BEGIN; SET ROLE ${main.username}; ALTER ROLE CURRENT_USER PASSWORD 'held'`);
 
-  const { notices } = await f.provider.modify(database.id, removal(MIGRATOR), CALL);
+  const { notices } = await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
   assertEquals([await works(f, { ...main, password: "stolen" }), await works(f, main)], [false, true]);
   await assertRejects(() => intruder!.sql("SELECT 1"));
   await assertRejects(() => f.connect({ ...outsider, database: main.database }));
@@ -177,7 +177,7 @@ test("the users of a lost record are shut out, and get new logins", async (f, se
   using migrator = await logIn(f, database, other(MIGRATOR));
   await migrator.sql("CREATE TABLE t (n int)");
   await sql(server, "DELETE FROM externaldatabase.records", STORE);
-  await f.provider.modify(database.id, { tags: database.tags }, CALL);
+  await f.provider.tag(database.id, database.tags, CALL);
   await assertRejects(() => migrator.sql("SELECT 1"));
   using writer = await logIn(f, database, WRITER);
   assert(await works(f, writer) && !await works(f, migrator));
@@ -193,7 +193,7 @@ test("the documented dump keeps triggers and routines after a rotation", async (
   await main.sql(`CREATE TABLE t (id SERIAL, n int);
     CREATE FUNCTION doubles() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = NEW.n * 2; RETURN NEW; END';
     CREATE TRIGGER doubles BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION doubles()`);
-  await f.provider.modify(database.id, { disableLogins: [MAIN] }, CALL);
+  await f.provider.logins!.disable!(database.id, { logins: [MAIN] }, CALL);
   for (const login of [ALTERNATE, READER]) {
     using source = await logIn(f, database, login);
     const copy = await f.create();

@@ -186,8 +186,12 @@ Deno.test("an owner that cannot create tables cannot log in, and its database ca
   const { id, state, endpoint, obstacle, databaseName } = await provider.create(request, CALL);
   assertEquals([state, endpoint], ["Provisioning", undefined]);
   await assertRejects(() => logsIn(server, databaseName!, password), Error, "not permitted to log in");
-  const { lock } = await provider.lock(id, { owner: request.tags[TAG.uid]!, windowSeconds: 60 }, CALL);
-  await provider.modify(id, { unlock: lock }, CALL);
+  const { lock } = await provider.recovery.lock(
+    id,
+    { owner: request.tags[TAG.uid]!, windowSeconds: 60 },
+    CALL,
+  );
+  await provider.recovery.unlock(id, { lock: lock! }, CALL);
   assertEquals((await provider.get(id, CALL)).obstacle, obstacle);
 
   for (

@@ -59,7 +59,8 @@ for (const major of LONG ? [14, 15, 16, 17, 18] as const : [14, 18] as const) {
     assertEquals((await provider.get(made.id, CALL)).tags, made.tags);
 
     const session = await openSession(server.urlOf(tenant));
-    await provider.modify(made.id, { sizeGb: 30, tags: { a: "1" } }, CALL);
+    await provider.update(made.id, { sizeGb: 30 }, CALL);
+    await provider.tag(made.id, { a: "1" }, CALL);
     await provider.delete(made.id, CALL);
     await session.ended;
     await session.close();
@@ -144,7 +145,7 @@ Deno.test("a closed database is Failed, and a dropped one is absent", async () =
   await sql(server, `DROP DATABASE "${name}"`);
   assertEquals((await failure(provider.get(id, CALL))).errorClass, "absent");
   assertEquals((await listAll(provider)).items, []);
-  await provider.purge(id, { owner: closed.tags[TAG.uid]! }, CALL);
+  await provider.recovery.purge(id, { owner: closed.tags[TAG.uid]! }, CALL);
   assertEquals(await leftovers(server), []);
 });
 
@@ -178,11 +179,11 @@ Deno.test("tagging adopts an existing database, and deleting it keeps its owner 
       assertEquals([before.id, before.state, before.tags, before.sizeGb], [id, "Available", {}, 1]);
       assertEquals((await listAll(provider)).items, []);
       assertEquals((await failure(provider.delete(id, CALL))).errorClass, "rejected");
-      const refused = await failure(provider.modify(id, { tags: { a: "1" } }, CALL));
+      const refused = await failure(provider.tag(id, { a: "1" }, CALL));
       assertEquals([refused.errorClass, refused.code], ["rejected", "42501"], refused.message);
 
       await sql(server, `GRANT legacy TO "${OPERATOR.user}"`);
-      const adopted = await provider.modify(id, { tags: { a: "1" } }, CALL);
+      const adopted = await provider.tag(id, { a: "1" }, CALL);
       assertEquals([adopted.id, adopted.tags, adopted.sizeGb], [id, { a: "1" }, 1]);
       assertEquals((await listAll(provider, { a: "1" })).items, [adopted]);
       await provider.delete(id, CALL);
@@ -190,7 +191,7 @@ Deno.test("tagging adopts an existing database, and deleting it keeps its owner 
 
       for (const own of ["postgres", "template1", "template0", STORE.database]) {
         const { errorClass } = await failure(
-          provider.modify(`${identity}/${own}`, { tags: { a: "1" } }, CALL),
+          provider.tag(`${identity}/${own}`, { a: "1" }, CALL),
         );
         assertEquals(errorClass, own === "postgres" ? "rejected" : "absent");
       }
@@ -294,9 +295,9 @@ for (const major of [14, 18] as const) {
     await sql(server, `CREATE DATABASE "${owner.database}" OWNER ${role}`);
     await sql(server, "CREATE TABLE old AS SELECT 1 AS x", owner);
     const id = `${(await provider.info(CALL)).servers![0]!.identity}/${encodeURIComponent(owner.database)}`;
-    const setPassword = (password = PASSWORD) => provider.modify(id, { password }, CALL);
+    const setPassword = (password = PASSWORD) => provider.logins.setPassword(id, { password }, CALL);
     assertEquals((await failure(setPassword())).code, "NotManaged");
-    const user = (await provider.modify(id, { tags: { a: "1" } }, CALL)).access!.username;
+    const user = (await provider.tag(id, { a: "1" }, CALL)).access!.username;
     const refusedAfter = async (change: string, undo: string, code = "UnsafeLogin") => {
       await sql(server, change);
       assertEquals((await failure(setPassword())).code, code, change);

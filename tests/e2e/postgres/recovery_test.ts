@@ -25,22 +25,28 @@ onSharedServer(
     });
     const users = [login, await enabled(ALTERNATE, PASSWORD), await enabled(READER, PASSWORD)];
     await using reader = await hold(server, users[2]!);
-    assertEquals(await classOf(provider.lock(id, { owner: "other", windowSeconds: WEEK }, CALL)), "busy");
-    assertEquals(await classOf(provider.purge(id, { owner }, CALL)), "busy");
+    assertEquals(
+      await classOf(provider.recovery.lock(id, { owner: "other", windowSeconds: WEEK }, CALL)),
+      "busy",
+    );
+    assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
 
-    const { state, lock } = await provider.lock(id, { owner, windowSeconds: WEEK }, CALL);
+    const { state, lock } = await provider.recovery.lock(id, { owner, windowSeconds: WEEK }, CALL);
     assertEquals([state, lock!.otherLogins, await reader.isOpen()], ["Locked", [], false]);
-    assertEquals((await provider.lock(id, { owner, windowSeconds: 0 }, CALL)).lock!.purgeAt, lock!.purgeAt);
-    assertEquals(await classOf(provider.purge(id, { owner }, CALL)), "busy");
-    assertEquals(await classOf(provider.modify(id, { password: RENEWED }, CALL)), "busy");
+    assertEquals(
+      (await provider.recovery.lock(id, { owner, windowSeconds: 0 }, CALL)).lock!.purgeAt,
+      lock!.purgeAt,
+    );
+    assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
+    assertEquals(await classOf(provider.logins.setPassword(id, { password: RENEWED }, CALL)), "busy");
     assertEquals(
       (await failure(provider.create(requestFor(server, { databaseName: "shop" }), CALL))).code,
       "NameTaken",
     );
 
-    const later = (await provider.modify(id, { postponePurgeSeconds: 2 * WEEK }, CALL)).lock!;
-    assertEquals(await classOf(provider.modify(id, { unlock: lock }, CALL)), "busy");
-    const recovered = await provider.modify(id, { unlock: later, tags: { [TAG.uid]: "next" } }, CALL);
+    const later = (await provider.recovery.postpone(id, 2 * WEEK, CALL)).lock!;
+    assertEquals(await classOf(provider.recovery.unlock(id, { lock: lock! }, CALL)), "busy");
+    const recovered = await provider.recovery.unlock(id, { lock: later, tags: { [TAG.uid]: "next" } }, CALL);
     assertEquals([recovered.state, recovered.lock, recovered.access!.logins], [
       "Available",
       undefined,
@@ -51,9 +57,9 @@ onSharedServer(
     const read = (user: typeof login) => outcome(server, { ...user, password: RENEWED }, "TABLE t");
     assertEquals(await Promise.all(renewed.map(read)), [BAD_PASSWORD, "ok", "ok"]);
 
-    await provider.lock(id, { owner: "next", windowSeconds: 0 }, CALL);
-    assertEquals(await classOf(provider.purge(id, { owner }, CALL)), "busy");
-    for (const _ of [1, 2]) await provider.purge(id, { owner: "next" }, CALL);
+    await provider.recovery.lock(id, { owner: "next", windowSeconds: 0 }, CALL);
+    assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
+    for (const _ of [1, 2]) await provider.recovery.purge(id, { owner: "next" }, CALL);
   },
   [14, 18],
 );
@@ -105,8 +111,9 @@ for (const action of ["lock", "adoption by another namespace", "delete"] as cons
 
       if (action === "delete") await provider.delete(a.id, CALL);
       else {
-        if (action === "lock") await provider.lock(a.id, { owner: a.owner, windowSeconds: WEEK }, CALL);
-        else await provider.modify(a.id, { tags: { [TAG.namespace]: "other" } }, CALL);
+        if (action === "lock") {
+          await provider.recovery.lock(a.id, { owner: a.owner, windowSeconds: WEEK }, CALL);
+        } else await provider.tag(a.id, { [TAG.namespace]: "other" }, CALL);
         for (const session of held) assertEquals(await session.isOpen(), false);
         assertEquals([
           await outcome(server, outside),
@@ -115,7 +122,8 @@ for (const action of ["lock", "adoption by another namespace", "delete"] as cons
         ], [BAD_PASSWORD, FORBIDDEN, FORBIDDEN]);
         assertEquals(await outcome(server, b.login, `SET ROLE ${a.user}`), FORBIDDEN);
         const { lock } = await provider.get(a.id, CALL);
-        await provider.modify(a.id, { unlock: lock, password: RENEWED }, CALL);
+        if (lock !== undefined) await provider.recovery.unlock(a.id, { lock }, CALL);
+        await provider.logins.setPassword(a.id, { password: RENEWED }, CALL);
         assertEquals(await sql(server, "TABLE t", { ...a.login, password: RENEWED }), [{ n: 1 }]);
         await provider.delete(a.id, CALL);
       }
@@ -140,10 +148,12 @@ onSharedServer(
         hold(server, each, `REVOKE ${each.user} FROM "${OPERATOR.user}"`);
       await using first = await revoke(logins[0]!);
       await using second = await revoke(logins[1]!);
-      await (locked ? provider.lock(id, { owner, windowSeconds: 0 }, CALL) : provider.delete(id, CALL));
+      await (locked
+        ? provider.recovery.lock(id, { owner, windowSeconds: 0 }, CALL)
+        : provider.delete(id, CALL));
       assertEquals([await first.isOpen(), await second.isOpen()], [false, false]);
       for (const each of logins) assertEquals(await outcome(server, each), BAD_PASSWORD);
-      if (locked) await provider.purge(id, { owner }, CALL);
+      if (locked) await provider.recovery.purge(id, { owner }, CALL);
     }
   },
   [14], // Later versions do not let a role administer itself.
@@ -160,8 +170,8 @@ onSharedServer(
       });
     }
     await sql(server, "BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'mine'; PREPARE TRANSACTION 'a''b'", login);
-    await provider.lock(id, { owner, windowSeconds: 0 }, CALL);
-    await provider.purge(id, { owner }, CALL);
+    await provider.recovery.lock(id, { owner, windowSeconds: 0 }, CALL);
+    await provider.recovery.purge(id, { owner }, CALL);
 
     const other = await newTenant(server, provider);
     await sql(server, "BEGIN; DELETE FROM t; PREPARE TRANSACTION 'c'", other.login);
@@ -186,10 +196,10 @@ onSharedServer(
       server,
       `CREATE ROLE backup LOGIN PASSWORD 'backup'; GRANT CONNECT ON DATABASE ${database} TO backup`,
     );
-    const refusal = async () => (await failure(provider.purge(id, { owner }, CALL))).code;
+    const refusal = async () => (await failure(provider.recovery.purge(id, { owner }, CALL))).code;
     {
       await using backup = await hold(server, { user: "backup", password: "backup", database });
-      assertEquals((await provider.lock(id, { owner, windowSeconds: 0 }, CALL)).lock!.otherLogins, [
+      assertEquals((await provider.recovery.lock(id, { owner, windowSeconds: 0 }, CALL)).lock!.otherLogins, [
         "backup",
       ]);
       assertEquals([await refusal(), await backup.isOpen()], ["InUse", true]);
@@ -219,11 +229,11 @@ onSharedServer(
       const request = { owner, windowSeconds: 0 };
       let mutations = 0;
       proxy.cut = (text) => /^(DELETE|DO|DROP|SET LOCAL)/.test(text) && mutations++ === n ? "after" : "pass";
-      await classOf(faulty.lock(id, request, CALL));
-      await retryUntil(() => provider.lock(id, request, CALL), ({ state }) => state === "Locked");
+      await classOf(faulty.recovery.lock(id, request, CALL));
+      await retryUntil(() => provider.recovery.lock(id, request, CALL), ({ state }) => state === "Locked");
       assertEquals(await outcome(server, login), BAD_PASSWORD);
-      await classOf(faulty.purge(id, request, CALL));
-      await retryUntil(() => provider.purge(id, request, CALL), () => true);
+      await classOf(faulty.recovery.purge(id, request, CALL));
+      await retryUntil(() => provider.recovery.purge(id, request, CALL), () => true);
       cut = mutations > n;
     }
   },
@@ -240,7 +250,7 @@ onSharedServer(
     ]);
     const next = await provider.create({ ...request, clientToken: "second" }, CALL);
     assertEquals([next.databaseName, await classOf(provider.get(id, CALL))], ["shop", "absent"]);
-    await provider.purge(id, { owner }, CALL);
+    await provider.recovery.purge(id, { owner }, CALL);
     await provider.delete(next.id, CALL);
   },
 );
@@ -253,7 +263,7 @@ onSharedServer(
     const create = () => provider.create(requestFor(server, { databaseName: "shop" }), CALL);
     assertEquals((await failure(create())).code, "NameTaken");
     await sql(server, `CREATE DATABASE shop OWNER ${id.split("/")[2]}`);
-    await provider.modify(id, { tags: { [TAG.retained]: "true" } }, CALL);
+    await provider.tag(id, { [TAG.retained]: "true" }, CALL);
     await sql(server, "DROP DATABASE shop");
     await provider.delete((await create()).id, CALL);
   },
@@ -277,16 +287,12 @@ onSharedServer(
       ]]
     ) {
       for (const statement of change) await sql(server, statement);
-      const { state, mayHoldData, tags, conflict = "" } = await provider.modify(
-        id,
-        { tags: { a: "1" } },
-        CALL,
-      );
+      const { state, mayHoldData, tags, conflict = "" } = await provider.tag(id, { a: "1" }, CALL);
       assertEquals([state, mayHoldData, tags[TAG.uid], tags["a"]], ["Failed", true, owner, "1"]);
       assertStringIncludes(conflict, '"dba"');
       assertEquals(await classOf(provider.delete(id, CALL)), "rejected");
-      assertEquals(await classOf(provider.lock(id, { owner, windowSeconds: 0 }, CALL)), "rejected");
-      assertEquals(await classOf(provider.purge(id, { owner }, CALL)), "busy");
+      assertEquals(await classOf(provider.recovery.lock(id, { owner, windowSeconds: 0 }, CALL)), "rejected");
+      assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
       await sql(server, /run: (.*;)/.exec(conflict)![1]!);
       const repaired = await provider.get(id, CALL);
       assertEquals([repaired.state, repaired.conflict], ["Available", undefined]);
@@ -315,7 +321,7 @@ onSharedServer(
       const lost = await provider.get(id, CALL);
       assertEquals([lost.id, lost.tags, await classOf(provider.delete(id, CALL))], [id, {}, "rejected"]);
       assert(lost.conflict);
-      const repaired = await provider.modify(id, { tags }, CALL);
+      const repaired = await provider.tag(id, tags, CALL);
       assertEquals([repaired.tags, repaired.conflict, await outcome(server, login)], [
         tags,
         undefined,
@@ -334,25 +340,28 @@ onSharedServer(
     const [control] = await sql(server, "SELECT system_identifier::text AS id FROM pg_control_system()");
     const id = `${control!["id"]}/legacy`;
     const tags = { [TAG.uid]: "a" };
-    await provider.modify(id, { tags }, CALL);
+    await provider.tag(id, tags, CALL);
     await sql(server, "DROP DATABASE legacy");
     await sql(server, "CREATE DATABASE legacy OWNER legacy");
     assertEquals([(await provider.get(id, CALL)).tags, await classOf(provider.delete(id, CALL))], [
       {},
       "rejected",
     ]);
-    await provider.modify(id, { tags }, CALL);
-    const { access } = await provider.modify(id, { password: PASSWORD }, CALL);
-    assertEquals((await provider.lock(id, { owner: "a", windowSeconds: 0 }, CALL)).lock!.otherLogins, [
-      "legacy",
-    ]);
+    await provider.tag(id, tags, CALL);
+    const { access } = await provider.logins.setPassword(id, { password: PASSWORD }, CALL);
+    assertEquals(
+      (await provider.recovery.lock(id, { owner: "a", windowSeconds: 0 }, CALL)).lock!.otherLogins,
+      [
+        "legacy",
+      ],
+    );
     const connect = (user: string, password: string) =>
       outcome(server, { user, password, database: "legacy" });
     assertEquals([await connect("legacy", "old"), await connect(access!.username, PASSWORD)], [
       "ok",
       BAD_PASSWORD,
     ]);
-    await retryUntil(() => provider.purge(id, { owner: "a" }, CALL), () => true);
+    await retryUntil(() => provider.recovery.purge(id, { owner: "a" }, CALL), () => true);
     await sql(server, "DROP ROLE legacy");
   },
 );
@@ -370,7 +379,7 @@ Deno.test("healthy and locked databases survive pg_dumpall, and are absent until
     "ALTER DATABASE shop ALLOW_CONNECTIONS false; ALTER DATABASE shop SET local_preload_libraries = missing",
     { ...locked.login, database: "postgres" },
   );
-  await before.lock(locked.id, { owner: locked.owner, windowSeconds: 0 }, CALL);
+  await before.recovery.lock(locked.id, { owner: locked.owner, windowSeconds: 0 }, CALL);
 
   await using after = providerOn(`${restored.urlOf(OPERATOR)}?identity=${live.id.split("/")[0]}`);
   assertEquals(await classOf(after.get(live.id, CALL)), "absent");
@@ -390,7 +399,7 @@ Deno.test("healthy and locked databases survive pg_dumpall, and are absent until
   });
   assertEquals(await sql(restored, "TABLE t", { database: "shop" }), [{ n: 1 }]);
   assertEquals(await sql(restored, "TABLE t", live.login), [{ n: 1 }]);
-  await after.purge(locked.id, { owner: locked.owner }, CALL);
+  await after.recovery.purge(locked.id, { owner: locked.owner }, CALL);
   await after.delete(live.id, CALL);
   assertEquals(await leftovers(restored), []);
 });

@@ -8,13 +8,13 @@ import {
   due,
   edited,
   type Given,
-  modify,
   named,
   ofAnother,
   recover,
   refusals,
   remove,
   type Send,
+  tag,
   unmanaged,
 } from "../../contract/provider/sql/refusals.ts";
 import {
@@ -104,7 +104,7 @@ const ROWS = refusals({
   ],
   "to adopt a managed database by its name alone": [
     (f) => create(f, { databaseName: "db_shop" }).then(() => named("db_shop")(f)),
-    modify({ tags: { [TAG.uid]: "other" } }),
+    tag({ [TAG.uid]: "other" }),
     "NotFound",
   ],
   "to copy another resource's database": [ofAnother(create), read, "OwnerChanged"],
@@ -140,7 +140,7 @@ const ROWS = refusals({
   ],
   "to adopt the class's template": [legacy, async (f, { id }) => {
     await using provider = providerOn(f.url, { template: "db_legacy" });
-    await provider.modify(id, { tags: { a: "1" } }, CALL);
+    await provider.tag(id, { a: "1" }, CALL);
   }, "InvalidParameter"],
 });
 
@@ -149,7 +149,7 @@ export const POSTGRES_REFUSAL_TESTS: Tests = {
 
   async "refuses to hand over a database that the former tenant can still reach"(f) {
     const { id } = await irrevocable(create)(f);
-    const { code } = await failure(f.provider.modify(id, { tags: { [TAG.namespace]: "other" } }, CALL));
+    const { code } = await failure(f.provider.tag(id, { [TAG.namespace]: "other" }, CALL));
     assertEquals([code, (await f.provider.get(id, CALL)).tags[TAG.namespace]], ["AccessRemains", "shop"]);
   },
 

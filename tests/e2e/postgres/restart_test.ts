@@ -18,7 +18,7 @@ Deno.test("calls are retryable while the server is down and succeed after it res
       provider.get(made.id, CALL),
       provider.list({ ...CALL, tags: {} }),
       provider.info(CALL),
-      provider.modify(made.id, { sizeGb: 99 }, CALL),
+      provider.update(made.id, { sizeGb: 99 }, CALL),
       provider.delete(made.id, CALL),
     ];
     const errors = await Promise.all(
@@ -130,7 +130,7 @@ Deno.test("creates, password changes and deletes complete after the server crash
     const { username: user, database } = access!;
     const renewed = await withCrash(
       n,
-      () => provider.modify(id, { password: "second-0123456789abcdef" }, CALL),
+      () => provider.logins.setPassword(id, { password: "second-0123456789abcdef" }, CALL),
       () => true,
     );
     await sql(server, "SELECT 1", { user, database, password: "second-0123456789abcdef" });

@@ -46,11 +46,11 @@ for (const major of [14, 18] as const) {
 
     await t.step("a locked database that another role has adopted is not purged", async () => {
       const { id, owner } = await newTenant(server, staging, { databaseName: "shop" });
-      await staging.lock(id, { owner, windowSeconds: 0 }, CALL);
+      await staging.recovery.lock(id, { owner, windowSeconds: 0 }, CALL);
       const adopted = first.id.replace(first.database, "shop");
-      await superuser.modify(adopted, { tags: { [TAG.uid]: "next" } }, CALL);
-      await superuser.modify(adopted, { password: PASSWORD }, CALL);
-      assertEquals((await failure(staging.purge(id, { owner }, CALL))).code, "Unlocked");
+      await superuser.tag(adopted, { [TAG.uid]: "next" }, CALL);
+      await superuser.logins.setPassword(adopted, { password: PASSWORD }, CALL);
+      assertEquals((await failure(staging.recovery.purge(id, { owner }, CALL))).code, "Unlocked");
     });
 
     await t.step("a member of the former role takes over its databases", async () => {
@@ -58,11 +58,12 @@ for (const major of [14, 18] as const) {
       const successor = await withRole("successor", "NOINHERIT IN ROLE production");
       const { id, owner, login } = third;
       assertEquals(await idsOf(successor), [id]);
-      const { lock } = await successor.lock(id, { owner, windowSeconds: 60 }, CALL);
-      await successor.modify(id, { unlock: lock, password: "renewed" }, CALL);
+      const { lock } = await successor.recovery.lock(id, { owner, windowSeconds: 60 }, CALL);
+      await successor.recovery.unlock(id, { lock: lock! }, CALL);
+      await successor.logins.setPassword(id, { password: "renewed" }, CALL);
       assertEquals(await outcome(server, { ...login, password: "renewed" }, "TABLE t"), "ok");
       if (major >= 16) await sql(server, "GRANT production TO successor WITH INHERIT TRUE");
-      await successor.modify(id, { login: READER, password: PASSWORD }, CALL);
+      await successor.logins.setPassword(id, { login: READER, password: PASSWORD }, CALL);
       const added = await newTenant(server, successor);
       await successor.delete(id, CALL);
       assertEquals(await idsOf(successor), [added.id]);

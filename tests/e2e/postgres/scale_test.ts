@@ -114,7 +114,7 @@ Deno.test("arbitrary names, tags and tokens cause no SQL injection or collisions
           assert(found.includes(database.id), JSON.stringify([key, value]));
         }
         const [key = "k", value = "v"] = Object.entries(tags)[0] ?? [];
-        await provider.modify(database.id, { tags: { [value]: key, [key]: null } }, CALL);
+        await provider.tag(database.id, { [value]: key, [key]: null }, CALL);
       }
       assertEquals((await leftovers(server)).length, 2 * made.length);
       for (const { id } of made) await provider.delete(id, CALL);

@@ -43,7 +43,7 @@ onSharedServer(
     BEGIN GRANT ${victim.user} TO ${thief.user}; EXCEPTION WHEN insufficient_privilege THEN NULL; END;
     ALTER ROLE SESSION_USER PASSWORD 'stolen'; PERFORM lo_create(0); SET LOCAL ROLE ${thief.user}`,
     );
-    await provider.modify(thief.id, { login: READER, password: PASSWORD }, CALL);
+    await provider.logins.setPassword(thief.id, { login: READER, password: PASSWORD }, CALL);
     assertEquals(await outcome(server, { ...thief.login, database: victim.database }), "42501");
     const [captured] = await visitors(server);
     for (const user of [captured!.user, OPERATOR.user]) {
@@ -70,7 +70,7 @@ onSharedServer(
       const tenant = await newTenant(server, provider);
       await onEveryDdl(server, tenant, code);
       const error = await failure(
-        provider.modify(tenant.id, { login: READER, password: PASSWORD }, CALL),
+        provider.logins.setPassword(tenant.id, { login: READER, password: PASSWORD }, CALL),
       );
       assertStringIncludes(error.message, expected);
       assert(error.errorClass !== "unauthorized");
@@ -87,10 +87,10 @@ onSharedServer(
     await using proxy = new FaultProxy(server.port, postgresProtocol);
     await using faulty = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }));
     proxy.cut = (text) => text.includes("VALID UNTIL") ? "after" : "pass";
-    assertEquals(await classOf(faulty.modify(id, { extensions: ["tcn"] }, CALL)), "unknown");
+    assertEquals(await classOf(faulty.update(id, { extensions: ["tcn"] }, CALL)), "unknown");
     const expiring = "SELECT 1 FROM pg_roles WHERE rolvaliduntil < now() + interval '3 min'";
     await retryUntil(() => sql(server, expiring), (rows) => rows.length === 1);
-    await retryUntil(() => provider.modify(id, { extensions: ["tcn"] }, CALL), () => true);
+    await retryUntil(() => provider.update(id, { extensions: ["tcn"] }, CALL), () => true);
     assertEquals(await visitors(server), []);
     await provider.delete(id, CALL);
   },
@@ -130,8 +130,8 @@ onSharedServer(
     const text =
       `SELECT pg_advisory_lock(${LOCK_CLASS}, hashtext('${b.database}')); BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'x'`;
     await using _held = await hold(server, { ...a.login, database: "postgres" }, text);
-    assertEquals((await failure(provider.modify(a.id, { password: "new" }, CALL))).code, "55P03");
-    await provider.modify(b.id, { password: "new" }, CALL);
+    assertEquals((await failure(provider.logins.setPassword(a.id, { password: "new" }, CALL))).code, "55P03");
+    await provider.logins.setPassword(b.id, { password: "new" }, CALL);
     for (const { id } of [b, a]) await provider.delete(id, CALL);
   },
 );
@@ -143,9 +143,9 @@ onSharedServer(
     await sql(server, `CREATE ROLE legacy ADMIN "${OPERATOR.user}"`);
     await sql(server, "CREATE DATABASE legacy OWNER legacy");
     const adopted = victim.id.replace(victim.database, "legacy");
-    await provider.modify(adopted, { tags: { [TAG.uid]: "a" } }, CALL);
+    await provider.tag(adopted, { [TAG.uid]: "a" }, CALL);
     const rotate = async () => {
-      await provider.modify(adopted, { password: PASSWORD }, CALL);
+      await provider.logins.setPassword(adopted, { password: PASSWORD }, CALL);
       return await enable(provider, victim.id, READER, PASSWORD);
     };
     const reader = await rotate();

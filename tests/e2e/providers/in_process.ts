@@ -116,10 +116,17 @@ export class InProcessCluster extends TestCluster {
       get: (id, call) => this.#account.get(id, call),
       list: (call) => this.#account.list(call),
       create: (request, call) => record("create").create(request, call),
-      modify: (id, request, call) =>
-        record(`modify ${Object.keys(request).sort()}`).modify(id, request, call),
+      update: (id, request, call) =>
+        record(`modify ${Object.keys(request).sort()}`).update(id, request, call),
+      tag: (id, tags, call) => record("modify tags").tag(id, tags, call),
       delete: (id, call) => record("delete").delete(id, call),
-      purge: (id, request, call) => record("purge").purge!(id, request, call),
+      logins: {
+        setPassword: (id, request, call) => record("modify password").logins!.setPassword(id, request, call),
+      },
+      recovery: this.#account.recovery && {
+        ...this.#account.recovery,
+        purge: (id, request, call) => record("purge").recovery!.purge(id, request, call),
+      },
     };
   }
 

@@ -4,16 +4,13 @@
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
-import {
-  type Database,
-  type DatabaseProvider,
-  type Login,
-  type ModifyRequest,
-} from "../../../src/providers/provider.ts";
+import { type Database, type DatabaseProvider, type Login } from "../../../src/providers/provider.ts";
 import type { FaultProxy } from "../../support/fault_proxy.ts";
 import {
   ALTERNATE,
+  changeLogins,
   enable,
+  type LoginChange,
   MAIN,
   MIGRATOR,
   other,
@@ -101,7 +98,7 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
       await first.sql("CREATE VIEW v AS SELECT n FROM t");
       await first.sql(`CREATE FUNCTION total() RETURNS INT ${body} RETURN (SELECT SUM(n) FROM t)`);
       using second = await logIn(f, database, user);
-      const after = await f.provider.modify(database.id, { disableLogins: [creator] }, CALL);
+      const after = await f.provider.logins!.disable!(database.id, { logins: [creator] }, CALL);
       assertEquals([usernameIn(after, creator), usernameIn(after, user), await works(f, first)], [
         undefined,
         second.username,
@@ -164,9 +161,9 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
     await assertRejects(() => f.connect({ ...reader, database: neighbor.access!.database! }));
     await f.provider.delete(neighbor.id, CALL);
 
-    await f.provider.modify(database.id, { disableLogins: [READER] }, CALL);
+    await f.provider.logins!.disable!(database.id, { logins: [READER] }, CALL);
     await previous.sql("SELECT * FROM t");
-    await f.provider.modify(database.id, removal(READER), CALL);
+    await f.provider.logins!.disable!(database.id, removal(READER), CALL);
     for (const client of [previous, reader]) {
       await assertRejects(() => client.sql("SELECT * FROM t"));
       assert(!await works(f, client));
@@ -178,11 +175,11 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
   async "a test login reports a wrong password and a disabled login"(f) {
     const database = await f.create();
     const refuses = async ({ username: user, password }: Credentials) =>
-      await f.provider.tryLogin!(database.id, { user, password }, CALL) !== undefined;
+      await f.provider.logins!.test!(database.id, { user, password }, CALL) !== undefined;
     using primary = await logIn(f, database, MAIN);
     using reader = await logIn(f, database, READER);
     assertEquals([await refuses(primary), await refuses(reader)], [false, false]);
-    await f.provider.modify(database.id, { disableLogins: [READER] }, CALL);
+    await f.provider.logins!.disable!(database.id, { logins: [READER] }, CALL);
     assertEquals([await refuses({ ...primary, password: "wrong" }), await refuses(reader)], [true, true]);
     await assertDeletes(f, database);
   },
@@ -207,8 +204,8 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
       using owner = await logIn(f, database, MAIN);
       await owner.sql("CREATE TABLE t (n INT)");
       reached = false;
-      const interrupted = async (request: ModifyRequest, published: Credentials) => {
-        const send = () => f.provider.modify(database.id, request, CALL);
+      const interrupted = async (request: LoginChange, published: Credentials) => {
+        const send = () => changeLogins(f.provider, database.id, request);
         let sent = 0;
         f.proxy.cut = () => sent++ === n ? "after" : "pass";
         await classOf(send());
@@ -223,7 +220,7 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
         const username = usernameIn(await interrupted({ login: other(login), password }, old), other(login))!;
         const credentials = { ...old, username, password };
         assert(await works(f, old));
-        const after = await interrupted({ disableLogins: [login] }, credentials);
+        const after = await interrupted({ logins: [login] }, credentials);
         assertEquals([usernameIn(after, login), usernameIn(after, other(login))], [undefined, username]);
         assertEquals([await works(f, old), await works(f, credentials)], [false, true]);
       }

@@ -1,11 +1,13 @@
 /** Tests of the access levels of `spec.users`, and of removing a user, that every SQL engine must pass. */
 import { assert, assertEquals, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import type { Login, ModifyRequest } from "../../../src/providers/provider.ts";
+import type { Login } from "../../../src/providers/provider.ts";
 import { SLOTS } from "../../../src/providers/sql/logins.ts";
 import { read } from "../../docs/support.ts";
 import {
   ALTERNATE,
+  changeLogins,
+  type LoginChange,
   MAIN,
   MIGRATOR,
   other,
@@ -79,12 +81,12 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
     using main = await logIn(f, database, MAIN);
     using previous = await logIn(f, database, MIGRATOR);
     using current = await logIn(f, database, other(MIGRATOR));
-    await f.provider.modify(database.id, { disableLogins: [MIGRATOR] }, CALL);
+    await f.provider.logins!.disable!(database.id, { logins: [MIGRATOR] }, CALL);
     for (const text of ["CREATE TABLE t (n INT)", "CREATE VIEW v AS SELECT n FROM t", emptier(f)]) {
       await current.sql(text);
     }
     using lesser = await logIn(f, database, { ...MIGRATOR, access: "ReadWrite" });
-    const { notices } = await f.provider.modify(database.id, removal(MIGRATOR), CALL);
+    const { notices } = await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
     assertStringIncludes(notices![0]!, "wipe");
     for (const client of [previous, current]) {
       await assertRejects(() => client.sql("SELECT 1"));
@@ -105,16 +107,21 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
   async "a lock and a change of tenant end the access of all users"(f) {
     const database = await f.create();
     const { id, tags } = database;
-    await f.provider.modify(id, { tags: { [TAG.namespaceUid]: "a" } }, CALL);
+    await f.provider.tag(id, { [TAG.namespaceUid]: "a" }, CALL);
     const owned = { owner: tags[TAG.uid]!, windowSeconds: 0 };
     using migrator = await logIn(f, database, MIGRATOR);
     await migrator.sql("CREATE TABLE base (n INT)");
     await migrator.sql("CREATE VIEW t AS SELECT n FROM base");
     for (
       const end of [
-        async () => f.provider.modify(id, { unlock: (await f.provider.lock!(id, owned, CALL)).lock }, CALL),
-        () => f.provider.modify(id, { tags: { [TAG.namespaceUid]: "b" } }, CALL),
-        () => f.provider.lock!(id, owned, CALL),
+        async () =>
+          f.provider.recovery!.unlock(
+            id,
+            { lock: (await f.provider.recovery!.lock(id, owned, CALL)).lock! },
+            CALL,
+          ),
+        () => f.provider.tag(id, { [TAG.namespaceUid]: "b" }, CALL),
+        () => f.provider.recovery!.lock(id, owned, CALL),
       ]
     ) {
       using stack = new DisposableStack();
@@ -129,7 +136,7 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
         assert(!await works(f, client));
       }
     }
-    await f.provider.purge!(id, owned, CALL);
+    await f.provider.recovery!.purge(id, owned, CALL);
     assertEquals(await f.leftovers(), []);
   },
 
@@ -140,14 +147,14 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
     using pinned = await logIn(f, database, MIGRATOR);
     if (isPostgres(f)) await main.sql(`GRANT TRUNCATE ON t TO ${pinned.username}`);
     else await pinned.sql(emptier(f));
-    await f.provider.modify(database.id, removal(MIGRATOR), CALL);
+    await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
     const usernames = [];
     for (let n = 0; n < SLOTS; n++) {
       const login = { ...(n === 0 ? MIGRATOR : WRITER), user: `u${n}` };
       using client = await logIn(f, database, login);
       usernames.push(client.username);
       if (n > 0) await assertDenied(client, "TRUNCATE t");
-      if (n === 0) await f.provider.modify(database.id, removal(login), CALL);
+      if (n === 0) await f.provider.logins!.disable!(database.id, removal(login), CALL);
     }
     assertEquals([usernames.at(-1), usernames.includes(pinned.username)], [usernames[0], false]);
     assertEquals((await failure(logIn(f, database, READER))).code, "TooManyUsers");
@@ -159,8 +166,8 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
     const database = await f.create();
     for (let n = 0, reached = true; reached; n++) {
       reached = false;
-      const interrupted = async (request: ModifyRequest, meanwhile = () => Promise.resolve()) => {
-        const send = () => f.provider.modify(database.id, request, CALL);
+      const interrupted = async (request: LoginChange, meanwhile = () => Promise.resolve()) => {
+        const send = () => changeLogins(f.provider, database.id, request);
         let sent = 0;
         f.proxy.cut = () => sent++ === n ? "after" : "pass";
         await classOf(send());

@@ -67,7 +67,7 @@ Deno.test("RDS copies an instance", async (t) => {
     assertEquals(copy.parameterDrift, undefined);
     assertEquals(restores().at(-1)?.parameters.get("DBSubnetGroupName"), "copies");
 
-    await provider(extra).modify(id, { password: "password-of-the-copy" }, CALL);
+    await provider(extra).logins!.setPassword(id, { password: "password-of-the-copy" }, CALL);
     const finished = await admin.available(id);
     assertEquals([finished.password, finished.tags], ["password-of-the-copy", request.tags]);
     assertEquals(await admin.available(source.id), before);
@@ -124,7 +124,7 @@ Deno.test("RDS copies an instance", async (t) => {
     const extra = { managedMasterPassword: true };
     const { id } = await provider(extra).create(copyOf(await newSource(extra)), CALL);
     await admin.available(id);
-    await provider(extra).modify(id, { password: "password-of-the-copy" }, CALL);
+    await provider(extra).logins!.setPassword(id, { password: "password-of-the-copy" }, CALL);
     assertEquals((await admin.available(id)).password, "password-of-the-copy");
   });
 });

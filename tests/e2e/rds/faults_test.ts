@@ -115,26 +115,31 @@ Deno.test("a password and tag change interrupted at any request can be retried",
     let count = 0;
     const next = () => `next-Password-${String(++count).padStart(10, "0")}`;
     const change = () => ({ password: next(), tags: { round: String(count), [`old-${count - 1}`]: null } });
-    await second.modify(id, { tags: { "old-0": "x" } }, CALL);
-    const actions = await recordCalls(proxy, () => first.modify(id, change(), CALL));
+    const send = async (provider: DatabaseProvider, { password, tags }: ReturnType<typeof change>) => {
+      await provider.logins!.setPassword(id, { password }, CALL);
+      await provider.tag(id, tags, CALL);
+    };
+    await second.tag(id, { "old-0": "x" }, CALL);
+    const actions = await recordCalls(proxy, () => send(first, change()));
     assertEquals(actions, [
       "DescribeDBInstances",
       "ModifyDBInstance",
+      "DescribeDBInstances",
       "AddTagsToResource",
       "RemoveTagsFromResource",
     ]);
     for (let n = 0; n < actions.length; n++) {
       for (const cut of CUTS) {
         await available(second, id);
-        await second.modify(id, { tags: { [`old-${count}`]: "x" } }, CALL);
+        await second.tag(id, { [`old-${count}`]: "x" }, CALL);
         const wanted = change();
         proxy.cutAt(n, cut);
         assertEquals(
-          await classOf(first.modify(id, wanted, CALL)),
-          expected(actions, n),
+          await classOf(send(first, wanted)),
+          n < 2 ? expected(actions, n) : expected(actions.slice(2), n - 2),
           `${cut} ${actions[n]}`,
         );
-        await retryUntil(() => second.modify(id, wanted, CALL), () => true);
+        await retryUntil(() => send(second, wanted), () => true);
         const { tags } = await available(second, id);
         assertEquals(tags, { ...request.tags, round: String(count) });
         const [instance] = await server.instances();
@@ -156,10 +161,10 @@ Deno.test("a size and version change interrupted at any request can be retried",
         await available(second, id);
         proxy.cutAt(n, cut);
         const change = { sizeGb: 40, version: "17" };
-        assertEquals(await classOf(first.modify(id, change, CALL)), n < 2 ? "retryable" : "unknown");
+        assertEquals(await classOf(first.update(id, change, CALL)), n < 2 ? "retryable" : "unknown");
         const seen = await second.get(id, CALL);
         // Like the operator, retry only if the change was not accepted.
-        if (seen.pending === undefined && seen.sizeGb < 40) await second.modify(id, change, CALL);
+        if (seen.pending === undefined && seen.sizeGb < 40) await second.update(id, change, CALL);
         await retryUntil(() => second.get(id, CALL), ({ sizeGb, version }) => {
           return sizeGb === 40 && version === "17.2";
         });

@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { type CreateRequest, type ModifyRequest, ProviderError } from "../../../src/providers/provider.ts";
+import { type CreateRequest, ProviderError, type UpdateRequest } from "../../../src/providers/provider.ts";
 import { CALL, createRequest } from "../../support/provider_calls.ts";
 import { Administrator } from "./administrator.ts";
 import { CLUSTER, isAllowed } from "./policy.ts";
@@ -27,8 +27,8 @@ Deno.test("RDS accepts the provider's requests", async (t) => {
     };
     const { id } = await providerAt(server.url, { extra }).create(createRequest(fields), CALL);
     return {
-      modify: (change: ModifyRequest, edits: Parameters = {}) =>
-        providerAt(server.url, { extra: { ...extra, ...edits } }).modify(id, change, CALL),
+      modify: (change: UpdateRequest, edits: Parameters = {}) =>
+        providerAt(server.url, { extra: { ...extra, ...edits } }).update(id, change, CALL),
       get: (edits: Parameters = {}) =>
         providerAt(server.url, { extra: { ...extra, ...edits } }).get(id, CALL),
       instance: () => admin.available(id),

@@ -25,6 +25,7 @@ import {
   updates,
 } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 const NAME = "orders-connection";
 
@@ -547,10 +548,10 @@ Deno.test("passwords never appear in logs, Events, status or the call ledger", (
           echo(request.password);
           return inner.create(request, o);
         },
-        modify: (id, request, o) => {
+        ...aroundChanges(inner, (send, { request }) => {
           echo(request.password);
-          return inner.modify(id, request, o);
-        },
+          return send();
+        }),
       },
     });
     const known = new Set<string>();

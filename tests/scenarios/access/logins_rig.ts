@@ -7,11 +7,13 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { secretTexts } from "../../../src/kube/secrets_port.ts";
 import {
+  type CallOptions,
   type Database,
   type DatabaseProvider,
+  type DisableRequest,
   type Login,
   MAIN_LOGIN,
-  type ModifyRequest,
+  type PasswordRequest,
   ProviderError,
 } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
@@ -24,6 +26,7 @@ export const [MAIN, READER] = ["orders-connection", "orders-reports"];
 export const REPORTS = { name: "reports", access: "ReadOnly" } as const;
 export const ROTATION = { interval: "6h", overlap: "1h" };
 
+type LoginRequest = Partial<PasswordRequest & DisableRequest>;
 type Secret = Record<string, string>;
 
 function usernameOf({ user, access, alternate }: Login): string {
@@ -41,14 +44,14 @@ export class Rig {
   /** The logins whose sessions were ended. */
   readonly ended = new Set<string>();
   readonly #known = new Map([["primary", MAIN_LOGIN]]);
-  readonly requests: ModifyRequest[] = [];
-  /** The times at which the operator verified a password with `tryLogin`, in monotonic milliseconds. */
+  readonly requests: LoginRequest[] = [];
+  /** The times at which the operator verified a password with `logins.test`, in monotonic milliseconds. */
   readonly logins: number[] = [];
-  /** Makes every `tryLogin` call fail. */
+  /** Makes every `logins.test` call fail. */
   locked = false;
-  /** The login for which `tryLogin` throws, as it does when the connection breaks. */
+  /** The login for which `logins.test` throws, as it does when the connection breaks. */
   unreachable: string | undefined;
-  refuses: (request: ModifyRequest) => boolean = () => false;
+  refuses: (request: LoginRequest) => boolean = () => false;
   /** The class of the error with which a refused request fails. */
   refusal: ProviderError["errorClass"] = "retryable";
   process: Process;
@@ -116,6 +119,19 @@ export class Rig {
       }));
       return { ...database, access: { type: "postgresql", username: "primary", logins } };
     };
+    const change = async (id: string, request: LoginRequest, call: CallOptions) => {
+      const { password, login = MAIN_LOGIN, logins = [] } = request;
+      call.beforeSend?.();
+      this.requests.push(request);
+      if (this.refuses(request)) throw new ProviderError(this.refusal, "refused");
+      this.#known.set(usernameOf(login), login);
+      if (password !== undefined) this.passwords.set(usernameOf(login), password);
+      for (const username of logins.map(usernameOf)) {
+        this.passwords.delete(username);
+        if (request.endSessions) this.ended.add(username);
+      }
+      return withLogins(await cloud.get(id, { signal: call.signal }));
+    };
     const provider: DatabaseProvider = {
       ...cloud,
       info: async (call) => ({
@@ -124,29 +140,20 @@ export class Rig {
       }),
       get: (id, call) => cloud.get(id, call).then(withLogins),
       list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(withLogins) })),
-      tryLogin: (_id, { user: username, password }) => {
-        this.logins.push(this.world.clock.monotonic());
-        if (username === this.unreachable) return Promise.reject(new ProviderError("retryable", "reset"));
-        return Promise.resolve(!this.locked && this.works({ username, password }) ? undefined : "denied");
-      },
       create: (request, call) => {
         this.passwords.clear();
         this.passwords.set("primary", request.password!);
         return cloud.create(request, call).then(withLogins);
       },
-      modify: async (id, request, call) => {
-        const { password, login = MAIN_LOGIN, disableLogins = [] } = request;
-        if (request.tags) return withLogins(await cloud.modify(id, request, call));
-        call.beforeSend?.();
-        this.requests.push(request);
-        if (this.refuses(request)) throw new ProviderError(this.refusal, "refused");
-        this.#known.set(usernameOf(login), login);
-        if (password !== undefined) this.passwords.set(usernameOf(login), password);
-        for (const username of disableLogins.map(usernameOf)) {
-          this.passwords.delete(username);
-          if (request.endSessions) this.ended.add(username);
-        }
-        return withLogins(await cloud.get(id, { signal: call.signal }));
+      tag: (id, tags, call) => cloud.tag(id, tags, call).then(withLogins),
+      logins: {
+        setPassword: change,
+        disable: change,
+        test: (_id, { user: username, password }) => {
+          this.logins.push(this.world.clock.monotonic());
+          if (username === this.unreachable) return Promise.reject(new ProviderError("retryable", "reset"));
+          return Promise.resolve(!this.locked && this.works({ username, password }) ? undefined : "denied");
+        },
       },
     };
     return this.world.start({ provider, allowAdoption: true });

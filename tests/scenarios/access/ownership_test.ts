@@ -220,9 +220,9 @@ Deno.test("concurrent adoptions do not overwrite each other's tags", () =>
         ...provider,
         // Two resources race to tag the database. Delay the second write until the first writer has read back
         // its tags.
-        modify: async (id, request, options) => {
+        tag: async (id, request, options) => {
           if (++changes === 2) await sleep(world.clock, 2_000, options.signal);
-          return await provider.modify(id, request, options);
+          return await provider.tag(id, request, options);
         },
       },
     });

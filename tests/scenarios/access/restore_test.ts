@@ -20,7 +20,7 @@ async function start(world: World) {
   const provider: DatabaseProvider = {
     ...cloud,
     info: async (call) => ({ ...await cloud.info(call), fields: ["restoreFrom.snapshot"] }),
-    snapshot: (name) => Promise.resolve(snapshots.get(name)),
+    snapshots: { get: (name) => Promise.resolve(snapshots.get(name)) },
     create: ({ restoreFrom, ...request }, call) => {
       if (restoreFrom !== undefined) restored.push(restoreFrom.id);
       return cloud.create(request, call);

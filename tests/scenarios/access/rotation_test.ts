@@ -12,6 +12,7 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 import { HOUR, MAIN, READER, REPORTS, ROTATION, test } from "./logins_rig.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 test(
   "logins alternate on time, with no writes in between, while the actor hibernates",
@@ -123,7 +124,7 @@ test(
     assertEquals(world.condition("orders", "Ready"), "True/Available");
     assertEquals(world.condition("orders", "Synced"), "False/SecretPending");
     assertEquals([rig.secret().username, rig.secret().password], [username, password]);
-    rig.refuses = ({ disableLogins }) => disableLogins !== undefined;
+    rig.refuses = ({ logins }) => logins !== undefined;
     const previous = await rig.rotated(2 * MINUTE);
     await world.available("orders");
     await world.run(HOUR + MINUTE);
@@ -310,7 +311,7 @@ Deno.test("a database keeps rotating after the provider starts to manage the pas
         info: async (call) => ({ ...await cloud.info(call), passwords: undefined }),
         get: (id, call) => cloud.get(id, call).then(unmanaged),
         list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(unmanaged) })),
-        modify: (id, request, call) => cloud.modify(id, request, call).then(unmanaged),
+        ...aroundChanges(cloud, (send) => send().then(unmanaged)),
       },
     });
     const { password } = world.secrets.read(MAIN)!;

@@ -12,6 +12,7 @@ import { Semaphore } from "../../../src/util/semaphore.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 const HOUR = 60 * MINUTE;
 
@@ -35,16 +36,16 @@ function startOnServer(world: World, deps: Partial<OperatorDeps> = {}, pooled = 
         await sleep(world.clock, server.createMs, options.signal);
         return await inner.create(request, options);
       }, options.signal),
-    modify(id, request, options) {
+    ...aroundChanges(inner, (send, { id, options }) => {
       const change = async () => {
         if (world.cloud.get(id)?.tags[TAG.namespace] === "hostile") {
           server.stalled++;
           await sleep(world.clock, server.stallMs, options.signal).finally(() => server.stalled--);
         }
-        return await inner.modify(id, request, options);
+        return await send();
       };
       return pool.run(change, options.signal);
-    },
+    }),
   };
   world.start({ provider, callTimeoutMs: HOUR, ...deps });
   return server;

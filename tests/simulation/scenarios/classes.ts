@@ -14,6 +14,7 @@ import { type Database, type DatabaseProvider, ProviderError } from "../../../sr
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
 import { MINUTE, runScenario, runWithCrashes, SECOND, type Setup, type Simulation } from "./support.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 /** The tag that assigns a database to an account. */
 const ACCOUNT_TAG = "test/account";
@@ -73,7 +74,7 @@ class Accounts {
         await pass();
         return await inner.create({ ...request, tags: { ...request.tags, [ACCOUNT_TAG]: account } }, o);
       },
-      modify: async (id, request, o) => (await pass(id), await inner.modify(id, request, o)),
+      ...aroundChanges(inner, async (send, { id }) => (await pass(id), await send())),
       delete: async (id, o) => (await pass(id), await inner.delete(id, o)),
     };
   }

@@ -17,6 +17,7 @@ import {
   SECOND,
   type Simulation,
 } from "./support.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 /** Wraps a provider to transform every database that it returns. */
 function showing(inner: DatabaseProvider, show: (d: Database) => Database): DatabaseProvider {
@@ -28,7 +29,7 @@ function showing(inner: DatabaseProvider, show: (d: Database) => Database): Data
       return { ...page, items: page.items.map(show) };
     },
     create: async (r, o) => show(await inner.create(r, o)),
-    modify: async (id, r, o) => show(await inner.modify(id, r, o)),
+    ...aroundChanges(inner, (send) => send().then(show)),
   };
 }
 

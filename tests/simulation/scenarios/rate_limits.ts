@@ -17,6 +17,7 @@ import {
   type Simulation,
   SPEC,
 } from "./support.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 const NAMES = Array.from({ length: 30 }, (_, n) => `db-${n}`);
 
@@ -40,7 +41,7 @@ function throttling(
       get: async (id, o) => (check("get"), await inner.get(id, o)),
       list: async (o) => (check("list"), await inner.list(o)),
       create: async (r, o) => (check("create"), await inner.create(r, o)),
-      modify: async (id, r, o) => (check("modify"), await inner.modify(id, r, o)),
+      ...aroundChanges(inner, async (send) => (check("modify"), await send())),
       delete: async (id, o) => (check("delete"), await inner.delete(id, o)),
     };
   };
@@ -84,7 +85,7 @@ for (const [label, { header, pauseMs }] of Object.entries(HEADERS)) {
           get: count(inside.get),
           list: count(inside.list),
           create: count(inside.create),
-          modify: count(inside.modify),
+          ...aroundChanges(inside, count((send) => send())),
           delete: count(inside.delete),
         };
       },

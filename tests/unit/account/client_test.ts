@@ -39,7 +39,7 @@ function createClient(
     sent.push(verb);
     return await respond(options);
   };
-  const verbs = ["info", "get", "list", "create", "modify", "delete"];
+  const verbs = ["info", "get", "list", "create", "update", "delete"];
   const provider = Object.fromEntries(verbs.map((v) => [v, call(v)])) as unknown as DatabaseProvider;
   const limiter = new RateLimiter({ clock, ...(concurrency === undefined ? {} : { concurrency }) });
   const client = new ProviderClient({
@@ -82,12 +82,12 @@ Deno.test("a mutation is not sent if the lease is lost while connecting", async 
 Deno.test("a second concurrent mutation of a database is rejected without being sent", async () => {
   const clock = new ManualClock();
   const { client, sent } = createClient(clock, () => {}, silent);
-  const first = client.modify("db-1", { sizeGb: 30 }, {
+  const first = client.update("db-1", { sizeGb: 30 }, {
     priority: "urgent",
     context: { signal },
     precondition() {},
   }).catch((e: unknown) => e);
-  const other = client.modify("db-2", { sizeGb: 30 }, {
+  const other = client.update("db-2", { sizeGb: 30 }, {
     priority: "urgent",
     context: { signal },
     precondition() {},

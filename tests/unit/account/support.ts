@@ -85,7 +85,8 @@ export class AccountFixture {
       },
       get: none,
       create: none,
-      modify: none,
+      update: none,
+      tag: none,
       delete: none,
     };
     const client = new ProviderClient({

@@ -15,6 +15,7 @@ import { databaseOf, MINUTE, POLL_INTERVAL, provision } from "../../support/flee
 import { ManualClock } from "../../support/manual_clock.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { CallRecorder } from "../../../src/actor/history/calls.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 function withHistory(
   world: World,
@@ -316,11 +317,11 @@ Deno.test("history redacts a password that appears in a provider error", () =>
       history,
       provider: {
         ...inner,
-        modify: (id, request, o) => {
-          if (request.password === undefined || sent.size > 0) return inner.modify(id, request, o);
+        ...aroundChanges(inner, (send, { request }) => {
+          if (request.password === undefined || sent.size > 0) return send();
           sent.add(request.password);
           throw new ProviderError("rejected", `The password ${request.password} is too short`);
-        },
+        }),
       },
     });
     await provision(world);

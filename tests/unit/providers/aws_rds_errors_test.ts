@@ -22,7 +22,7 @@ function call(provider: DatabaseProvider, verb: CallVerb, options = CALL): Promi
     case "create":
       return provider.create(createRequest({ password: PASSWORD }), options);
     case "modify":
-      return provider.modify("db-AAAA", { sizeGb: 30, password: PASSWORD }, options);
+      return provider.logins!.setPassword("db-AAAA", { password: PASSWORD }, options);
     case "delete":
       return provider.delete("db-AAAA", options);
   }
@@ -245,12 +245,12 @@ Deno.test("beforeSend runs immediately before each mutating request, and its err
     fresh = true;
     queueMicrotask(() => fresh = false);
   };
-  const change = { sizeGb: 30, tags: { a: "1", old: null } };
+  const change = { sizeGb: 30, userTags: { a: "1" } };
   const actions = ["ModifyDBInstance", "AddTagsToResource", "RemoveTagsFromResource"];
   for (let n = 0; n < actions.length; n++) {
     allowed = n;
     sent.length = 0;
-    const thrown = await provider.modify("db-AAAA", change, { ...CALL, beforeSend }).then(
+    const thrown = await provider.update("db-AAAA", change, { ...CALL, beforeSend }).then(
       () => "sent",
       (e) => e,
     );
@@ -259,7 +259,7 @@ Deno.test("beforeSend runs immediately before each mutating request, and its err
     assertEquals(sent, actions.slice(0, n).map((action) => [action, true]));
   }
   allowed = 3;
-  await provider.modify("db-AAAA", change, { ...CALL, beforeSend });
+  await provider.update("db-AAAA", change, { ...CALL, beforeSend });
 });
 
 Deno.test("keys, session tokens and passwords that AWS echoes are redacted", async () => {

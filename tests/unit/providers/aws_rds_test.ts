@@ -10,7 +10,7 @@ import {
 import { TAG } from "../../../src/api/constants.ts";
 import { instanceIdentifier, isName } from "../../../src/providers/aws-rds/names.ts";
 import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
-import { type CreateRequest, type ModifyRequest, ProviderError } from "../../../src/providers/provider.ts";
+import { type CreateRequest, ProviderError, type UpdateRequest } from "../../../src/providers/provider.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import {
   awsError,
@@ -371,7 +371,7 @@ Deno.test("major upgrades are detected per engine and switch the parameter group
       const found = instance({ Engine, EngineVersion });
       return action === "DescribeDBInstances" ? described(found) : ok(action, found);
     }, { parameters });
-    await provider.modify("db-AAAA", { version }, CALL);
+    await provider.update("db-AAAA", { version }, CALL);
     const { parameters: sentParameters } = requests[2]!;
     assertEquals([sentParameters.get("EngineVersion"), sentParameters.get("ApplyImmediately")], [
       version,
@@ -406,7 +406,7 @@ Deno.test("a resize close to the autoscaling limit also changes the limit", asyn
       const found = instance({ MaxAllocatedStorage });
       return action === "DescribeDBInstances" ? described(found) : ok(action, found);
     });
-    await provider.modify("db-AAAA", { sizeGb }, CALL);
+    await provider.update("db-AAAA", { sizeGb }, CALL);
     return requests[1]!.parameters.get("MaxAllocatedStorage");
   };
   assertEquals(await sent(undefined, 50), null);
@@ -418,13 +418,15 @@ Deno.test("password and protection changes do not set ApplyImmediately", async (
   const { provider, requests } = stubRds(({ action }) => {
     return action === "DescribeDBInstances" ? described(instance()) : ok(action, instance());
   });
-  await provider.modify("db-AAAA", { password: "a-Password-0123456789", deletionProtection: true }, CALL);
-  const { parameters } = requests[1]!;
-  assertEquals(parameters.get("MasterUserPassword"), "a-Password-0123456789");
-  assertEquals([parameters.get("DeletionProtection"), parameters.get("ApplyImmediately")], ["true", null]);
+  await provider.logins!.setPassword("db-AAAA", { password: "a-Password-0123456789" }, CALL);
+  await provider.update("db-AAAA", { deletionProtection: true }, CALL);
+  const sent = (n: number, field: string) =>
+    [field, "ApplyImmediately"].map((name) => requests[n]!.parameters.get(name));
+  assertEquals(sent(1, "MasterUserPassword"), ["a-Password-0123456789", null]);
+  assertEquals(sent(3, "DeletionProtection"), ["true", null]);
   const managed =
     stubRds(() => described(instance({ MasterUserSecret: "<SecretStatus>active</SecretStatus>" }))).provider;
-  assertEquals((await failure(managed.modify("db-AAAA", { password: "x" }, CALL))).slice(0, 2), [
+  assertEquals((await failure(managed.logins!.setPassword("db-AAAA", { password: "x" }, CALL))).slice(0, 2), [
     "rejected",
     "ManagedPassword",
   ]);
@@ -462,12 +464,12 @@ Deno.test("class drift ignores case and order, and never repairs the network", a
 });
 
 Deno.test("a repair sends only its parameter, and sets ApplyImmediately only if it is disruptive", async () => {
-  const sent = async (change: ModifyRequest) => {
+  const sent = async (change: UpdateRequest) => {
     const { provider, requests } = stubRds(
       ({ action }) => action === "DescribeDBInstances" ? described(instance()) : ok(action, instance()),
       { parameters: { iamAuthentication: true, multiAz: true } },
     );
-    await provider.modify("db-AAAA", change, CALL);
+    await provider.update("db-AAAA", change, CALL);
     const { Action: _, Version: __, DBInstanceIdentifier: ___, ...rest } = Object.fromEntries(
       requests[1]!.parameters,
     );
@@ -486,7 +488,7 @@ Deno.test("an obsolete user tag is removed before the list of keys forgets it", 
       ? described(instance({ TagList: tagList({ ...withKeyList({ old: "1" }), foreign: "1" }) }))
       : ok(action)
   );
-  const { tags, userTags } = await provider.modify("db-AAAA", { userTags: { new: "2" } }, CALL);
+  const { tags, userTags } = await provider.update("db-AAAA", { userTags: { new: "2" } }, CALL);
   assertEquals([tags["old"], tags["foreign"], userTags], [undefined, "1", { new: "2" }]);
   assertEquals(requests.slice(1).map(({ action }) => action), [
     "RemoveTagsFromResource",
@@ -500,7 +502,7 @@ Deno.test("unchanged tags are not sent", async () => {
       ? described(instance({ TagList: tagList({ a: "1" }) }))
       : ok(action);
   });
-  assertEquals((await provider.modify("db-AAAA", { tags: { a: "1", b: null } }, CALL)).tags, { a: "1" });
+  assertEquals((await provider.tag("db-AAAA", { a: "1", b: null }, CALL)).tags, { a: "1" });
   assertEquals(requests.map(({ action }) => action), ["DescribeDBInstances"]);
 });
 
@@ -634,7 +636,7 @@ Deno.test("a repeated restore returns the instance, which has the snapshot's ver
 });
 
 Deno.test("a snapshot is found in any letter case, and only a definite response means that it is missing", async () => {
-  const read = (response: StubResponse) => stubRds(() => response).provider.snapshot!("Nightly", CALL);
+  const read = (response: StubResponse) => stubRds(() => response).provider.snapshots!.get("Nightly", CALL);
   const snapshot = (source: string, size = "<AllocatedStorage>30</AllocatedStorage>") =>
     ok(
       "DescribeDBSnapshots",
@@ -657,7 +659,7 @@ Deno.test("no mutation is sent while the identifier changes", async () => {
     const call = { ...CALL, identifier: "edb-one" };
     assertEquals(await provider.delete("db-AAAA", call).catch((e) => e.errorClass), "busy");
     assertEquals(
-      await provider.modify("db-AAAA", { tags: { a: "1" } }, call).catch((e) => e.errorClass),
+      await provider.tag("db-AAAA", { a: "1" }, call).catch((e) => e.errorClass),
       "busy",
     );
     assertEquals(requests.filter(({ action }) => action !== "DescribeDBInstances"), []);

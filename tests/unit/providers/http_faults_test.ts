@@ -37,7 +37,7 @@ async function withServer(
 async function outcomes(provider: DatabaseProvider): Promise<string> {
   const all = [
     () => provider.create(REQUEST, CALL),
-    () => provider.modify("db-1", { sizeGb: 2 }, CALL),
+    () => provider.update("db-1", { sizeGb: 2 }, CALL),
     () => provider.delete("db-1", CALL),
     () => provider.get("db-1", CALL),
     () => provider.list({ ...CALL, tags: { t: "1" } }),
@@ -97,7 +97,7 @@ Deno.test("a mutation is not resent when its connection closes", async () => {
   await withServer(respond, async (provider, requests) => {
     const mutations = [
       () => provider.create(REQUEST, CALL),
-      () => provider.modify("db-1", { sizeGb: 2 }, CALL),
+      () => provider.update("db-1", { sizeGb: 2 }, CALL),
       () => provider.delete("db-1", CALL),
     ];
     for (const send of mutations) {
@@ -267,7 +267,7 @@ Deno.test("a database with an invalid field or the wrong id is rejected", async 
       async (provider) => {
         assertEquals(await classOf(provider.get("db-1", CALL)), "retryable", JSON.stringify(change));
         assertEquals(
-          await classOf(provider.modify("db-1", { sizeGb: 2 }, CALL)),
+          await classOf(provider.update("db-1", { sizeGb: 2 }, CALL)),
           "unknown",
           JSON.stringify(change),
         );

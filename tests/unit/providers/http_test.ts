@@ -236,7 +236,7 @@ Deno.test("beforeSend and fetch share one tick even where the token comes from a
     events.push("before");
     queueMicrotask(() => events.push("microtask"));
   };
-  await provider.modify("db-1", { sizeGb: 2 }, { ...CALL, beforeSend });
+  await provider.update("db-1", { sizeGb: 2 }, { ...CALL, beforeSend });
   assertEquals(events.slice(0, 3), ["before", "fetch", "microtask"]);
 });
 
@@ -289,7 +289,10 @@ Deno.test("a password is sent only in the body and is redacted from errors", asy
       password,
     };
     for (
-      const call of [() => provider.create(request, CALL), () => provider.modify("db-1", { password }, CALL)]
+      const call of [
+        () => provider.create(request, CALL),
+        () => provider.logins!.setPassword("db-1", { password }, CALL),
+      ]
     ) {
       let error: unknown = await assertRejects(call, ProviderError);
       for (; error instanceof Error; error = error.cause) {

@@ -41,10 +41,10 @@ Deno.test("provisioning, updating and deleting take the configured time", async 
   const ready = await clock.resolve(provider.get(made.id, CALL));
   assertEquals(ready.state, "Available");
   assert(ready.endpoint?.includes(":5432"));
-  const changing = await clock.resolve(provider.modify(made.id, { sizeGb: 50 }, CALL));
+  const changing = await clock.resolve(provider.update(made.id, { sizeGb: 50 }, CALL));
   assertEquals([changing.state, changing.sizeGb], ["Modifying", 20]);
   assertEquals(
-    await classOf(clock.resolve(provider.modify(made.id, { sizeGb: 60 }, CALL))),
+    await classOf(clock.resolve(provider.update(made.id, { sizeGb: 60 }, CALL))),
     "busy InvalidState",
   );
   await clock.advance(3_000);
@@ -203,12 +203,12 @@ Deno.test("storage and minor version can increase automatically and cannot be re
   const now = await clock.resolve(provider.get(id, CALL));
   assertEquals([now.sizeGb, now.version], [35, "14.3"]);
   assertEquals(
-    await classOf(clock.resolve(provider.modify(id, { sizeGb: 20 }, CALL))),
+    await classOf(clock.resolve(provider.update(id, { sizeGb: 20 }, CALL))),
     "rejected InvalidParameter",
   );
-  const lower = provider.modify(id, { version: "14.2" }, CALL);
+  const lower = provider.update(id, { version: "14.2" }, CALL);
   assertEquals(await classOf(clock.resolve(lower)), "rejected InvalidParameter");
-  await clock.resolve(provider.modify(id, { version: "15", sizeGb: 50 }, CALL));
+  await clock.resolve(provider.update(id, { version: "15", sizeGb: 50 }, CALL));
   await clock.advance(3_000);
   const then = await clock.resolve(provider.get(id, CALL));
   assertEquals([then.sizeGb, then.version], [50, "15"]);
@@ -219,7 +219,7 @@ Deno.test("the cloud can normalize values and ignore changes", async () => {
   const made = await create("u1", { version: "14" });
   assertEquals([made.engine, made.version], ["POSTGRES", "14.2"]);
   await clock.advance(6_000);
-  await clock.resolve(provider.modify(made.id, { version: "15" }, CALL));
+  await clock.resolve(provider.update(made.id, { version: "15" }, CALL));
   await clock.advance(3_000);
   const now = await clock.resolve(provider.get(made.id, CALL));
   assertEquals([now.version, now.state], ["14.2", "Available"]);
@@ -228,10 +228,10 @@ Deno.test("the cloud can normalize values and ignore changes", async () => {
 Deno.test("a tag change requires Available and does not change the state", async () => {
   const { clock, provider, create } = setUp();
   const { id } = await create("u1");
-  const early = provider.modify(id, { tags: { a: "1" } }, CALL);
+  const early = provider.tag(id, { a: "1" }, CALL);
   assertEquals(await classOf(clock.resolve(early)), "busy InvalidState");
   await clock.advance(6_000);
-  const tagged = await clock.resolve(provider.modify(id, { tags: { a: "1", [TAG.uid]: null } }, CALL));
+  const tagged = await clock.resolve(provider.tag(id, { a: "1", [TAG.uid]: null }, CALL));
   assertEquals([tagged.state, tagged.tags], ["Available", { a: "1" }]);
 });
 
@@ -278,7 +278,7 @@ Deno.test("failed provisioning, full storage and manual deletion can be simulate
   cloud.edit(id, { state: "Available", word: "storage-full" });
   const full = await clock.resolve(provider.get(id, CALL));
   assertEquals([full.state, full.providerState], ["Available", "storage-full"]);
-  await clock.resolve(provider.modify(id, { sizeGb: 40 }, CALL));
+  await clock.resolve(provider.update(id, { sizeGb: 40 }, CALL));
   await clock.advance(3_000);
   assertEquals((await clock.resolve(provider.get(id, CALL))).providerState, "Available");
   cloud.remove(id);
@@ -290,10 +290,10 @@ Deno.test("a canceled operation does not complete the next operation early", asy
   const { clock, cloud, provider, create } = setUp({ modifyMs: 10_000, jitter: 0 });
   const { id } = await create("u1");
   await clock.advance(6_000);
-  await clock.resolve(provider.modify(id, { sizeGb: 30 }, CALL));
+  await clock.resolve(provider.update(id, { sizeGb: 30 }, CALL));
   await clock.advance(5_000);
   cloud.edit(id, { state: "Available" });
-  await clock.resolve(provider.modify(id, { sizeGb: 40 }, CALL));
+  await clock.resolve(provider.update(id, { sizeGb: 40 }, CALL));
   await clock.advance(6_000);
   assertEquals(cloud.get(id)?.state, "Modifying");
   await clock.advance(6_000);

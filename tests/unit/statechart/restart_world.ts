@@ -9,6 +9,7 @@ import { pathOf } from "../../../src/statechart/path.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { SimulatedCopies } from "../../support/copies.ts";
 import { type Process, World } from "../../support/world.ts";
+import { aroundChanges } from "../../support/provider_calls.ts";
 
 /**
  * A test world whose cloud lists new databases late and does not deduplicate creates, so that only the
@@ -54,7 +55,7 @@ export class RestartWorld extends World {
         ...provider,
         get: (...args) => provider.get(...args).then(named),
         create: (...args) => provider.create(...args).then(named),
-        modify: (...args) => provider.modify(...args).then(named),
+        ...aroundChanges(provider, (send) => send().then(named)),
         list: (...args) => provider.list(...args).then((page) => ({ ...page, items: page.items.map(named) })),
       },
     });

@@ -1,8 +1,7 @@
 /** Tests records that a newer operator wrote. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
-import type { ModifyRequest } from "../../../../src/providers/provider.ts";
-import { enable, READER, removal, WRITER } from "../../../support/logins.ts";
+import { enable, MAIN, READER, removal, WRITER } from "../../../support/logins.ts";
 import { CALL, failure, listAll } from "../../../support/provider_calls.ts";
 import {
   copyLogin,
@@ -47,19 +46,21 @@ export const RECORD_TESTS: Tests = {
     const { id } = database;
     await enable(f.provider, id, WRITER, OLD);
     await enable(f.provider, id, READER, OLD);
-    const modify = (request: ModifyRequest) => () => f.provider.modify(id, request, CALL);
+    const { provider } = f;
     for (
       const change of [
-        modify({ password: NEW, sizeGb: 30 }),
-        modify(removal(WRITER)),
-        modify({ password: NEW, login: WRITER }),
-        modify({ tags: { [TAG.namespace]: "other" } }),
+        () => provider.update(id, { sizeGb: 30 }, CALL),
+        () => enable(provider, id, MAIN, NEW),
+        () => provider.logins!.disable!(id, removal(WRITER), CALL),
+        () => enable(provider, id, WRITER, NEW),
+        () => provider.tag(id, { [TAG.namespace]: "other" }, CALL),
         () => lock(f, database),
-        modify({ postponePurgeSeconds: HOUR }),
+        () => provider.recovery!.postpone(id, HOUR, CALL),
         () => lock(f, database),
       ]
     ) await assertKeepsFields(f, change);
-    await assertKeepsFields(f, modify({ unlock: (await f.provider.get(id, CALL)).lock }), "lock");
+    const request = { lock: (await provider.get(id, CALL)).lock! };
+    await assertKeepsFields(f, () => provider.recovery!.unlock(id, request, CALL), "lock");
   },
 
   async "a record of a newer format is reported, and no call changes it or its database"(f) {
@@ -72,9 +73,9 @@ export const RECORD_TESTS: Tests = {
     await editRecords(f, '"format":1', '"format":2');
     await editRecords(f, '"sizeGb":', '"size":');
     const neighbor = await create(f, { tags: { [TAG.uid]: "neighbor" } });
-    await provider.lock!(neighbor.id, { owner: "neighbor", windowSeconds: 0 }, CALL);
+    await provider.recovery!.lock(neighbor.id, { owner: "neighbor", windowSeconds: 0 }, CALL);
     assertEquals((await listAll(provider, neighbor.tags)).unreadable, []);
-    await provider.purge!(neighbor.id, { owner: "neighbor" }, CALL);
+    await provider.recovery!.purge(neighbor.id, { owner: "neighbor" }, CALL);
 
     const state = async () => [await records(f), await f.leftovers(), await f.users()];
     const before = await state();
@@ -86,9 +87,9 @@ export const RECORD_TESTS: Tests = {
     for (const database of [live, locked, dropped]) {
       const { id } = database;
       await refused(provider.get(id, CALL));
-      for (const change of [{ tags: { a: "1" } }, { password: NEW }, { unlock: locked.lock }]) {
-        await refused(provider.modify(id, change, CALL));
-      }
+      await refused(provider.tag(id, { a: "1" }, CALL));
+      await refused(enable(provider, id, MAIN, NEW));
+      await refused(provider.recovery!.unlock(id, { lock: locked.lock! }, CALL));
       await refused(lock(f, database));
       await refused(purge(f, database));
       await refused(provider.delete(id, CALL));

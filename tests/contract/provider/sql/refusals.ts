@@ -1,7 +1,7 @@
 /** Tests the conditions that prevent a drop, purge, lock, recovery, takeover or copy, one by one. */
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
-import type { Database, ModifyRequest } from "../../../../src/providers/provider.ts";
+import type { Database, TagPatch } from "../../../../src/providers/provider.ts";
 import { CALL, classOf, failure } from "../../../support/provider_calls.ts";
 import {
   create,
@@ -62,10 +62,11 @@ export const named = (name: string): Given => async (f) => {
   return { id, databaseName: name } as Database;
 };
 
-export const modify = (request: ModifyRequest): Send => (f, { id }) => f.provider.modify(id, request, CALL);
+export const tag = (tags: TagPatch): Send => (f, { id }) => f.provider.tag(id, tags, CALL);
+const setPassword: Send = (f, { id }) => f.provider.logins!.setPassword(id, { password: NEW }, CALL);
 export const remove: Send = (f, { id }) => f.provider.delete(id, CALL);
-export const recover: Send = (f, { id, lock }) => f.provider.modify(id, { unlock: lock }, CALL);
-export const adopt = modify({ tags: { [TAG.uid]: owner } });
+export const recover: Send = (f, { id, lock }) => f.provider.recovery!.unlock(id, { lock: lock! }, CALL);
+export const adopt = tag({ [TAG.uid]: owner });
 
 export const due: Given = async (f) => await lock(f, await create(f));
 export const ofAnother = (given: Given) => edited(given, `"${owner}"`, '"another"');
@@ -90,8 +91,8 @@ export const REFUSAL_TESTS: Tests = {
     "to lock another resource's database": [ofAnother(create), lock, "OwnerChanged"],
     "to lock an unmanaged database": [unmanaged, lock, "NotManaged"],
     "to delete an unmanaged database": [unmanaged, remove, "NotManaged"],
-    "a password for an unmanaged database": [unmanaged, modify({ password: NEW }), "NotManaged"],
-    "a password for a locked database": [due, modify({ password: NEW }), "InvalidState"],
+    "a password for an unmanaged database": [unmanaged, setPassword, "NotManaged"],
+    "a password for a locked database": [due, setPassword, "InvalidState"],
     "to purge another resource's database": [ofAnother(due), purge, "OwnerChanged"],
     "to purge a database that is not locked": [create, purge, "InvalidState"],
     "to purge a database early": [async (f) => await lock(f, await create(f), HOUR), purge, "NotDue"],
@@ -104,13 +105,13 @@ export const REFUSAL_TESTS: Tests = {
     ],
     "to recover a database from another lock": [
       due,
-      modify({ unlock: { purgeAt: "2020-01-01T00:00:00.000Z" } }),
+      (f, { id }) => f.provider.recovery!.unlock(id, { lock: { purgeAt: "2020-01-01T00:00:00.000Z" } }, CALL),
       "InvalidState",
     ],
     "to recover a partly purged database": [halfPurged, recover, "InvalidState"],
     "to postpone a purge that has begun": [
       halfPurged,
-      modify({ postponePurgeSeconds: HOUR }),
+      (f, { id }) => f.provider.recovery!.postpone(id, HOUR, CALL),
       "InvalidState",
     ],
     "the name of a retained database": [shop({ [TAG.retained]: owner }), takeName(), "NameTaken"],
@@ -145,7 +146,7 @@ export const REFUSAL_TESTS: Tests = {
   async "refuses the former tenant's password after a change of cluster or namespace"(f) {
     for (const tag of [TAG.cluster, TAG.namespace, TAG.namespaceUid]) {
       const { id, access } = await createEmpty(f, { tags: { [tag]: "a" } });
-      await f.provider.modify(id, { tags: { [tag]: "b" } }, CALL);
+      await f.provider.tag(id, { [tag]: "b" }, CALL);
       assertEquals(await logsIn(f, access!.database!, access!.username, OLD), false, tag);
     }
   },
@@ -159,7 +160,7 @@ export const REFUSAL_TESTS: Tests = {
       if (!f.mutates.test(statement) || outcomes.length > 0) return;
       for (const send of sends) outcomes.push(await classOf(send(f, database)));
     };
-    await f.proxied.modify(database.id, { tags: { a: "1" } }, CALL);
+    await f.proxied.tag(database.id, { a: "1" }, CALL);
     assertEquals(outcomes, sends.map(() => "busy"));
   },
 };

@@ -6,7 +6,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
-import type { Database, DatabaseProvider, Login, ModifyRequest } from "../../../../src/providers/provider.ts";
+import type { Database, DatabaseProvider, Login } from "../../../../src/providers/provider.ts";
 import { enable, MAIN, READER, removal, usernameIn, WRITER } from "../../../support/logins.ts";
 import { LONG } from "../../../support/long.ts";
 import { CALL, classOf, listAll, waitFor } from "../../../support/provider_calls.ts";
@@ -54,7 +54,7 @@ interface Call {
   promises(seen: Awaited<ReturnType<typeof inspect>>): boolean;
 }
 
-const modify = (request: ModifyRequest): Call["send"] => (p, { id }) => p.modify(id, request, CALL);
+const setPassword = (login: Login): Call["send"] => (p, { id }) => enable(p, id, login, NEW);
 
 /** The last attempt of any copy. A number is never used again. */
 let attempt = 1;
@@ -64,30 +64,33 @@ const CALLS = {
   "purge": { send: (provider, d) => purge({ provider }, d), promises: (s) => s.gone },
   "delete": { send: (p, { id }) => p.delete(id, CALL), promises: (s) => s.gone },
   "recovery": {
-    send: (p, { id, lock }) => p.modify(id, { unlock: lock, tags: { [TAG.uid]: "next" } }, CALL),
+    send: (p, { id, lock }) => p.recovery!.unlock(id, { lock: lock!, tags: { [TAG.uid]: "next" } }, CALL),
     promises: (s) => s.state === "Available" && s.tags![TAG.uid] === "next",
   },
   "postponement": {
-    send: modify({ postponePurgeSeconds: HOUR }),
+    send: (p, { id }) => p.recovery!.postpone(id, HOUR, CALL),
     promises: (s) => s.state === "Locked" && s.lock!.remainingSeconds > 0,
   },
   "takeover": {
-    send: modify({ tags: { [TAG.namespace]: "other" } }),
+    send: (p, { id }) => p.tag(id, { [TAG.namespace]: "other" }, CALL),
     promises: (s) => s.tags![TAG.namespace] === "other" && s.passwordOf(MAIN) === undefined,
   },
   "password change": {
-    send: modify({ password: NEW }),
+    send: setPassword(MAIN),
     promises: (s) => s.gone || s.state === "Locked" || s.passwordOf(MAIN) === NEW,
   },
   "new user": {
-    send: modify({ password: NEW, login: READER }),
+    send: setPassword(READER),
     promises: (s) => s.state === "Locked" || s.passwordOf(READER) === NEW,
   },
   "user's rotation": {
-    send: modify({ password: NEW, login: WRITER }),
+    send: setPassword(WRITER),
     promises: (s) => s.passwordOf(WRITER) !== OLD,
   },
-  "user's removal": { send: modify(removal(WRITER)), promises: (s) => s.passwordOf(WRITER) !== OLD },
+  "user's removal": {
+    send: (p, { id }) => p.logins!.disable!(id, removal(WRITER), CALL),
+    promises: (s) => s.passwordOf(WRITER) !== OLD,
+  },
   "copy's read": {
     send: (p, { id }) => p.copier!.openSource(id, copyLogin(1), CALL),
     promises: (s) => s.state === "Locked" || s.copyLogin,

@@ -12,6 +12,7 @@ import type {
 } from "../../../../src/kube/port.ts";
 import type { Secrets } from "../../../../src/kube/secrets_port.ts";
 import type { CallOptions, Copier, DatabaseProvider } from "../../../../src/providers/provider.ts";
+import { aroundChanges } from "../../../support/provider_calls.ts";
 
 /** A mutating cloud call. */
 export interface Mutation {
@@ -145,6 +146,15 @@ export function gatedProvider(inner: DatabaseProvider, gate: Gate): DatabaseProv
       }
     });
   };
+  const changes = aroundChanges(inner, (send, { id, request, options }) => {
+    const password = request.password !== undefined;
+    const changesValues = request.version !== undefined || request.sizeGb !== undefined || password;
+    return mutate(
+      { verb: "modify", target: id, uid: undefined, changesValues, password },
+      options,
+      (b) => send({ ...options, ...b }),
+    );
+  });
   return {
     ...inner,
     info: (o) => gate.call("cloud info", () => inner.info(o)),
@@ -158,15 +168,7 @@ export function gatedProvider(inner: DatabaseProvider, gate: Gate): DatabaseProv
         (b) => inner.create(request, { ...o, ...b }),
       );
     },
-    modify: (id, request, o) => {
-      const password = request.password !== undefined;
-      const changesValues = request.version !== undefined || request.sizeGb !== undefined || password;
-      return mutate(
-        { verb: "modify", target: id, uid: undefined, changesValues, password },
-        o,
-        (b) => inner.modify(id, request, { ...o, ...b }),
-      );
-    },
+    ...changes,
     delete: (id, o) =>
       mutate(
         { verb: "delete", target: id, uid: undefined, changesValues: true, finalSnapshot: o.finalSnapshot },
@@ -174,18 +176,19 @@ export function gatedProvider(inner: DatabaseProvider, gate: Gate): DatabaseProv
         (b) => inner.delete(id, { ...o, ...b }),
       ),
     copier: inner.copier && gatedCopier(inner.copier, gate),
-    ...inner.lock && {
+    recovery: changes.recovery && {
+      ...changes.recovery,
       lock: (id, request, o) =>
         mutate(
           { verb: "lock", target: id, uid: request.owner, changesValues: true },
           o,
-          (b) => inner.lock!(id, request, { ...o, ...b }),
+          (b) => inner.recovery!.lock(id, request, { ...o, ...b }),
         ),
       purge: (id, request, o) =>
         mutate(
           { verb: "purge", target: id, uid: request.owner, changesValues: true },
           o,
-          (b) => inner.purge!(id, request, { ...o, ...b }),
+          (b) => inner.recovery!.purge(id, request, { ...o, ...b }),
         ),
     },
   };

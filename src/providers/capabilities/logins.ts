@@ -1,0 +1,56 @@
+/**
+ * The capability to manage passwords and logins.
+ *
+ * @module
+ */
+import type { Login } from "../access.ts";
+import type { CallOptions } from "../call.ts";
+import type { Database } from "../database.ts";
+
+/** The credentials of one database user. Never logged. */
+export interface LoginCredentials {
+  readonly user: string;
+  readonly password: string;
+}
+
+/** A request to set a password. */
+export interface PasswordRequest {
+  /** Never logged. */
+  readonly password: string;
+  /** Only for a database that reports `access.logins`. @default MAIN_LOGIN */
+  readonly login?: Login | undefined;
+}
+
+/** A request to disable logins. */
+export interface DisableRequest {
+  readonly logins: readonly Login[];
+  /** Also ends their sessions, even if they were disabled earlier. Not set when a rotation's overlap ends. */
+  readonly endSessions?: boolean | undefined;
+}
+
+/** Manages {@linkcode Database.access}. Providers that report `access.logins` need all methods. */
+export interface Logins {
+  /**
+   * Sets the password of a login, which is created, granted its rights and enabled if necessary. The rights cover
+   * the tables that any `Owner` login has created or creates later. Setting the same password again is
+   * harmless, and restores missing rights.
+   *
+   * Tenants can add and remove users forever, so a provider bounds the logins that it keeps for a database,
+   * including disabled ones. It has room for both logins of the main user and of `MAX_USERS` users, and for
+   * as many again that wait to be disabled. If it cannot free room, the call fails as `rejected`, with the
+   * cause and the fix. The main user's logins are never refused for this reason.
+   */
+  setPassword(id: string, request: PasswordRequest, options: CallOptions): Promise<Database>;
+  /**
+   * Stops logins from logging in, and discards their passwords. What they own remains usable, and a `DEFINER`
+   * keeps its privileges. A login that is already disabled, or was never created, is not an error.
+   */
+  disable?(id: string, request: DisableRequest, options: CallOptions): Promise<Database>;
+  /**
+   * Tests an application's credentials by connecting to the database with them. Returns the server's error
+   * message if no client could log in with them: the password is wrong, or the user is disabled or has no
+   * access to the database. Returns `undefined` if they work, or if the server refuses for another reason,
+   * such as a connection limit.
+   */
+  test?(id: string, credentials: LoginCredentials, options: CallOptions): Promise<string | undefined>;
+}

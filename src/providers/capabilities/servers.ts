@@ -1,0 +1,68 @@
+/**
+ * The capability to keep databases on several existing SQL servers. A provider has it if it reports `servers`.
+ *
+ * @module
+ */
+import type { ProviderErrorClass } from "../error_class.ts";
+
+/** A listed SQL server, as of its last probe. */
+export interface ServerStatus {
+  /** The `host:port` that the operator connects to. */
+  readonly address: string;
+  /** The {@linkcode Database.endpoint} of its databases. */
+  readonly endpoint: string;
+  /** Undefined until the server responds, unless its URL names the identity. */
+  readonly identity?: string | undefined;
+  readonly version?: string | undefined;
+  /** Whether the operator could log in and query the server. */
+  readonly reachable: boolean;
+  /** Why the server's databases can be neither read nor changed. The message names the server. */
+  readonly problem?: { readonly errorClass: ProviderErrorClass; readonly message: string } | undefined;
+  /** Why the server takes no new databases, although its databases are usable. Names the server and the fix. */
+  readonly closed?: string | undefined;
+  /** Whether the server holds no databases of its own, like a standby whose primary is listed. */
+  readonly spare?: boolean | undefined;
+}
+
+/** Returns the identity of the server that holds a database, for a provider that reports `servers`. */
+export function serverOf(id: string): string {
+  return id.split("/", 1)[0]!;
+}
+
+/** Lets the caller of a create take part in choosing its SQL server. */
+export interface Placement {
+  /** Returns why the server with this identity must not get the database, if it must not. */
+  refusal(server: string): string | undefined;
+  /** Awaited before anything is sent to the chosen server. If it rejects, the error is rethrown. */
+  record(server: string): Promise<void>;
+}
+
+/** What `info` reports about the servers. */
+export interface ServersInfo {
+  /**
+   * The SQL servers that hold the databases, in any order. The ID of each database starts with its server's
+   * identity (see {@linkcode serverOf}), so `account` names only the provider.
+   */
+  readonly servers?: readonly ServerStatus[] | undefined;
+  /** How many calls can use a server at once, if a tenant can stall them by holding locks. */
+  readonly sharedConnections?: number | undefined;
+  /** The servers, as `host:port`, that the provider connects to without verifying a certificate. */
+  readonly insecureServers?: readonly string[] | undefined;
+}
+
+/** The options that say which servers a call must or may use. */
+export interface ServerOptions {
+  /**
+   * For a create: true if the caller has verified that no database was created with the same client token. A
+   * provider with several SQL servers may then skip an unreachable server. Otherwise it must not, because
+   * that server could already hold the database.
+   */
+  readonly tokenUnused?: boolean | undefined;
+  /** For a create. Providers without SQL servers ignore it. */
+  readonly placement?: Placement | undefined;
+  /**
+   * For a list: the identities of the only SQL servers that must be read. The list fails if one of them is
+   * unlisted or unusable, and omits other unusable servers. By default, those are reported in `unreadable`.
+   */
+  readonly requiredServers?: readonly string[] | undefined;
+}

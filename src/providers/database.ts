@@ -1,0 +1,169 @@
+/**
+ * A database as its provider reports it.
+ *
+ * @module
+ */
+import type { DatabaseAccess } from "./access.ts";
+
+/**
+ * The state of a database. Each provider maps its own status values to the closest of these. A `Locked`
+ * database has been deleted by its resource, but keeps its name and data until it is purged.
+ */
+export type DatabaseState = "Provisioning" | "Available" | "Modifying" | "Locked" | "Deleting" | "Failed";
+
+/** What `Recovery.lock` recorded for a database. */
+export interface DatabaseLock {
+  /** When the database may be purged, by the server's clock, in RFC 3339 format. */
+  readonly purgeAt: string;
+  /** Seconds until `purgeAt`, by the server's clock at the time of the read. Negative once it has passed. */
+  readonly remainingSeconds: number;
+  /** Up to ten logins that the operator did not create and that keep their access, such as a backup user. */
+  readonly otherLogins: readonly string[];
+}
+
+/** An external database, as read from its provider. */
+export interface Database {
+  /** The opaque ID that the provider assigned. It is never reused for another database. */
+  readonly id: string;
+  /** A unique name that, unlike `id`, can move to another database. On RDS, the DB instance identifier. */
+  readonly identifier?: string | undefined;
+  /** The identifier that a blue/green switchover took from this database, to give it to its replacement. */
+  readonly retiredFrom?: string | undefined;
+  /**
+   * True if the operator created this database. False for a copy that only inherited its tags, such as a
+   * restored snapshot. Absent if the provider cannot distinguish the two.
+   */
+  readonly original?: boolean | undefined;
+  /**
+   * Set if the database may hold data because it may have finished provisioning at some point. A missing
+   * `endpoint` then does not mean that the database is empty.
+   */
+  readonly mayHoldData?: true | undefined;
+  readonly name: string;
+  /** The database's name on its SQL server. Absent if the provider does not support `spec.databaseName`. */
+  readonly databaseName?: string | undefined;
+  /** The extensions that are known to be installed. Absent if the provider does not track them. */
+  readonly extensions?: readonly string[] | undefined;
+  readonly engine: string;
+  readonly version: string;
+  /** Size in GiB. */
+  readonly sizeGb: number;
+  /** Reported only by providers that do not enforce `sizeGb` as a limit. */
+  readonly usedBytes?: number | undefined;
+  readonly state: DatabaseState;
+  /**
+   * The provider's raw status, such as `backing-up`, shown as `status.providerState`. Defaults to `state`.
+   */
+  readonly providerState: string;
+  /** Set if `providerState` is not recognized, so the database may or may not accept connections. */
+  readonly unknownState?: true | undefined;
+  /** A known reason why the database does not serve its clients, which a user must fix. */
+  readonly problem?: "Stopped" | "StorageFull" | undefined;
+  /** Set if the database is `Modifying` and accepts no connections meanwhile, as during a restart. */
+  readonly offline?: true | undefined;
+  /** Set if the provider accepts no other change until `sizeGb` has grown. */
+  readonly resizeFirst?: true | undefined;
+  /**
+   * The keys of an `UpdateRequest` whose change can interrupt service. If the provider accepts such
+   * a change but does not apply it, the operator does not repeat it on its own.
+   */
+  readonly disruptive?: readonly string[] | undefined;
+  /** Changes that wait for an administrator, such as a reboot. Each is complete sentences: cause, then fix. */
+  readonly notices?: readonly string[] | undefined;
+  /**
+   * Set if the database is `Locked`. Also set, with the state `Deleting`, if its purge was interrupted or
+   * someone dropped it while it was locked. It can then no longer be recovered, and a purge removes the rest.
+   */
+  readonly lock?: DatabaseLock | undefined;
+  /**
+   * Set if a database of this name exists, but is not as the operator left it: it has another owner, or the
+   * operator's record of it is lost. The operator reports it and does not delete it. The text is complete
+   * sentences for the resource's status: the cause, and then what an administrator must do.
+   */
+  readonly conflict?: string | undefined;
+  /**
+   * Set if the database stays `Provisioning` until an administrator acts. It can be deleted meanwhile. The text
+   * is complete sentences: the cause, then the fix.
+   */
+  readonly obstacle?: string | undefined;
+  /**
+   * Set until a {@linkcode Copier} has completed the database. Meanwhile it is `Provisioning`, has no `endpoint`
+   * and admits only the copy's login. It can be tagged and deleted.
+   */
+  readonly copy?: {
+    /** The last attempt that opened it, or 0. */
+    readonly attempt: number;
+    /** Its size now, including uncommitted data. Only `get` must report it. */
+    readonly bytes?: number | undefined;
+  } | undefined;
+  /** The address as `host:port`. It is absent until the database first becomes `Available`. */
+  readonly endpoint?: string | undefined;
+  readonly tags: Readonly<Record<string, string>>;
+  /** The creation time, in RFC 3339 format. */
+  readonly createdAt: string;
+  /**
+   * Connection details other than the endpoint and password. Absent if the provider does not manage database
+   * users.
+   */
+  readonly access?: DatabaseAccess | undefined;
+  /**
+   * True if the provider manages this database's password itself, as RDS can with Secrets Manager. False if
+   * the operator must set it. If absent, {@linkcode ProviderInfo.passwords} applies.
+   */
+  readonly managedPassword?: boolean | undefined;
+  /** Where the provider keeps a password that it manages, such as the ARN of a secret. */
+  readonly passwordSecret?: string | undefined;
+  /**
+   * Whether the provider refuses to delete the database. Absent if it does not support deletion protection.
+   */
+  readonly deletionProtection?: boolean | undefined;
+  /** The values of the settings that a resource can choose. One that is absent is not checked for drift. */
+  readonly settings?: Readonly<Record<string, SettingState>> | undefined;
+  /**
+   * The entries of `tags` that came from the resource or its class, not from the operator or another tool.
+   */
+  readonly userTags?: Readonly<Record<string, string>> | undefined;
+  /** The class parameters that the database does not match, keyed by parameter name. */
+  readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
+  /** Changes that the provider has accepted but not yet applied. */
+  readonly pending?:
+    | {
+      readonly version?: string;
+      readonly sizeGb?: number;
+      /**
+       * The fields above and the settings whose change the operator requested. Requesting the current value
+       * cancels a change. Absent if the provider cannot cancel changes.
+       */
+      readonly requested?: readonly string[];
+      /** The maintenance window, if the changes wait for it. */
+      readonly window?: string;
+    }
+    | undefined;
+}
+
+/** One setting of a database, as text in the form that `spec.parameters` uses. */
+export interface SettingState {
+  readonly actual: string;
+  /** The value that the provider has accepted but not yet applied. */
+  readonly pending?: string | undefined;
+  /** Set if the value is fixed at creation. */
+  readonly immutable?: true | undefined;
+}
+
+/** A difference between a database and a parameter of its class. */
+export interface ParameterDrift {
+  readonly desired: string;
+  readonly actual: string;
+  /**
+   * What the operator does about the difference. It updates the database (`repair`) if the class allows that,
+   * or does nothing (`wait`) if the provider has already scheduled the change. Otherwise it only reports the
+   * difference (`report`).
+   */
+  readonly action: "report" | "repair" | "wait";
+}
+
+/** Changes to tags. Other tags are kept, and `null` removes a tag. */
+export type TagPatch = Readonly<Record<string, string | null>>;
+
+/** A database after a change of its tags. `otherLogins` is set if the change gave it to another tenant. */
+export type Tagged = Database & Partial<Pick<DatabaseLock, "otherLogins">>;
