@@ -119,8 +119,7 @@ for (const [when, at, expected] of [["just", 21_000, undefined], ["long", 200_00
       cloud: { provisionMs: 100 },
     }, {
       onWorld: (world) => void world.clock.setTimeout(() => takeOver(world).then(() => tookOver = true), at),
-      oracles: new Set(["S3"]),
-      checkConvergence: () => [],
+      only: "S3",
     });
     assertEquals([violation?.oracle, tookOver || violation !== undefined], [expected, true], violation?.what);
   });

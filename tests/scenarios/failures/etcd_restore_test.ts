@@ -74,7 +74,7 @@ Deno.test("the read before a mutation reveals a restore that the watch missed", 
     world.cluster.silenceWatches();
     world.cluster.restore(backupAt, 0);
     world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 25 });
-    process.operator.poller.requestPoll();
+    process.operator.shorthand!.poller.requestPoll();
     await world.until("the exit", () => process.dead, MINUTE);
     assertEquals([world.effects(), world.logged("ClusterRestored").length], [effects, 1]);
   }));
