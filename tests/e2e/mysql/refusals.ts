@@ -1,0 +1,47 @@
+/** The refusals that only the mysql provider has. */
+import { assertEquals } from "@std/assert";
+import { adopt, after, due, edited, named, refusals, remove } from "../../contract/provider/sql/refusals.ts";
+import { create, lock, purge, type Tests } from "../../contract/provider/sql/subject.ts";
+import { CALL, classOf } from "../../support/provider_calls.ts";
+
+const unfinished = edited(create, '"ownsData":true', '"ownsData":false');
+
+const ROWS = refusals({
+  "to lock content that may be someone else's": [unfinished, lock, "DatabaseNotEmpty"],
+  "to delete content that may be someone else's": [unfinished, remove, "DatabaseNotEmpty"],
+  "to purge a database whose tables changed": [after(due, "DROP TABLE $db.t"), purge, "Replaced"],
+  "to resume the purge of a database with newer tables": [
+    edited(due, '"newestTable":"2', '"deleting":true,"newestTable":"1'),
+    purge,
+    "Replaced",
+  ],
+  "to purge a database whose user is unlocked": [
+    after(due, "ALTER USER $user ACCOUNT UNLOCK"),
+    purge,
+    "Unlocked",
+  ],
+  "to adopt the operator's own database": [named("externaldatabase"), adopt, "NotFound"],
+});
+
+export const MYSQL_REFUSAL_TESTS: Tests = {
+  ...ROWS,
+
+  async "refuses to call a database absent that lost its record and was adopted under its plain name"(f) {
+    const given = after(
+      (f) => create(f, { databaseName: "db_shop" }),
+      "DELETE FROM externaldatabase.records",
+    );
+    const { id } = await given(f);
+    await adopt(f, await named("db_shop")(f));
+    const { tags, conflict } = await f.provider.get(id, CALL);
+    assertEquals([tags, typeof conflict], [{}, "string"]);
+  },
+
+  async "refuses to forget a dropped database that its tenant has created again meanwhile"(f) {
+    const database = await after(create, "DROP DATABASE $db")(f);
+    f.proxy.pause = async (statement) => {
+      if (f.mutates.test(statement)) await f.admin(`CREATE DATABASE IF NOT EXISTS ${database.databaseName}`);
+    };
+    assertEquals(await classOf(purge({ provider: f.proxied }, database)), "busy");
+  },
+};

@@ -1,0 +1,203 @@
+/** The refusals that only the postgres provider has. */
+import { assert, assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import type { Database } from "../../../src/providers/provider.ts";
+import {
+  adopt,
+  after,
+  due,
+  edited,
+  type Given,
+  modify,
+  named,
+  ofAnother,
+  recover,
+  refusals,
+  remove,
+  type Send,
+  unmanaged,
+} from "../../contract/provider/sql/refusals.ts";
+import {
+  copyLogin,
+  create,
+  createEmpty,
+  filledTarget,
+  lock,
+  logsIn,
+  OLD,
+  purge,
+  sourceDetails,
+  type Subject,
+  type Tests,
+} from "../../contract/provider/sql/subject.ts";
+import { CALL, classOf, failure, waitFor } from "../../support/provider_calls.ts";
+import { newServer, OPERATOR, providerOn } from "./support.ts";
+
+let details: Promise<unknown> | undefined;
+const sourceOf = (f: Subject) => (details ??= sourceDetails(f)) as Promise<{ connection: object }>;
+const target: Given = async (f) => await filledTarget(f, await sourceOf(f));
+const lockedTarget: Given = async (f) => await lock(f, await target(f));
+const complete = (attempt: number): Send => (f, { id }) =>
+  f.provider.copier!.complete(id, copyLogin(attempt), CALL);
+const completed: Given = async (f) =>
+  await f.provider.copier!.complete((await target(f)).id, copyLogin(1), CALL);
+const read: Send = (f, { id }) => f.provider.copier!.openSource(id, copyLogin(1), CALL);
+const refill = (attempt: number, change = {}): Send => async (f, { id }) => {
+  const source = await sourceOf(f);
+  const connection = { ...source.connection, ...change };
+  await f.provider.copier!.openTarget(id, copyLogin(attempt), { ...source, connection }, CALL);
+};
+
+const reowned = (given: Given) => after(given, `ALTER DATABASE $db OWNER TO "${OPERATOR.user}"`);
+const legacy = after(
+  unmanaged,
+  `CREATE ROLE legacy ADMIN "${OPERATOR.user}"`,
+  "ALTER DATABASE $db OWNER TO legacy",
+);
+const OTHER = "db_other_aaaaaaaaaaaaaaaaaaaa";
+const otherRole = `CREATE ROLE ${OTHER} LOGIN`;
+/** Adds a membership that an administrator granted, and that the operator therefore cannot revoke. */
+const irrevocable = (given: Given) => after(given, otherRole, `GRANT $user TO ${OTHER}`);
+
+const ROWS = refusals({
+  "to lock a database with another owner role": [reowned(create), lock, "Conflict"],
+  "to delete a database that was open before it was ready": [
+    edited(create, '"ready":true', '"ready":false'),
+    remove,
+    "DatabaseNotEmpty",
+  ],
+  "to purge a database with another owner role": [reowned(due), purge, "Replaced"],
+  "to purge a database that was created again": [
+    after(
+      due,
+      "DROP DATABASE $db",
+      "CREATE DATABASE $db OWNER $user",
+      "REVOKE ALL ON DATABASE $db FROM PUBLIC",
+    ),
+    purge,
+    "Replaced",
+  ],
+  "to purge a database that is open to all": [
+    after(due, "GRANT CONNECT ON DATABASE $db TO PUBLIC"),
+    purge,
+    "Unlocked",
+  ],
+  "to purge a database whose login is enabled": [
+    after(due, "ALTER ROLE $user LOGIN", "REVOKE ALL ON DATABASE $db FROM $user"),
+    purge,
+    "Unlocked",
+  ],
+  "to purge a database that another tenant can reach": [
+    after(due, otherRole, `GRANT CONNECT ON DATABASE $db TO ${OTHER}`),
+    purge,
+    "Unlocked",
+  ],
+  "to recover a database with another owner role": [reowned(due), recover, "Conflict"],
+  "to adopt a database whose owner role was not granted": [unmanaged, adopt, "42501"],
+  "to adopt the database that the operator connects to": [named("postgres"), adopt, "InvalidParameter"],
+  "to adopt the operator's own database": [named("externaldatabase"), adopt, "NotFound"],
+  "to adopt a template": [after(legacy, "ALTER DATABASE $db IS_TEMPLATE true"), adopt, "NotFound"],
+  "to adopt a database under a made-up key": [
+    async (f) => ({ ...await legacy(f), id: (await named("db_legacy/other")(f)).id }),
+    adopt,
+    "NotFound",
+  ],
+  "to adopt a managed database by its name alone": [
+    (f) => create(f, { databaseName: "db_shop" }).then(() => named("db_shop")(f)),
+    modify({ tags: { [TAG.uid]: "other" } }),
+    "NotFound",
+  ],
+  "to copy another resource's database": [ofAnother(create), read, "OwnerChanged"],
+  "to copy a locked database": [due, read, "InvalidState"],
+  "to copy an incomplete copy": [target, read, "InvalidState"],
+  "to empty another resource's copy": [ofAnother(target), refill(2), "OwnerChanged"],
+  "to empty a copy for an attempt that it has seen": [target, refill(1), "InvalidState"],
+  "to empty a complete copy": [completed, refill(2), "InvalidState"],
+  "to empty a locked copy": [lockedTarget, refill(2), "InvalidState"],
+  "to copy from a later version": [target, refill(2, { major: 99 }), "CannotCopy"],
+  "to complete another resource's copy": [ofAnother(target), complete(1), "OwnerChanged"],
+  "to complete another attempt": [target, complete(2), "InvalidState"],
+  "to complete an attempt that is being discarded": [
+    edited(target, '"opened"', '"discarding"'),
+    complete(1),
+    "InvalidState",
+  ],
+  "to complete a locked copy": [lockedTarget, complete(1), "InvalidState"],
+  "to empty an unfinished database that is no copy": [
+    edited(create, '"ready":true', '"ready":true,"unchecked":true'),
+    refill(2),
+    "InvalidState",
+  ],
+  "to copy a database whose owner has other privileges": [
+    async (f) => await adopt(f, await after(legacy, "ALTER ROLE legacy CREATEDB")(f)) as Database,
+    read,
+    "UnsafeLogin",
+  ],
+  "to purge a database under another name": [
+    async (f) => await lock(f, await create(f, { databaseName: "db_shop" })),
+    (f, database) => purge(f, { ...database, id: database.id.replace("/db_shop/", "/db_other/") }),
+    "ok",
+  ],
+  "to adopt the class's template": [legacy, async (f, { id }) => {
+    await using provider = providerOn(f.url, { template: "db_legacy" });
+    await provider.modify(id, { tags: { a: "1" } }, CALL);
+  }, "InvalidParameter"],
+});
+
+export const POSTGRES_REFUSAL_TESTS: Tests = {
+  ...ROWS,
+
+  async "refuses to hand over a database that the former tenant can still reach"(f) {
+    const { id } = await irrevocable(create)(f);
+    const { code } = await failure(f.provider.modify(id, { tags: { [TAG.namespace]: "other" } }, CALL));
+    assertEquals([code, (await f.provider.get(id, CALL)).tags[TAG.namespace]], ["AccessRemains", "shop"]);
+  },
+
+  async "refuses to complete a copy that another tenant can reach, or has objects in"(f) {
+    const intruded: Given = async (f) => {
+      const database = await after(target, otherRole)(f);
+      await f.admin(`ALTER TABLE t OWNER TO ${OTHER}`, database.databaseName);
+      return database;
+    };
+    for (const given of [irrevocable(target), intruded]) {
+      const database = await given(f);
+      const { code } = await failure(complete(1)(f, database));
+      assertEquals([code, (await f.provider.get(database.id, CALL)).state], ["CannotCopy", "Provisioning"]);
+      await f.clear();
+    }
+  },
+
+  async "refuses to call a database absent if another server has taken over the address"(f) {
+    await using other = await newServer(18);
+    const { id } = await createEmpty({ ...f, provider: f.proxied });
+    f.proxy.target = other.port;
+    f.proxy.reset();
+    const code = await waitFor("a new connection", async () => {
+      const { code } = await failure(f.proxied.get(id, CALL));
+      return code !== "Unreachable" && code;
+    });
+    assertEquals(code, "ServerChanged");
+  },
+
+  async "refuses to disable a role that owns another database"(f) {
+    const database = await after(create, "CREATE DATABASE db_clone OWNER $user")(f);
+    await remove(f, database);
+    assert(await logsIn(f, "db_clone", database.access!.username, OLD));
+  },
+
+  async "refuses to roll back a failed create if its database may hold data"(f) {
+    // An administrator opens the database early, or closes it after the operator has opened it.
+    for (const [statement, open] of [[/"ready":true/, true], [/ LOGIN.*"ready":true/s, false]] as const) {
+      f.proxy.pause = async (text) => {
+        if (!statement.test(text)) return;
+        f.proxy.pause = undefined;
+        await f.admin(`ALTER DATABASE db_shop ALLOW_CONNECTIONS ${open}`);
+        await f.admin(`ALTER TABLE externaldatabase.records ADD CONSTRAINT fails CHECK (false) NOT VALID`);
+      };
+      const outcome = await classOf(createEmpty({ ...f, provider: f.proxied }, { databaseName: "db_shop" }));
+      await f.admin("ALTER TABLE externaldatabase.records DROP CONSTRAINT fails");
+      assertEquals([outcome, (await f.leftovers()).includes("database db_shop")], ["unknown", true]);
+      await f.clear();
+    }
+  },
+};
