@@ -7,6 +7,7 @@
  * @module
  */
 import { globSync } from "node:fs";
+import { saveTransitions } from "./chart_coverage.ts";
 
 const TESTS = new URL("../", import.meta.url);
 
@@ -30,6 +31,7 @@ export function testFiles(): string[] {
 
 /** Registers the tests of a suite. */
 export async function loadSuite(suite: Suite): Promise<void> {
+  saveTransitions(suite);
   for (const file of testFiles()) {
     const [owner] = Object.entries(SUITES).find(([, prefixes]) => prefixes.some((p) => file.startsWith(p)))!;
     if (owner === suite) await import(new URL(file, TESTS).href);
