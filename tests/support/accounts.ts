@@ -7,6 +7,7 @@ import { seededRandom } from "../../src/util/random.ts";
 import { ClassError, type ClassRequest } from "../../src/providers/definition.ts";
 import {
   type CallOptions,
+  type Database,
   type DatabaseProvider,
   ProviderError,
   type ProviderInfo,
@@ -14,6 +15,7 @@ import {
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { FakeClasses } from "./kube/classes.ts";
+import { withFields } from "./overlay.ts";
 import { type Process, type ProcessDeps, World } from "./world.ts";
 
 /** The default namespace for class credentials. */
@@ -28,6 +30,8 @@ export class Accounts {
   readonly tokens = new Map<string, string>();
   /** Overrides what each account reports about itself. */
   readonly infos = new Map<string, Partial<ProviderInfo>>();
+  /** Overrides what the accounts report about each database, by ID. */
+  readonly fields = new Map<string, Partial<Database>>();
   /** The account name of each provider that the operator opened, in order. */
   readonly opened: string[] = [];
 
@@ -69,7 +73,8 @@ export class Accounts {
     const { cloud: name } = parameters;
     if (typeof name !== "string") throw new ClassError("parameters.cloud is missing");
     this.opened.push(name);
-    const inner = createSimulatedProvider(this.cloud(name), { clock: this.world.clock, caller });
+    const simulated = createSimulatedProvider(this.cloud(name), { clock: this.world.clock, caller });
+    const inner = withFields(simulated, this.fields);
     const allowed = async () => {
       const wanted = this.tokens.get(name);
       if (wanted === undefined) return;

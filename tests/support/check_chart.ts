@@ -26,7 +26,8 @@ function transitionsOf(state: AnyStateNode): AnyTransitionDefinition[] {
 
 /** Returns the states that become active when a transition targets `state`. */
 function entered(state: AnyStateNode): AnyStateNode[] {
-  const ancestors = ({ parent }: AnyStateNode): AnyStateNode[] => parent ? [parent, ...ancestors(parent)] : [];
+  const ancestors = ({ parent }: AnyStateNode): AnyStateNode[] =>
+    parent ? [parent, ...ancestors(parent)] : [];
   return [state, ...ancestors(state), ...state.initial.target.flatMap(entered)];
 }
 

@@ -77,6 +77,31 @@ test("a terminating class serves its resources across a restart, and accepts no 
   assertEquals(accounts.names("gold"), []);
 });
 
+for (const listFails of [false, true]) {
+  test(`a terminating class is kept for a resource that the watch has not delivered (list fails: ${listFails})`, async (accounts) => {
+    const { world, classes } = accounts;
+    await ordersInGold(accounts);
+    // The finalizer outlasts the only resource in the cache.
+    const patch = classes.patch;
+    classes.patch = () => Promise.reject(new KubeError("timeout", "no response"));
+    await world.delete("orders");
+    world.cluster.silenceWatches();
+    world.cluster.create("default", "unseen", IN_GOLD, {
+      finalizers: [FINALIZER],
+      annotations: { [PINNED_CLASS]: "gold" },
+    });
+    world.cluster.fault = ({ verb }) => {
+      if (listFails && verb === "list") throw new KubeError("timeout", "no response");
+    };
+    await world.run(2_000);
+    classes.delete("gold");
+    await world.run(1_000);
+    classes.patch = patch;
+    await world.run(2 * MINUTE);
+    assertEquals(finalizers(accounts), [CLASS_FINALIZER]);
+  });
+}
+
 for (
   const order of [
     "secret class resource",

@@ -22,6 +22,7 @@ const annotate = (key: string): Step => (w) =>
 const withExisting = (step: (spec: Spec) => Step): Step => (w) =>
   step({ providerId: w.cloud.insert().id })(w);
 const deletion: Step = (w) => w.cluster.delete("default", "orders");
+const crdDeletion: Step = (w) => w.cluster.crd = "terminating";
 const lostTags: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { tags: { [TAG.uid]: "another" } });
 const recovery: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { state: "Available" });
 
@@ -34,7 +35,7 @@ const COMMON = {
  * Each case lists a provider call, the steps that trigger it, and the changes that must cancel it while
  * queued.
  */
-const MUTATIONS: Record<string, ["create" | "modify" | "delete", Step[], Record<string, Step>]> = {
+const MUTATIONS: Record<string, ["create" | "modify" | "delete" | "lock", Step[], Record<string, Step>]> = {
   "create": ["create", [create()], { deletion, adoption: withExisting(edit), invalid: edit({ sizeGb: -1 }) }],
   "update": ["modify", [ready(), edit({ sizeGb: 50 })], {
     deletion,
@@ -59,7 +60,19 @@ const MUTATIONS: Record<string, ["create" | "modify" | "delete", Step[], Record<
     retain: edit({ deletionPolicy: "Retain" }),
     unsupportedSnapshot: edit({ deletionPolicy: "Snapshot" }),
     protection: edit({ deletionProtection: true }),
-    crdDeletion: (w) => w.cluster.crd = "terminating",
+    crdDeletion,
+  }],
+  "lock": ["lock", [ready(), deletion], {
+    lostTags,
+    abandon: annotate(ANNOTATION.abandon),
+    retain: edit({ deletionPolicy: "Retain" }),
+    protection: edit({ deletionProtection: true }),
+    crdDeletion,
+  }],
+  "unlock": ["modify", [ready(), (w) => w.delete("orders"), create()], {
+    deletion,
+    misfit: edit({ version: "15" }),
+    startEmpty: edit({ ifExists: "Create" }),
   }],
   "delete of a failed database": [
     "delete",
@@ -78,7 +91,7 @@ async function throttle(world: World): Promise<void> {
 for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
   for (const [name, change] of Object.entries<Step | undefined>({ none: undefined, ...COMMON, ...changes })) {
     Deno.test(`a queued ${mutation} is ${change ? `canceled (${name})` : "sent if nothing changes"}`, () =>
-      inWorld({ provisionMs: 100, snapshots: false }, async (world) => {
+      inWorld({ provisionMs: 100, snapshots: false, recovery: mutation.endsWith("lock") }, async (world) => {
         const { faults, ledger } = world.cloud;
         world.start({ allowAdoption: true });
         await provision(world, "other");

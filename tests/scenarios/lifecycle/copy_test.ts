@@ -5,9 +5,10 @@
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
-import { ANNOTATION } from "../../../src/api/constants.ts";
+import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { OperatorDeps } from "../../../src/controller/deps.ts";
+import type { Database } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { CrashPoint } from "../../simulation/harness/plans/plan.ts";
@@ -15,6 +16,7 @@ import { GOLD, OWN_NAMESPACE } from "../../support/accounts.ts";
 import { type JobFate, SimulatedCopies, SOURCE_BYTES } from "../../support/copies.ts";
 import { assertQuiet, databaseOf, message, MINUTE } from "../../support/fleet.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
+import { withFields } from "../../support/overlay.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const FROM_SOURCE = { restoreFrom: { database: { name: "source", namespace: "default" } } };
@@ -24,8 +26,10 @@ async function setUp(world: World) {
   const copies = new SimulatedCopies(world, seededRandom(1), world.fail);
   const classes = new FakeClasses(world.clock);
   classes.apply("gold", GOLD, { isDefault: true });
+  const fields = new Map<string, Partial<Database>>();
   const start = (crashPoint?: CrashPoint, jobs: Pick<OperatorDeps, "jobs"> = { jobs: copies.jobs }) => {
-    const createProvider = () => copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock }));
+    const createProvider = () =>
+      withFields(copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock })), fields);
     return world.start(
       { ...jobs, classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } },
       crashPoint,
@@ -39,7 +43,7 @@ async function setUp(world: World) {
   const ready = (namespace: string, name: string) =>
     world.cluster.read(namespace, name)?.status?.conditions?.find(({ type }) => type === "Ready");
   const untilRunning = () => world.waitFor(() => world.get("copy")?.status?.copy?.phase === "Running");
-  return { copies, classes, start, process, copy, ready, untilRunning };
+  return { copies, classes, fields, start, process, copy, ready, untilRunning };
 }
 
 const PREVIEW = { matchLabels: { "kubernetes.io/metadata.name": "preview" } };
@@ -282,6 +286,78 @@ Deno.test("an observed, newer or ambiguous source creates nothing", () =>
     const reasons = ["older", "both", "timed"].map((name) => world.condition(name, "Ready"));
     assertEquals(reasons, ["False/CreateFailed", "False/InvalidSpec", "False/InvalidSpec"]);
     assertEquals(world.cloud.databases().length, 1);
+  }));
+
+const retagged = (tags: Record<string, string>) => (old: Record<string, string>) => ({
+  tags: { ...old, ...tags },
+});
+
+/** What the provider reports about a source, given its tags, that keeps it from being copied. */
+const UNUSABLE_SOURCES: Record<string, (tags: Record<string, string>) => Partial<Database>> = {
+  "has another resource's tags": retagged({ [TAG.uid]: "another" }),
+  "has another cluster's tags": retagged({ [TAG.cluster]: "another" }),
+  "has another owner on its server": () => ({ conflict: "The role dba owns the database." }),
+  "is offline": () => ({ offline: true }),
+  "has failed": () => ({ state: "Failed" }),
+  "uses more than spec.sizeGb": () => ({ usedBytes: 21 * 2 ** 30 }),
+};
+for (const [name, report] of Object.entries(UNUSABLE_SOURCES)) {
+  Deno.test(`a copy waits while its source ${name}`, () =>
+    inWorld({}, async (world) => {
+      const { fields, copy } = await setUp(world);
+      const { id, tags } = databaseOf(world, "source");
+      fields.set(id, report(tags));
+      copy();
+      await world.run(MINUTE);
+      assertEquals(world.cloud.databases().length, 1);
+      fields.clear();
+      await world.reaches("copy", "Ready", "True/Available", 10 * MINUTE, 1_000);
+    }));
+}
+
+for (const field of ["uid", "providerId"]) {
+  Deno.test(`a copy is not repeated from a source with another ${field}`, () =>
+    inWorld({}, async (world) => {
+      const { copies, copy } = await setUp(world);
+      copies.fate = () => ["fails", 4_000];
+      copy();
+      await world.reaches("copy", "Ready", "False/CopyFailed");
+      const status = world.get("copy")!.status!;
+      const source = { ...status.copy!.source, [field]: "earlier" };
+      world.cluster.setStatus("default", "copy", { ...status, copy: { ...status.copy!, source } });
+      await world.run(10 * MINUTE);
+      assertEquals([copies.started, world.condition("copy", "Ready")], [1, "False/NotAllowed"]);
+    }));
+}
+
+/** What the provider reports about the new database, given its tags, when the Job succeeds. */
+const CHANGED_TARGETS: typeof UNUSABLE_SOURCES = {
+  "another resource has taken": retagged({ [TAG.uid]: "another" }),
+  "a later attempt has emptied": () => ({ copy: { attempt: 2, bytes: 0 } }),
+};
+for (const [name, report] of Object.entries(CHANGED_TARGETS)) {
+  Deno.test(`a successful Job does not complete a database that ${name}`, () =>
+    inWorld({}, async (world) => {
+      const { copies, fields, copy, untilRunning } = await setUp(world);
+      copy();
+      await untilRunning();
+      const { id, tags } = databaseOf(world, "copy");
+      fields.set(id, report(tags));
+      await world.waitFor(() => world.get("copy")?.status?.copy?.phase === undefined);
+      assertEquals([copies.isIncomplete(id), world.get("copy")?.status?.copy?.failures], [true, 1]);
+    }));
+}
+
+Deno.test("switching to ObserveOnly midway ends the attempt and reports an unfinished copy", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy, untilRunning } = await setUp(world);
+    copy();
+    await untilRunning();
+    const { restoreFrom: _, ...spec } = world.get("copy")!.spec;
+    world.cluster.replaceSpec("default", "copy", { ...spec, managementPolicy: "ObserveOnly" });
+    await world.run(5 * MINUTE);
+    assertEquals([world.condition("copy", "Ready"), copies.leftovers()], ["False/CopyFailed", []]);
+    assert(copies.isIncomplete(databaseOf(world, "copy").id));
   }));
 
 Deno.test("a provider that cannot copy refuses the field", () =>

@@ -5,9 +5,10 @@
  */
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
-import { CLASS_KIND, TAG } from "../../../src/api/constants.ts";
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { CLASS_KIND, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { keptRows } from "../../../src/dashboard/server/operator/rows.ts";
+import { KubeError } from "../../../src/kube/port.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
 import { fleet, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
@@ -226,16 +227,94 @@ for (const [downtimeMinutes, expected] of [[100, "gone"], [200, "Locked"]] as co
   );
 }
 
-test("the locked databases of other clusters and classes are not purged", ONE_HOUR, async (s) => {
-  await provision(s.world, "other", ONE_HOUR);
-  const other = s.world.get("other")!.status!.providerId!;
-  await s.world.delete("orders");
-  await s.world.delete("other");
-  s.cloud.edit(s.id, { tags: { ...s.cloud.get(s.id)!.tags, [TAG.cluster]: "elsewhere" } });
-  s.cloud.edit(other, { tags: { ...s.cloud.get(other)!.tags, [TAG.className]: "silver" } });
-  await s.world.run(2 * HOUR);
-  assertEquals(s.cloud.ledger.calls({ verb: "purge" }), []);
-});
+type Change = (setup: Setup) => unknown;
+
+const retag = (tags: Record<string, string>): Change => ({ cloud, id }) =>
+  cloud.edit(id, { tags: { ...cloud.get(id)!.tags, ...tags } });
+
+/** Creates a paused resource, which keeps the status that it is given. */
+function claim({ world }: Setup, key: string, spec: Spec, status: ExternalDatabaseStatus = {}): void {
+  const [namespace, name] = key.split("/") as [string, string];
+  world.cluster.create(namespace, name, { ...spec, paused: true }, { finalizers: [FINALIZER] });
+  world.cluster.setStatus(namespace, name, status);
+}
+
+const NAMED_SHOP = { databaseName: "shop" };
+
+/** What happens to a locked database named "shop" just before its purge, and whether it is then kept. */
+const LAST_MOMENT: Record<string, [Change, "kept" | "purged"]> = {
+  "it turns out to be a copy": [retag({ [TAG.original]: "another" }), "kept"],
+  "it is tagged as retained": [retag({ [TAG.uid]: "owner", [TAG.retained]: "owner" }), "kept"],
+  "it is tagged with another cluster": [retag({ [TAG.cluster]: "elsewhere" }), "kept"],
+  "it is tagged with another class": [retag({ [TAG.className]: "silver" }), "kept"],
+  "it is tagged with an unwatched namespace": [retag({ [TAG.namespace]: "unwatched" }), "kept"],
+  "it is unlocked": [(s) => s.cloud.edit(s.id, { state: "Available", purgeAt: undefined }), "kept"],
+  "it gets a later purge time": [(s) => s.cloud.edit(s.id, { purgeAt: s.world.clock.now() + HOUR }), "kept"],
+  "the server's clock falls behind": [({ accounts, cloud, id }) => {
+    const purgeAt = new Date(cloud.get(id)!.purgeAt!).toISOString();
+    accounts.fields.set(id, { lock: { purgeAt, remainingSeconds: 600 } });
+  }, "kept"],
+  "the resources cannot be listed": [({ world }) => {
+    world.cluster.fault = ({ verb }) => {
+      if (verb === "list") throw new KubeError("timeout", "no response");
+    };
+  }, "kept"],
+  "a resource waits for its databaseName": [(s) => claim(s, "default/new", NAMED_SHOP), "kept"],
+  "a resource asks to adopt it": [(s) => claim(s, "default/new", { providerId: s.id }), "kept"],
+  "another namespace records it": [(s) => claim(s, "other/new", {}, { providerId: s.id }), "kept"],
+  "another namespace is switching to it": [
+    (s) => claim(s, "other/new", {}, { providerId: "old", internal: { repointingTo: s.id } }),
+    "kept",
+  ],
+  "another namespace asks for its names": [(s) => claim(s, "other/orders", NAMED_SHOP), "purged"],
+  "a resource waits for another databaseName": [
+    (s) => claim(s, "default/new", { databaseName: "b" }),
+    "purged",
+  ],
+  "its namesake has a database": [
+    (s) => claim(s, "default/orders", NAMED_SHOP, { providerId: "b" }),
+    "purged",
+  ],
+};
+for (const [name, [change, outcome]] of Object.entries(LAST_MOMENT)) {
+  test(`a database that is due is ${outcome} if ${name}`, { recoveryWindow: "2m" }, async (s) => {
+    s.accounts.fields.set(s.id, NAMED_SHOP);
+    await s.process.stop();
+    s.accounts.start({ namespaces: ["default", "other"] });
+    await s.world.delete("orders");
+    await s.world.run(2 * MINUTE - 5_000);
+    change(s);
+    await s.world.run(2 * POLL_INTERVAL);
+    // The provider may refuse too, but the operator must not rely on that.
+    assertEquals(s.cloud.ledger.calls({ verb: "purge" }).length, outcome === "kept" ? 0 : 1);
+  });
+}
+
+for (const [namespace, delayMs] of [["other", 0], ["default", 9_000]] as const) {
+  test(
+    `the list for one purge is not reused ${delayMs} ms later in namespace ${namespace}`,
+    {},
+    async (s) => {
+      const { world, cloud } = s;
+      world.cluster.create(namespace, "second");
+      await world.run(MINUTE);
+      const { id } = cloud.databases().find((d) => d.id !== s.id)!;
+      await world.delete("orders");
+      world.cluster.delete(namespace, "second");
+      await world.run(MINUTE);
+      world.waive("purge-early", "The scenario makes both purges due at the same time");
+      const purgeAt = world.clock.now() + POLL_INTERVAL + MINUTE;
+      cloud.edit(s.id, { purgeAt });
+      cloud.edit(id, { purgeAt: purgeAt + 500 });
+      cloud.faults.add({ verbs: ["purge"], times: 1, fault: { delayMs: 1_000 + delayMs } });
+      await world.waitFor(() => cloud.ledger.calls({ verb: "purge" }).length > 0, 2 * POLL_INTERVAL, 500);
+      world.cluster.silenceWatches();
+      claim(s, `${namespace}/second`, {});
+      await world.run(MINUTE);
+      assertEquals([s.state(), cloud.get(id)?.state], ["gone", "Locked"]);
+    },
+  );
+}
 
 test("nothing is purged while the circuit breaker is open", ONE_HOUR, async (s) => {
   await s.world.delete("orders");

@@ -1,0 +1,23 @@
+/**
+ * Lets a simulated provider report fields that only real providers have, such as `identifier`.
+ *
+ * @module
+ */
+import type { Database, DatabaseProvider } from "../../src/providers/provider.ts";
+
+/** Returns a provider whose responses include the current `fields` of each database, which are keyed by ID. */
+export function withFields(
+  inner: DatabaseProvider,
+  fields: ReadonlyMap<string, Partial<Database>>,
+): DatabaseProvider {
+  const show = (database: Database) => ({ ...database, ...fields.get(database.id) });
+  return {
+    ...inner,
+    get: async (...args) => show(await inner.get(...args)),
+    modify: async (...args) => show(await inner.modify(...args)),
+    list: async (...args) => {
+      const page = await inner.list(...args);
+      return { ...page, items: page.items.map(show) };
+    },
+  };
+}
