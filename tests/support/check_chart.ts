@@ -11,7 +11,12 @@ import { stateName, transitionName } from "./chart_coverage.ts";
 import { SUITES } from "./suites.ts";
 
 /** The transitions that no test takes, and why each stays. */
-const EXCEPTIONS: Readonly<Record<string, string>> = {};
+const EXCEPTIONS: Readonly<Record<string, string>> = {
+  "Drifted: secret.outdated [isRepointing]":
+    "The runner sends this event only if the state would act on it, so this branch keeps it from being sent.",
+  "connectionSecret.checking: always -> connectionSecret.done":
+    "The machine starts only when a step is due. Every choice has a default branch, so that it cannot hang.",
+};
 
 /** Returns a state and its descendants. As in the diagrams, an operation's phases count as one state. */
 function statesOf(state: AnyStateNode): AnyStateNode[] {

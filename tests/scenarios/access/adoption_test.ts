@@ -367,3 +367,28 @@ for (const managementPolicy of ["Full", "ObserveOnly"] as const) {
       assertEquals(world.effects(), []);
     }));
 }
+
+Deno.test("pausing during an adoption does not lose the database's ID", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert();
+    world.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { delayMs: 5_000 } });
+    world.cluster.create("default", "orders", { providerId: id });
+    await world.waitFor(() => world.cloud.pendingEffects() === 1);
+    world.cluster.edit("default", "orders", { paused: true });
+    await world.waitFor(() => world.get("orders")?.status?.providerId === id);
+  }));
+
+Deno.test("deleting an observer whose adoption never took effect leaves the database alone", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert();
+    await provision(world, "orders", { providerId: id, managementPolicy: "ObserveOnly" });
+    world.cloud.faults.add({ verbs: ["modify"], fault: { response: "lost", effect: "none" } });
+    world.cluster.edit("default", "orders", { managementPolicy: "Full", deletionPolicy: "Delete" });
+    await world.waitFor(() => world.cloud.ledger.calls({ verb: "modify" }).length > 0);
+    const sentAt = world.clock.monotonic();
+    await world.delete("orders");
+    assert(world.clock.monotonic() - sentAt >= world.cloud.settings.effectBoundMs);
+    assertEquals(world.effects(), []);
+  }));

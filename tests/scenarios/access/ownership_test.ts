@@ -558,3 +558,13 @@ Deno.test("an ObserveOnly resource stops reporting a database that another names
       JSON.stringify(world.get("look")?.status),
     );
   }));
+
+Deno.test("policy Retain releases a database that has another owner's tags without changing it", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    world.cloud.edit(await createOrders(world), { tags: { [TAG.uid]: "another" } });
+    await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL, 5_000);
+    const before = world.effects();
+    await world.delete("orders");
+    assertEquals(world.effects(), before);
+  }));

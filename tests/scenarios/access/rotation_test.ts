@@ -318,3 +318,19 @@ Deno.test("a database keeps rotating after the provider starts to manage the pas
     assertNotEquals(world.secrets.read(MAIN)!.password, password);
     await world.reaches("orders", "Synced", "True/Available");
   }));
+
+Deno.test("the rotation interval starts even if one write of the Secret fails", async () => {
+  for (let failing = 1, writes = 1; failing <= writes; failing++) {
+    await inWorld({}, async (world) => {
+      writes = 0;
+      world.secrets.fault = ({ write, phase }) => {
+        if (write && phase === "before" && ++writes === failing) {
+          throw new KubeError("timeout", "no response");
+        }
+      };
+      world.start();
+      await provision(world, "orders", { connectionSecretRef: {}, rotation: { interval: "1h" } });
+      await world.waitFor(() => world.get("orders")?.status?.binding?.nextRotationTime !== undefined);
+    });
+  }
+});

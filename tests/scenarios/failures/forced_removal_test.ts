@@ -493,3 +493,15 @@ Deno.test("removing the finalizer by force leaves the database and reports it as
     assertEquals(world.cloud.get(id)?.state, "Available");
     assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
   }));
+
+Deno.test("an abandoned resource that vanishes during its create keeps its database", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 5_000 } });
+    const { uid } = world.cluster.create("default", "orders").metadata;
+    await world.waitFor(() => world.cloud.pendingEffects() === 1);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: uid });
+    world.cluster.vanish("default", "orders");
+    await world.run(POLL_INTERVAL);
+    assertEquals(world.cloud.databases().length, 1);
+  }));

@@ -77,14 +77,15 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
   );
 }
 
-test("repointing during a switchover retains the new database", async (accounts, blue, world) => {
+test("repointing after an unnoticed switchover retains the new database", async (accounts, blue, world) => {
   const cloud = accounts.cloud("gold");
   const { id } = cloud.insert();
   accounts.classes.apply("gold", { ...GOLD, adoption: [{ namespace: "default", providerIds: [id] }] });
+  world.processes[0]!.crash("killed");
   accounts.fields.set(blue, RETIRED);
-  await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL, 5_000);
   const green = switchOver(accounts, blue);
   const { uid } = world.cluster.edit("default", "orders", { providerId: id }).metadata;
+  accounts.start();
   await world.waitFor(() => world.get("orders")?.status?.providerId === id);
   assertEquals(cloud.get(green)?.tags[TAG.retained], uid);
 });

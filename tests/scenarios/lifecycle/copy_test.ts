@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
-import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { OperatorDeps } from "../../../src/controller/deps.ts";
 import type { Database } from "../../../src/providers/provider.ts";
@@ -358,6 +358,35 @@ Deno.test("switching to ObserveOnly midway ends the attempt and reports an unfin
     await world.run(5 * MINUTE);
     assertEquals([world.condition("copy", "Ready"), copies.leftovers()], ["False/CopyFailed", []]);
     assert(copies.isIncomplete(databaseOf(world, "copy").id));
+  }));
+
+Deno.test("a copy whose finalizer is removed midway continues with the same Job", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy, untilRunning } = await setUp(world);
+    copy();
+    await untilRunning();
+    world.cluster.meta("default", "copy", { finalizers: [] });
+    await world.available("copy");
+    assertEquals([copies.started, world.get("copy")?.metadata.finalizers], [1, [FINALIZER]]);
+  }));
+
+Deno.test("a restored status does not repeat a complete copy", () =>
+  inWorld({}, async (world) => {
+    const { copies, copy, untilRunning } = await setUp(world);
+    copy();
+    await untilRunning();
+    const running = world.get("copy")!.status!.copy!;
+    await world.available("copy");
+    world.cluster.setStatus("default", "copy", { ...world.get("copy")!.status, copy: running });
+    await world.run(5 * MINUTE);
+    assertEquals([copies.started, world.condition("copy", "Ready")], [1, "True/Available"]);
+  }));
+
+Deno.test("a database that its server's backup turns back into an unfinished copy is not Ready", () =>
+  inWorld({}, async (world) => {
+    const { fields } = await setUp(world);
+    fields.set(databaseOf(world, "source").id, { state: "Provisioning", copy: { attempt: 1, bytes: 0 } });
+    await world.reaches("source", "Ready", "False/CopyFailed", 10 * MINUTE, 5_000);
   }));
 
 Deno.test("a provider that cannot copy refuses the field", () =>

@@ -66,6 +66,11 @@ function test(
     }));
 }
 
+type Change = (setup: Setup) => unknown;
+
+const retag = (tags: Record<string, string>): Change => ({ cloud, id }) =>
+  cloud.edit(id, { tags: { ...cloud.get(id)!.tags, ...tags } });
+
 const ONE_HOUR = { recoveryWindow: "1h" };
 
 test("a deletion that locks the database waits for no timer", { connectionSecretRef: {} }, async (s) => {
@@ -208,6 +213,19 @@ test("a cluster restore that undoes a deletion recovers the database", ONE_HOUR,
   assertEquals([s.state(), s.world.condition("orders", "Ready")], ["Available", "True/Available"]);
 });
 
+test("a recorded database that another cluster has locked is reported, not recovered", {}, async (s) => {
+  s.cloud.edit(s.id, { state: "Locked", purgeAt: s.world.clock.now() + HOUR });
+  retag({ [TAG.cluster]: "elsewhere" })(s);
+  await s.world.run(2 * HOUR);
+  assertEquals([s.state(), s.world.condition("orders", "Synced")], ["Locked", "False/Conflict"]);
+});
+
+test("the leftovers of a dropped database are removed before it is recreated", {}, async (s) => {
+  s.cloud.remove(s.id);
+  await s.world.run(HOUR);
+  assertEquals(s.cloud.ledger.mutatingCalls().map(({ verb }) => verb), ["create", "purge", "create"]);
+});
+
 for (const [downtimeMinutes, expected] of [[100, "gone"], [200, "Locked"]] as const) {
   test(
     `after ${downtimeMinutes} minutes without an operator, a database that was locked for 60 is ${expected}`,
@@ -226,11 +244,6 @@ for (const [downtimeMinutes, expected] of [[100, "gone"], [200, "Locked"]] as co
     },
   );
 }
-
-type Change = (setup: Setup) => unknown;
-
-const retag = (tags: Record<string, string>): Change => ({ cloud, id }) =>
-  cloud.edit(id, { tags: { ...cloud.get(id)!.tags, ...tags } });
 
 /** Creates a paused resource, which keeps the status that it is given. */
 function claim({ world }: Setup, key: string, spec: Spec, status: ExternalDatabaseStatus = {}): void {
