@@ -13,7 +13,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Jobs } from "../../kube/jobs_port.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { oneLine } from "../../statechart/conditions/condition.ts";
-import { hasCopySucceeded, isCopyUnwanted } from "../../statechart/guards/copy.ts";
+import { hasCopySucceeded } from "../../statechart/guards/copy.ts";
 import { isAbandoned } from "../../statechart/guards/deletion.ts";
 import { attemptTime, COPY_DEADLINE_MS, COPY_PENDING_MS } from "../../statechart/model/copy.ts";
 import { ownership } from "../../statechart/model/ownership.ts";
@@ -94,7 +94,10 @@ async function startJob(
     (copier, options) => copier.openSource(source.database.id, loginOf(source.record.uid), options),
     "create",
     signal,
-    () => precondition(!isCopyUnwanted(requireUnchanged(run)) && source.isAuthorized()),
+    () => {
+      requireUnchanged(run);
+      precondition(source.isAuthorized());
+    },
   );
   const { notices, ...program } = await guardedMutation(
     run,

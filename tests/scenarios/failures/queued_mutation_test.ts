@@ -5,7 +5,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
@@ -22,9 +22,25 @@ const annotate = (key: string): Step => (w) =>
 const withExisting = (step: (spec: Spec) => Step): Step => (w) =>
   step({ providerId: w.cloud.insert().id })(w);
 const deletion: Step = (w) => w.cluster.delete("default", "orders");
-const crdDeletion: Step = (w) => w.cluster.crd = "terminating";
 const lostTags: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { tags: { [TAG.uid]: "another" } });
 const recovery: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { state: "Available" });
+const conflict: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { conflict: "A role owns it." });
+const finalizers = (...finalizers: string[]): Step => (w) =>
+  w.cluster.meta("default", "orders", { finalizers });
+
+/** Deletes a resource that outlasts the operator's finalizer. */
+const DELETION = [ready(), finalizers(FINALIZER, "example.com/other"), deletion];
+
+/** The changes that cancel both a delete and a lock. */
+const KEEPING: Record<string, Step> = {
+  lostTags,
+  conflict,
+  abandon: annotate(ANNOTATION.abandon),
+  retain: edit({ deletionPolicy: "Retain" }),
+  protection: edit({ deletionProtection: true }),
+  crdDeletion: (w) => w.cluster.crd = "terminating",
+  finalizerRemoved: finalizers("example.com/other"),
+};
 
 const COMMON = {
   pause: edit({ paused: true }),
@@ -54,21 +70,8 @@ const MUTATIONS: Record<string, ["create" | "modify" | "delete" | "lock", Step[]
     lostTags,
     policy: edit({ deletionPolicy: "Delete" }),
   }],
-  "delete": ["delete", [ready(), deletion], {
-    lostTags,
-    abandon: annotate(ANNOTATION.abandon),
-    retain: edit({ deletionPolicy: "Retain" }),
-    unsupportedSnapshot: edit({ deletionPolicy: "Snapshot" }),
-    protection: edit({ deletionProtection: true }),
-    crdDeletion,
-  }],
-  "lock": ["lock", [ready(), deletion], {
-    lostTags,
-    abandon: annotate(ANNOTATION.abandon),
-    retain: edit({ deletionPolicy: "Retain" }),
-    protection: edit({ deletionProtection: true }),
-    crdDeletion,
-  }],
+  "delete": ["delete", DELETION, { ...KEEPING, unsupportedSnapshot: edit({ deletionPolicy: "Snapshot" }) }],
+  "lock": ["lock", DELETION, KEEPING],
   "unlock": ["modify", [ready(), (w) => w.delete("orders"), create()], {
     deletion,
     misfit: edit({ version: "15" }),
@@ -105,7 +108,7 @@ for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
         // Slow down the retry's read of the database, so that throttling starts after that read and before
         // the mutation. Skip this if `change` edits the database instead of the resource: the operator does
         // not read the database again after that point, so it could not notice the change.
-        if (change !== lostTags && change !== recovery) {
+        if (change !== lostTags && change !== recovery && change !== conflict) {
           faults.add({ verbs: ["get", "list"], times: 1, fault: { delayMs: 5_000 } });
           await world.waitFor(() => faults.list().every((rule) => rule.times === 0), MINUTE, 1_000);
         }

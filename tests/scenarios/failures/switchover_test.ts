@@ -77,6 +77,17 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
   );
 }
 
+test("a grant does not let another resource take the new database", async (accounts, blue, world) => {
+  accounts.fields.set(blue, RETIRED);
+  const providerId = switchOver(accounts, blue);
+  accounts.classes.apply("gold", {
+    ...GOLD,
+    adoption: [{ namespace: "default", providerIds: [providerId] }],
+  });
+  world.cluster.create("default", "thief", { className: "gold", providerId });
+  await world.reaches("thief", "Synced", "False/Conflict");
+});
+
 test("repointing after an unnoticed switchover retains the new database", async (accounts, blue, world) => {
   const cloud = accounts.cloud("gold");
   const { id } = cloud.insert();

@@ -8,7 +8,8 @@ import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { OperatorDeps } from "../../../src/controller/deps.ts";
-import type { Database } from "../../../src/providers/provider.ts";
+import type { ClassRequest } from "../../../src/providers/definition.ts";
+import type { CallOptions, Database, DatabaseProvider } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { CrashPoint } from "../../simulation/harness/plans/plan.ts";
@@ -27,9 +28,18 @@ async function setUp(world: World) {
   const classes = new FakeClasses(world.clock);
   classes.apply("gold", GOLD, { isDefault: true });
   const fields = new Map<string, Partial<Database>>();
+  /** A class's parameters can override the provider's `name` and `account`. */
+  const createProvider = (
+    { parameters: { name = "simulated", account } }: ClassRequest,
+  ): DatabaseProvider => {
+    const inner = withFields(
+      copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock })),
+      fields,
+    );
+    const info = async (call: CallOptions) => ({ ...await inner.info(call), account: String(account) });
+    return { ...inner, name: String(name), ...(account !== undefined && { info }) };
+  };
   const start = (crashPoint?: CrashPoint, jobs: Pick<OperatorDeps, "jobs"> = { jobs: copies.jobs }) => {
-    const createProvider = () =>
-      withFields(copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock })), fields);
     return world.start(
       { ...jobs, classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } },
       crashPoint,
@@ -312,6 +322,61 @@ for (const [name, report] of Object.entries(UNUSABLE_SOURCES)) {
       assertEquals(world.cloud.databases().length, 1);
       fields.clear();
       await world.reaches("copy", "Ready", "True/Available", 10 * MINUTE, 1_000);
+    }));
+}
+
+const COPY_GRANTS = [{
+  namespace: "default",
+  targetNamespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "preview" } },
+}];
+
+/** What happens to the source's resource that ends a grant's effect. */
+const DISOWNED: Record<string, (world: World) => unknown> = {
+  "is being deleted": ({ cluster }) => {
+    cluster.edit("default", "source", { deletionProtection: true });
+    cluster.delete("default", "source");
+  },
+  "only observes": ({ cluster }) => cluster.edit("default", "source", { managementPolicy: "ObserveOnly" }),
+};
+for (const [name, change] of Object.entries(DISOWNED)) {
+  Deno.test(`a granted source that ${name} is not copied`, () =>
+    inWorld({}, async (world) => {
+      const { classes, copy, ready } = await setUp(world);
+      classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
+      change(world);
+      copy("copy", {}, "preview");
+      await world.run(MINUTE);
+      assertEquals([ready("preview", "copy")?.reason, world.cloud.databases().length], ["NotAllowed", 1]);
+    }));
+}
+
+for (const [skip, step] of ["create", "Job"].entries()) {
+  Deno.test(`a grant that is withdrawn while the source is read prevents the ${step}`, () =>
+    inWorld({}, async (world) => {
+      const { copies, classes, copy } = await setUp(world);
+      classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
+      await world.run(MINUTE);
+      const { id } = databaseOf(world, "source");
+      world.cloud.faults.add({ verbs: ["get"], id, skip, times: 1, fault: { delayMs: 5_000 } });
+      copy("copy", {}, "preview");
+      await world.waitFor(() => world.cloud.faults.list().every(({ times }) => times === 0));
+      classes.apply("gold", GOLD);
+      await world.run(MINUTE);
+      assertEquals([world.cloud.databases().length, copies.started], [1 + skip, 0]);
+    }));
+}
+
+for (const parameters of [{ name: "another" }, { account: "another" }]) {
+  Deno.test(`a class with another provider ${Object.keys(parameters)} cannot copy the source`, () =>
+    inWorld({}, async (world) => {
+      const { classes, copy } = await setUp(world);
+      classes.apply("silver", { ...GOLD, parameters });
+      copy("copy", { className: "silver" });
+      await world.run(MINUTE);
+      assertEquals([world.condition("copy", "Ready"), world.cloud.databases().length], [
+        "False/NotAllowed",
+        1,
+      ]);
     }));
 }
 

@@ -477,3 +477,15 @@ Deno.test("deleting a namespace deletes both new and established databases", () 
     await world.waitFor(() => world.cluster.all().length === 0);
     assertEquals(world.cloud.databases(), []);
   }));
+
+Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    const { id } = world.cloud.edit(world.get("orders")!.status!.providerId!, { protected: true });
+    world.cluster.delete("default", "orders");
+    await world.run(120_000);
+    assertEquals(world.cloud.get(id)?.protected, true);
+    world.cluster.edit("default", "orders", { deletionProtection: false });
+    await world.gone("orders");
+  }));

@@ -284,6 +284,11 @@ const LAST_MOMENT: Record<string, [Change, "kept" | "purged"]> = {
     (s) => claim(s, "default/new", { databaseName: "b" }),
     "purged",
   ],
+  "it is recorded by a resource that the operator has released": [(s) => {
+    claim(s, "default/new", {}, { providerId: s.id });
+    s.world.cluster.meta("default", "new", { finalizers: ["example.com/other"] });
+    s.world.cluster.delete("default", "new");
+  }, "purged"],
   "its namesake has a database": [
     (s) => claim(s, "default/orders", NAMED_SHOP, { providerId: "b" }),
     "purged",
@@ -328,6 +333,45 @@ for (const [namespace, delayMs] of [["other", 0], ["default", 9_000]] as const) 
     },
   );
 }
+
+test("nothing is purged until the resources of all namespaces have been listed", ONE_HOUR, async (s) => {
+  await s.world.delete("orders");
+  s.process.crash();
+  claim(s, "other/new", {}, { providerId: s.id });
+  const { list } = s.world.cluster;
+  s.world.cluster.list = (request) =>
+    request.namespace ? list(request) : Promise.reject(new KubeError("timeout", "no response"));
+  s.accounts.start();
+  await s.world.run(HOUR + POLL_INTERVAL);
+  assertEquals(s.state(), "Locked");
+});
+
+test("nothing is purged until a poll has shown whether other databases are missing", ONE_HOUR, async (s) => {
+  await s.process.stop();
+  s.cloud.faults.add({ verbs: ["list"], fault: { response: "lost" } });
+  s.accounts.start();
+  await s.world.delete("orders");
+  await s.world.run(HOUR + POLL_INTERVAL);
+  assertEquals(s.state(), "Locked");
+});
+
+test("a retained tag from an earlier policy does not keep a deleted database", ONE_HOUR, async (s) => {
+  retag({ [TAG.retained]: s.world.get("orders")!.metadata.uid })(s);
+  await s.world.delete("orders");
+  await s.world.run(HOUR + MINUTE);
+  assertEquals(s.state(), "gone");
+});
+
+test(
+  "policy Retain unlocks a database that already has the retained tag",
+  { deletionPolicy: "Retain" },
+  async (s) => {
+    retag({ [TAG.retained]: s.world.get("orders")!.metadata.uid })(s);
+    s.cloud.edit(s.id, { state: "Locked", purgeAt: s.world.clock.now() + HOUR });
+    await s.world.delete("orders");
+    assertEquals(s.state(), "Available");
+  },
+);
 
 test("nothing is purged while the circuit breaker is open", ONE_HOUR, async (s) => {
   await s.world.delete("orders");

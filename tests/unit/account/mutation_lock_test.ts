@@ -86,3 +86,16 @@ Deno.test("an aborted mutation has an unknown outcome only if it was sent", () =
   sent.release(new Error("aborted"));
   assertEquals(canAcquire("db-1", "values"), false);
 });
+
+Deno.test("a mutation is refused if the tags were written after its operation read the database", async () => {
+  const { clock, lock } = setUp();
+  const { signal: reader } = new AbortController();
+  lock.read("db-1", reader);
+  await clock.advance(1);
+  const adoption = lock.permit("db-1", "metadata", { tags: true });
+  adoption.acquire();
+  adoption.release();
+  assertThrows(() => lock.permit("db-1", "delete", { reader }).acquire(), ProviderError);
+  lock.read("db-1", reader);
+  lock.permit("db-1", "delete", { reader }).acquire();
+});

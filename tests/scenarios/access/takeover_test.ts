@@ -1,0 +1,126 @@
+/**
+ * An adoption, a recovery or a switch changes no database if its last checks fail.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import type { ClassSpec } from "../../../src/api/class_schema.ts";
+import { TAG } from "../../../src/api/constants.ts";
+import { KubeError } from "../../../src/kube/port.ts";
+import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
+import { MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+
+/** Provisions `orders` in the default class, which grants its database and a `spare` one to the namespace. */
+async function setUp(accounts: Accounts) {
+  const { world, classes, fields } = accounts;
+  const cloud = accounts.cloud("gold");
+  cloud.configure({ recovery: true, clientTokens: false });
+  classes.apply("gold", GOLD, { isDefault: true });
+  accounts.start();
+  await provision(world);
+  const [id, spare] = [cloud.databases()[0]!.id, cloud.insert().id];
+  const adoption = [{ namespace: "default", providerIds: [id, spare] }];
+  const editClass = (spec: Partial<ClassSpec>) => classes.apply("gold", { ...GOLD, adoption, ...spec });
+  editClass({});
+  await world.run(MINUTE);
+  const retag = (target: string, tags: Record<string, string>) =>
+    cloud.edit(target, { tags: { ...cloud.get(target)!.tags, ...tags } });
+  const adopt = (providerId: string) => world.cluster.create("default", "adopter", { providerId });
+  return { world, cloud, fields, id, spare, editClass, retag, adopt };
+}
+
+type Setup = Awaited<ReturnType<typeof setUp>>;
+type Step = (setup: Setup) => unknown;
+
+const TAKEOVERS = {
+  adoption: ({ adopt, spare }) => adopt(spare),
+  switch: ({ world, spare }) => world.cluster.edit("default", "orders", { providerId: spare }),
+  recovery: async ({ world }) => {
+    await world.delete("orders");
+    world.cluster.create("default", "orders");
+  },
+  repair: async ({ world, cloud, id }) => {
+    cloud.edit(id, { tags: {} });
+    await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL, 5_000);
+    world.cluster.edit("default", "orders", { providerId: id });
+  },
+} satisfies Record<string, Step>;
+
+const overLimit: Step = (s) => s.editClass({ allowed: { sizeGb: { max: 10 } } });
+const withdrawn: Step = (s) => s.editClass({ adoption: [] });
+const OTHER_OWNER = { [TAG.uid]: "another", [TAG.cluster]: "another" };
+
+/** What changes while the takeover reads the database. */
+const RACES: [keyof typeof TAKEOVERS, string, Step | undefined][] = [
+  ["adoption", "nothing", undefined],
+  ["adoption", "the class's limits", overLimit],
+  ["adoption", "the grant", withdrawn],
+  ["adoption", "its state", (s) => s.cloud.edit(s.spare, { state: "Failed" })],
+  [
+    "adoption",
+    "it into an unfinished copy",
+    (s) => s.fields.set(s.spare, { state: "Provisioning", copy: { attempt: 1, bytes: 0 } }),
+  ],
+  ["switch", "nothing", undefined],
+  ["switch", "the class's limits", overLimit],
+  ["switch", "its engine", (s) => s.cloud.edit(s.spare, { engine: "mysql" })],
+  ["recovery", "nothing", undefined],
+  ["recovery", "the class's limits", overLimit],
+  ["recovery", "its cluster", (s) => s.retag(s.id, OTHER_OWNER)],
+  ["repair", "nothing", undefined],
+  ["repair", "its owner", (s) => s.retag(s.id, OTHER_OWNER)],
+];
+
+for (const [takeover, what, change] of RACES) {
+  Deno.test(`a database's ${takeover} ${change ? "stops" : "proceeds"} if someone changes ${what} during its read`, () =>
+    withAccounts(async (accounts) => {
+      const setup = await setUp(accounts);
+      const { world, cloud } = setup;
+      // The retry of a refused write starts with the read.
+      cloud.faults.refuse("modify", { status: 400, code: "InvalidParameter", message: "refused" });
+      const writes = () => cloud.ledger.calls({ verb: "modify" }).length;
+      await TAKEOVERS[takeover](setup);
+      await world.waitFor(() => writes() === 1);
+      cloud.faults.add({ verbs: ["get"], times: 1, fault: { delayMs: 5_000 } });
+      await world.waitFor(() => cloud.faults.list().every(({ times }) => times === 0));
+      change?.(setup);
+      await world.run(MINUTE);
+      assertEquals(writes() > 1, change === undefined);
+    }));
+}
+
+/** Each step returns the ID of a database that still has an owner, or may have one. */
+const OWNED: Record<string, (setup: Setup) => string> = {
+  "its resource records it despite another cluster's tag": (s) =>
+    s.retag(s.id, { [TAG.cluster]: "another" }).id,
+  "its resource cannot be read": ({ world, retag, spare }) => {
+    world.cluster.fault = ({ key }) => {
+      if (key?.namespace === "hidden") throw new KubeError("forbidden", "not allowed");
+    };
+    return retag(spare, { [TAG.uid]: "another", [TAG.namespace]: "hidden", [TAG.crName]: "orders" }).id;
+  },
+  "it may be a copy of a live resource's lost database": ({ cloud, id }) => {
+    const copy = cloud.copy(id);
+    cloud.remove(id);
+    return copy.id;
+  },
+};
+
+for (const [why, prepare] of Object.entries(OWNED)) {
+  Deno.test(`a database is not adopted if ${why}`, () =>
+    withAccounts(async (accounts) => {
+      const setup = await setUp(accounts);
+      setup.adopt(prepare(setup));
+      await setup.world.reaches("adopter", "Synced", "False/Conflict");
+      assertEquals(setup.cloud.ledger.calls({ verb: "modify" }), []);
+    }));
+}
+
+Deno.test("an adoption whose tags another writer replaces is not recorded", () =>
+  withAccounts(async (accounts) => {
+    const { world, fields, spare, adopt } = await setUp(accounts);
+    fields.set(spare, { tags: {} });
+    adopt(spare);
+    await world.reaches("adopter", "Synced", "False/Conflict");
+    assertEquals(world.get("adopter")?.status?.providerId, undefined);
+  }));

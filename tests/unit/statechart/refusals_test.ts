@@ -1,0 +1,281 @@
+/**
+ * Each fact that keeps a guard from deleting, releasing or taking a database does so by itself. Scenarios cannot
+ * show this for every fact, because several usually hold at once.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import type { Database } from "../../../src/providers/provider.ts";
+import type { Context } from "../../../src/statechart/context.ts";
+import { hasCopySucceeded, isCopyUnwanted } from "../../../src/statechart/guards/copy.ts";
+import { foundOwned, mayAdopt, mayRecover } from "../../../src/statechart/guards/creation.ts";
+import * as deletion from "../../../src/statechart/guards/deletion.ts";
+import { mayRecreate, mayRetag } from "../../../src/statechart/guards/drift.ts";
+import { isGranted } from "../../../src/statechart/model/access.ts";
+import { isAbsenceConfirmed } from "../../../src/statechart/queries/absence.ts";
+import { databaseOf, successorOf } from "../../../src/statechart/queries/observation.ts";
+import type { LogEntry } from "../../../src/statechart/stores/operation_log.ts";
+import type { View } from "../../../src/statechart/view.ts";
+import {
+  availableStatus,
+  buildContext,
+  buildDatabase,
+  buildResource,
+  RESOURCE_UID,
+  type ResourceOverrides,
+} from "../../support/builders.ts";
+
+const { now: NOW, provider } = buildContext().view;
+
+/** What an actor knows. Databases are changes to `buildDatabase()`, and their tags are merged. */
+interface Facts extends ResourceOverrides {
+  readonly view?: Partial<View>;
+  readonly resource?: Partial<Context["resource"]>;
+  /** The last read by ID. */
+  readonly read?: Partial<Database> | "absent" | undefined;
+  readonly readAt?: number;
+  readonly invalidatedAt?: number;
+  /** The last search by tag. */
+  readonly found?: readonly Partial<Database>[];
+  /** The mutations so far, oldest first. By default, they are for `db-1` and ended long ago. */
+  readonly sent?: readonly (readonly [LogEntry["kind"], LogEntry["outcome"], Partial<LogEntry>?])[];
+}
+
+function database({ tags, ...fields }: Partial<Database>): Database {
+  return buildDatabase({
+    ...fields,
+    tags: { ...buildDatabase().tags, [TAG.className]: "simulated", ...tags },
+  });
+}
+
+function contextOf(base: Facts, change: Facts): Context {
+  const merged = <K extends keyof Facts>(key: K) => Object.assign({}, base[key], change[key]);
+  const { read, readAt: sentAt = NOW, invalidatedAt, found = [], sent = [] } = { ...base, ...change };
+  const object = buildResource({ meta: merged("meta"), spec: merged("spec"), status: merged("status") });
+  const ctx = buildContext(object, merged("view"));
+  if (read === "absent") ctx.cache.put({ kind: "absent", id: "db-1", sentAt }, NOW);
+  else if (read) ctx.cache.put({ kind: "present", database: database(read), sentAt }, NOW);
+  ctx.cache.putLookup({ found: found.map(database), sentAt: NOW }, NOW);
+  for (const [kind, outcome, more] of sent) {
+    ctx.log.append({ kind, outcome, id: "db-1", at: 0, incarnation: 1, ...more });
+  }
+  Object.assign(ctx.resource, merged("resource"));
+  if (invalidatedAt) ctx.cache.invalidate(invalidatedAt);
+  return ctx;
+}
+
+/** Checks that `allows` holds for `base`, and no longer after any one of the `changes`. */
+function refuses(
+  what: string,
+  allows: (ctx: Context) => unknown,
+  base: Facts,
+  changes: Record<string, Facts>,
+) {
+  Deno.test(`each single obstacle prevents ${what}`, () => {
+    const allowed = Object.entries({ none: {}, ...changes }).filter(([, each]) =>
+      allows(contextOf(base, each))
+    );
+    assertEquals(allowed.map(([name]) => name), ["none"]);
+  });
+}
+
+const RECORDED = { status: availableStatus(), read: {} } as const;
+const DELETED = { ...RECORDED, meta: { deletionTimestamp: "2026-01-01T00:00:00Z" } } as const;
+const INTENDED = {
+  ...DELETED,
+  status: availableStatus({ internal: { deletingProviderId: "db-1" } }),
+} as const;
+const RECOVERY = { provider: { ...provider!, recovery: true } };
+const SNAPSHOTS = { provider: { ...provider!, snapshots: true } };
+const FOREIGN = { tags: { [TAG.uid]: "another" } };
+const LOCKED = { ...FOREIGN, state: "Locked" } as const;
+const OBSERVER = { spec: { managementPolicy: "ObserveOnly" } } as const;
+const OVER_LIMIT = { view: { class: { name: "simulated", allowed: { sizeGb: { max: 10 } } } } };
+const REPOINTING = { status: { internal: { observeOnly: true, repointingTo: "db-2" } } } as const;
+const JUST_NOW = { at: NOW };
+
+const KEEPS: Record<string, Facts> = {
+  live: { meta: { deletionTimestamp: undefined } },
+  missing: { read: "absent" },
+  retained: { spec: { deletionPolicy: "Retain" } },
+  crdDeleted: { resource: { crdTerminating: true } },
+  abandoned: { meta: { annotations: { [ANNOTATION.abandon]: RESOURCE_UID } } },
+  protected: { spec: { deletionProtection: true } },
+};
+
+refuses("a delete", deletion.mayDelete, INTENDED, {
+  ...KEEPS,
+  recoveryWindow: { view: RECOVERY },
+  failedWithRecoveryWindow: {
+    view: RECOVERY,
+    read: { state: "Failed" },
+    resource: { inheritedIntent: undefined },
+  },
+  intentUnrecorded: { status: { internal: {} } },
+  snapshotUnrecorded: { spec: { deletionPolicy: "Snapshot" }, view: SNAPSHOTS },
+});
+
+refuses("a lock", deletion.mayLock, { ...DELETED, view: RECOVERY }, {
+  ...KEEPS,
+  partlyDropped: { read: { state: "Failed" }, sent: [["delete", "unknown"]] },
+});
+
+refuses("any cleanup", (ctx) => !deletion.isCleanupSuspended(ctx), DELETED, {
+  unknownManagement: { spec: { managementPolicy: "Newer" as never } },
+  unsettledSwitch: { ...REPOINTING, sent: [["tag", "unknown", JUST_NOW]] },
+});
+
+refuses("a release after a lock", deletion.isLocked, {
+  ...DELETED,
+  read: { state: "Locked" },
+  sent: [["lock", "accepted"], ["tag", "refused"]],
+}, {
+  unlocked: { read: {} },
+  unconfirmed: { sent: [["lock", "unknown"]] },
+  unlockSent: { sent: [["lock", "accepted"], ["tag", "unknown"]] },
+});
+
+refuses("a release after retention", deletion.isDatabaseRetained, {
+  ...DELETED,
+  spec: { deletionPolicy: "Retain" },
+  sent: [["retain", "accepted"]],
+}, { policyChanged: { spec: { deletionPolicy: "Delete" } } });
+
+refuses("a release without a database", deletion.nothingToCleanUp, {
+  meta: DELETED.meta,
+  resource: { seenSinceNew: true },
+}, {
+  idPublished: { resource: { idPublished: true } },
+  created: { sent: [["create", "accepted"]] },
+  read: { read: {} },
+});
+
+refuses("a release after a failed adoption", deletion.nothingToCleanUp, {
+  ...DELETED,
+  status: availableStatus({ internal: { observeOnly: true } }),
+  read: FOREIGN,
+}, {
+  adopted: { read: {} },
+  missing: { read: "absent" },
+  mayStillApply: { sent: [["adopt", "unknown", JUST_NOW]] },
+  invalidated: { invalidatedAt: NOW + 1 },
+  otherAccount: { status: { account: "another" } },
+  repointing: REPOINTING,
+});
+
+const MISSING = { ...RECORDED, read: "absent" } as const;
+
+refuses("a confirmed absence", isAbsenceConfirmed, MISSING, {
+  present: { read: {} },
+  invalidated: { invalidatedAt: NOW + 1 },
+  readBeforeAccountChange: { view: { accountSince: NOW + 1 }, sent: [["delete", "accepted"]] },
+  readBeforeBreakerClosed: { view: { breakerClosedAt: NOW + 1 } },
+  searchedBeforeRead: { readAt: NOW + 1, view: { polledAt: NOW + 1, accountCheckedAt: NOW + 1 } },
+  listed: { found: [{}] },
+  deletedOtherListed: {
+    found: [{ id: "db-0" }],
+    sent: [["delete", "unknown", { id: "db-0", at: NOW - 11_000 }]],
+  },
+  notPolled: { view: { polledAt: NOW - 1 } },
+});
+
+refuses("a replacement", mayRecreate, MISSING, {
+  reported: { spec: { onMissing: "Report" } },
+  oldSearch: { view: { now: NOW + 61_000 } },
+});
+
+for (const [whose, base] of Object.entries({ live: MISSING, deleted: { ...DELETED, ...MISSING } })) {
+  refuses(`the purge of a ${whose} resource's logins`, deletion.hasLeftovers, {
+    ...base,
+    view: RECOVERY,
+    sent: [["update", "accepted"], ["purge", "unknown"], ["purge", "accepted", { id: "db-0" }]],
+  }, { unconfirmed: { found: [{}] } });
+}
+
+const PREDECESSOR = { id: "db-1", kept: database(LOCKED) };
+const NOT_RECOVERABLE: Record<string, Facts> = {
+  observer: OBSERVER,
+  overLimit: OVER_LIMIT,
+  otherVersion: { spec: { version: "15" } },
+};
+
+refuses("the recovery of a predecessor", mayRecover, { view: { predecessors: [PREDECESSOR] } }, {
+  ...NOT_RECOVERABLE,
+  namesAnother: { spec: { providerId: "db-2" } },
+  restores: { spec: { restoreFrom: { snapshot: "nightly" } } },
+  replacesItsOwn: { status: { incarnation: 2 } },
+  mayHaveCreated: { sent: [["create", "unknown", JUST_NOW]] },
+  hasCreated: { found: [{ id: "db-2" }] },
+});
+
+refuses("the recovery of a recorded database", mayRecover, { ...RECORDED, read: LOCKED }, {
+  ...NOT_RECOVERABLE,
+  ...Object.fromEntries(
+    [TAG.namespace, TAG.crName, TAG.cluster, TAG.className, TAG.original].map((
+      key,
+    ) => [key, { read: { ...LOCKED, tags: { [key]: "another" } } }]),
+  ),
+});
+
+refuses("an adoption", mayAdopt, { spec: { providerId: "server/db-1" } }, {
+  overLimit: OVER_LIMIT,
+  hasCreated: { found: [{ id: "db-2" }] },
+  closedServer: { view: { servers: [{ identity: "server", address: "db:5432", closed: "It is closed" }] } },
+});
+
+refuses("retagging", mayRetag, {
+  ...RECORDED,
+  spec: { providerId: "db-1" },
+  status: availableStatus({ internal: { resourceUid: "before-a-restore" } }),
+  read: FOREIGN,
+}, {
+  laterOwner: { status: { internal: {} } },
+  otherCluster: { read: { tags: { [TAG.cluster]: "another" } } },
+  overLimit: OVER_LIMIT,
+});
+
+refuses("recording a database for deletion", foundOwned, {
+  meta: DELETED.meta,
+  status: { account: "acct" },
+  found: [{}],
+}, { accountUnverified: { view: { accountCheckedAt: NOW - 1 } } });
+
+const GREEN = { id: "db-2", identifier: "orders" };
+
+refuses("following a switchover", successorOf, {
+  status: availableStatus({ identifier: "shop", internal: { previousIdentifier: "orders" } }),
+  read: { identifier: "shop" },
+  found: [GREEN],
+}, {
+  otherName: { found: [{ ...GREEN, identifier: "replica" }] },
+  deleting: { found: [{ ...GREEN, state: "Deleting" }] },
+  retained: { found: [{ ...GREEN, tags: { [TAG.retained]: RESOURCE_UID } }] },
+});
+
+const GRANT = { namespace: "default", fromCluster: "cluster-1" };
+const granting = (grant: object) => ({
+  view: { class: { name: "gold", adoption: [{ ...GRANT, ...grant }] } },
+});
+
+refuses("a grant for a cluster", (ctx) => isGranted("default", databaseOf(ctx), ctx.view), {
+  ...RECORDED,
+  ...granting({}),
+}, {
+  otherCluster: granting({ fromCluster: "another" }),
+  otherClusterWithId: granting({ fromCluster: "another", providerIds: ["db-1"] }),
+  noCluster: granting({ fromCluster: undefined }),
+  otherNamespace: { read: { tags: { [TAG.namespace]: "another" } } },
+});
+
+const source = { name: "default/source", uid: "source", providerId: "db-0", className: "simulated" };
+const COPYING = {
+  spec: { restoreFrom: { database: { name: "source" } } },
+  status: { providerId: "db-1", copy: { source, phase: "Succeeded" } },
+} as const;
+
+refuses("starting a copy", (ctx) => !isCopyUnwanted(ctx), COPYING, { observer: OBSERVER });
+refuses("completing a copy", hasCopySucceeded, COPYING, {
+  observer: OBSERVER,
+  noDatabase: { status: { providerId: undefined } },
+});
