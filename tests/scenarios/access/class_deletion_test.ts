@@ -77,6 +77,40 @@ test("a terminating class serves its resources across a restart, and accepts no 
   assertEquals(accounts.names("gold"), []);
 });
 
+test("a class keeps its finalizer while the resources cannot be listed", async (accounts) => {
+  const { world } = accounts;
+  (await ordersInGold(accounts)).crash();
+  world.cluster.fault = ({ verb }) => {
+    if (verb === "list") throw new KubeError("timeout", "no response");
+  };
+  accounts.start();
+  await world.run(2 * MINUTE);
+  assertEquals(finalizers(accounts), [CLASS_FINALIZER]);
+});
+
+test("a terminating class is kept for a live resource that lost its finalizer", async (accounts) => {
+  const { world, classes } = accounts;
+  await ordersInGold(accounts);
+  world.cluster.fault = ({ verb }) => {
+    if (verb === "patch") throw new KubeError("timeout", "no response");
+  };
+  world.cluster.meta("default", "orders", { finalizers: [] });
+  classes.delete("gold");
+  await world.run(2 * MINUTE);
+  assertEquals(finalizers(accounts), [CLASS_FINALIZER]);
+});
+
+test("a terminating class keeps another controller's finalizer", async (accounts) => {
+  const { world, classes } = accounts;
+  await ordersInGold(accounts);
+  const other = { op: "add", path: "/metadata/finalizers/-", value: "example.com/other" } as const;
+  await Promise.all([classes.patch("gold", [other]), world.run(1_000)]);
+  classes.delete("gold");
+  await world.delete("orders");
+  await world.run(MINUTE);
+  assertEquals(finalizers(accounts), ["example.com/other"]);
+});
+
 for (const listFails of [false, true]) {
   test(`a terminating class is kept for a resource that the watch has not delivered (list fails: ${listFails})`, async (accounts) => {
     const { world, classes } = accounts;

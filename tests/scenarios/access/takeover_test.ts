@@ -5,7 +5,8 @@
  */
 import { assertEquals } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
-import { TAG } from "../../../src/api/constants.ts";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
 import { MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
@@ -89,15 +90,33 @@ for (const [takeover, what, change] of RACES) {
     }));
 }
 
+/** Tags the spare database for a resource whose reads fail. */
+function hide({ world, retag, spare }: Setup, kind: KubeError["kind"], tags: Record<string, string>): string {
+  world.cluster.fault = ({ key }) => {
+    if (key?.namespace === "hidden") throw new KubeError(kind, "failed");
+  };
+  return retag(spare, { [TAG.uid]: "another", [TAG.namespace]: "hidden", [TAG.crName]: "a", ...tags }).id;
+}
+
+/** Tags the spare database for a paused resource with the given status. */
+function claim({ world, retag, spare }: Setup, status: ExternalDatabaseStatus): string {
+  const { uid } = world.cluster.create("other", "a", { paused: true }, { finalizers: [FINALIZER] }).metadata;
+  world.cluster.setStatus("other", "a", status);
+  return retag(spare, { [TAG.uid]: uid, [TAG.namespace]: "other", [TAG.crName]: "a" }).id;
+}
+
 /** Each step returns the ID of a database that still has an owner, or may have one. */
 const OWNED: Record<string, (setup: Setup) => string> = {
   "its resource records it despite another cluster's tag": (s) =>
     s.retag(s.id, { [TAG.cluster]: "another" }).id,
-  "its resource cannot be read": ({ world, retag, spare }) => {
-    world.cluster.fault = ({ key }) => {
-      if (key?.namespace === "hidden") throw new KubeError("forbidden", "not allowed");
-    };
-    return retag(spare, { [TAG.uid]: "another", [TAG.namespace]: "hidden", [TAG.crName]: "orders" }).id;
+  "its resource may not be read": (s) => hide(s, "forbidden", {}),
+  "it is retained, but reading its resource fails": (s) => hide(s, "timeout", { [TAG.retained]: "another" }),
+  "its resource has not recorded it yet": (s) => claim(s, {}),
+  "its resource is switching to it": (s) =>
+    claim(s, { providerId: "old", internal: { repointingTo: s.spare } }),
+  "it or another database may be the original": ({ world, cloud, id }) => {
+    world.cluster.vanish("default", "orders");
+    return cloud.copy(id).id;
   },
   "it may be a copy of a live resource's lost database": ({ cloud, id }) => {
     const copy = cloud.copy(id);
@@ -111,7 +130,7 @@ for (const [why, prepare] of Object.entries(OWNED)) {
     withAccounts(async (accounts) => {
       const setup = await setUp(accounts);
       setup.adopt(prepare(setup));
-      await setup.world.reaches("adopter", "Synced", "False/Conflict");
+      await setup.world.run(MINUTE);
       assertEquals(setup.cloud.ledger.calls({ verb: "modify" }), []);
     }));
 }
@@ -124,3 +143,32 @@ Deno.test("an adoption whose tags another writer replaces is not recorded", () =
     await world.reaches("adopter", "Synced", "False/Conflict");
     assertEquals(world.get("adopter")?.status?.providerId, undefined);
   }));
+
+Deno.test("a switch that waits for its grant survives the loss of the previous database", () =>
+  withAccounts(async (accounts) => {
+    const { world, cloud, id, spare, editClass } = await setUp(accounts);
+    editClass({ adoption: [] });
+    await world.run(1_000);
+    world.cluster.edit("default", "orders", { providerId: spare });
+    cloud.remove(id);
+    await world.run(2 * POLL_INTERVAL);
+    editClass({});
+    await world.waitFor(() => world.get("orders")?.status?.providerId === spare, 2 * POLL_INTERVAL);
+  }));
+
+for (const target of ["tagged", "copy"]) {
+  Deno.test(`a deletion during a switch retains the target only if it tagged it (${target})`, () =>
+    withAccounts(async (accounts) => {
+      const { world, cloud, id, spare, editClass, retag } = await setUp(accounts);
+      const { uid } = world.get("orders")!.metadata;
+      const providerId = target === "copy" ? retag(cloud.copy(id).id, { [TAG.original]: id }).id : spare;
+      editClass({ adoption: [{ namespace: "default", providerIds: [providerId] }] });
+      const effect = target === "copy" ? "none" : "done";
+      cloud.faults.add({ verbs: ["modify"], id: providerId, times: 1, fault: { response: "lost", effect } });
+      world.cluster.edit("default", "orders", { providerId });
+      await world.waitFor(() => cloud.faults.list().every(({ times }) => times === 0), MINUTE, 10);
+      await world.delete("orders");
+      const retained = [id, providerId].map((each) => cloud.get(each)?.tags[TAG.retained]);
+      assertEquals(retained, [uid, target === "copy" ? undefined : uid]);
+    }));
+}

@@ -501,6 +501,7 @@ Deno.test("an abandoned resource that vanishes during its create keeps its datab
     const { uid } = world.cluster.create("default", "orders").metadata;
     await world.waitFor(() => world.cloud.pendingEffects() === 1);
     world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: uid });
+    await world.run(100);
     world.cluster.vanish("default", "orders");
     await world.run(POLL_INTERVAL);
     assertEquals(world.cloud.databases().length, 1);

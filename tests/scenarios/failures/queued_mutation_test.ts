@@ -39,6 +39,7 @@ const KEEPING: Record<string, Step> = {
   retain: edit({ deletionPolicy: "Retain" }),
   protection: edit({ deletionProtection: true }),
   crdDeletion: (w) => w.cluster.crd = "terminating",
+  vanished: (w) => w.cluster.vanish("default", "orders"),
   finalizerRemoved: finalizers("example.com/other"),
 };
 

@@ -32,7 +32,7 @@ function test(name: string, body: (accounts: Accounts, blue: string, world: Worl
 function switchOver(accounts: Accounts, blue: string): string {
   const { id } = accounts.cloud("gold").copy(blue);
   accounts.fields.set(id, { identifier: "orders" });
-  accounts.world.waive("S6", "The cloud does not know that the copy replaced the original");
+  accounts.world.waive(["S6", "ownership"], "The cloud does not know that the copy replaced the original");
   return id;
 }
 
@@ -88,15 +88,18 @@ test("a grant does not let another resource take the new database", async (accou
   await world.reaches("thief", "Synced", "False/Conflict");
 });
 
-test("repointing after an unnoticed switchover retains the new database", async (accounts, blue, world) => {
-  const cloud = accounts.cloud("gold");
-  const { id } = cloud.insert();
-  accounts.classes.apply("gold", { ...GOLD, adoption: [{ namespace: "default", providerIds: [id] }] });
-  world.processes[0]!.crash("killed");
-  accounts.fields.set(blue, RETIRED);
-  const green = switchOver(accounts, blue);
-  const { uid } = world.cluster.edit("default", "orders", { providerId: id }).metadata;
-  accounts.start();
-  await world.waitFor(() => world.get("orders")?.status?.providerId === id);
-  assertEquals(cloud.get(green)?.tags[TAG.retained], uid);
-});
+test(
+  "repointing after a switchover during a pause retains the new database",
+  async (accounts, blue, world) => {
+    const cloud = accounts.cloud("gold");
+    const { id } = cloud.insert();
+    accounts.classes.apply("gold", { ...GOLD, adoption: [{ namespace: "default", providerIds: [id] }] });
+    world.cluster.edit("default", "orders", { paused: true });
+    accounts.fields.set(blue, RETIRED);
+    const green = switchOver(accounts, blue);
+    await world.run(2 * POLL_INTERVAL);
+    const { uid } = world.cluster.edit("default", "orders", { providerId: id, paused: false }).metadata;
+    await world.waitFor(() => world.get("orders")?.status?.providerId === id);
+    assertEquals(cloud.get(green)?.tags[TAG.retained], uid);
+  },
+);

@@ -418,11 +418,12 @@ Deno.test("switching to ObserveOnly midway ends the attempt and reports an unfin
     const { copies, copy, untilRunning } = await setUp(world);
     copy();
     await untilRunning();
+    const providerId = databaseOf(world, "copy").id;
     const { restoreFrom: _, ...spec } = world.get("copy")!.spec;
-    world.cluster.replaceSpec("default", "copy", { ...spec, managementPolicy: "ObserveOnly" });
+    world.cluster.replaceSpec("default", "copy", { ...spec, providerId, managementPolicy: "ObserveOnly" });
     await world.run(5 * MINUTE);
     assertEquals([world.condition("copy", "Ready"), copies.leftovers()], ["False/CopyFailed", []]);
-    assert(copies.isIncomplete(databaseOf(world, "copy").id));
+    assert(copies.isIncomplete(providerId));
   }));
 
 Deno.test("a copy whose finalizer is removed midway continues with the same Job", () =>

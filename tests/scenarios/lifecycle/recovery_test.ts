@@ -433,6 +433,33 @@ test(
   },
 );
 
+test(
+  "an observer that is set to Full just before its finalizer is removed is not released",
+  {},
+  async (s) => {
+    const { cluster } = s.world;
+    cluster.edit("default", "orders", { managementPolicy: "ObserveOnly" });
+    await s.world.run(MINUTE);
+    const patch = cluster.patch;
+    cluster.patch = (...args) => {
+      cluster.patch = patch;
+      cluster.edit("default", "orders", { managementPolicy: "Full" });
+      return patch.apply(cluster, args);
+    };
+    await s.world.delete("orders");
+    assertEquals(s.state(), "Locked");
+  },
+);
+
+test("a lock is not sent if the class forbids the deletion meanwhile", {}, async (s) => {
+  s.cloud.faults.add({ verbs: ["get"], times: 1, fault: { delayMs: 5_000 } });
+  s.world.cluster.delete("default", "orders");
+  await s.world.run(1_000);
+  await s.editClass({ allowed: { deletionPolicies: ["Retain"] } });
+  await s.world.run(MINUTE);
+  assertEquals(s.state(), "Available");
+});
+
 test("deleting the CRD locks nothing", ONE_HOUR, async (s) => {
   s.world.cluster.crd = "terminating";
   await s.world.delete("orders");
