@@ -137,6 +137,7 @@ export class Purger {
     const { client, clock, log, periodMs, kept, warn } = this.#o;
     const { value: database } = await client.get(id, "poll", signal);
     const { lock, tags } = database;
+    // A database that was locked again has a new entry in `#purges`, with its own schedule.
     if (lock?.purgeAt !== purge.purgeAt || !kept().some((each) => each.id === id)) return undefined;
     if (lock.remainingSeconds > 0) {
       purge.checkAt = clock.monotonic() + lock.remainingSeconds * 1_000;

@@ -65,7 +65,12 @@ export function guardedMutation<T>(
   });
 }
 
-/** Returns the current context, or cancels the operation if the resource changed since the statechart started it. */
+/**
+ * Returns the current context, or cancels the operation if the resource changed since the statechart started it.
+ *
+ * The checks overlap: a deletion also raises the generation, and a changed ID is also a discontinuity. Each stays,
+ * because a request relies on that fact itself, not on the way in which it is usually noticed.
+ */
 export function requireUnchanged({ stores, ctx: { object: planned } }: OperationRun): Context {
   const ctx = stores.context();
   const { object, resource } = ctx;

@@ -175,6 +175,81 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["isPublishable(ctx, pending)", "true"],
     test: ["tests/scenarios/access/passwords_test.ts", "a refused rotation"],
   },
+  "a lock does not check the CRD when it is sent": {
+    file: "src/actor/operations/delete.ts",
+    edit: ["() => env.crd.isEstablished);", "() => true);"],
+    test: ["tests/scenarios/failures/queued_mutation_test.ts", "lock is canceled (crdDeletion)"],
+  },
+  "a delete lifts protection that the spec does not mention": {
+    file: "src/actor/operations/delete.ts",
+    edit: ["specOf(object).deletionProtection === false", "true"],
+    test: ["tests/scenarios/lifecycle/delete_test.ts", "enabled at the provider"],
+  },
+  "a lock whose outcome is unknown releases the resource": {
+    file: "src/statechart/guards/deletion.ts",
+    edit: ['last.outcome === "accepted"', "true"],
+    test: ["tests/unit/statechart/refusals_test.ts", "a release after a lock"],
+  },
+  "a recovery trusts the last poll": {
+    file: "src/actor/operations/adopt.ts",
+    edit: ["precondition(isRecoverable(stores.context(), database));", ""],
+    test: ["tests/scenarios/access/takeover_test.ts", "changes its cluster"],
+  },
+  "an adoption does not check its grant when it is sent": {
+    file: "src/actor/operations/adopt.ts",
+    edit: ["!byGrant || isGranted(namespace, database, view)", "true"],
+    test: ["tests/scenarios/access/takeover_test.ts", "changes the grant"],
+  },
+  "an adoption does not read its tags back": {
+    file: "src/actor/operations/adopt.ts",
+    edit: ["observation.database.tags[TAG.uid] !== run.ctx.object.metadata.uid", "false"],
+    test: ["tests/scenarios/access/takeover_test.ts", "another writer replaces"],
+  },
+  "a copy does not check its source's owner": {
+    file: "src/actor/operations/copy_source.ts",
+    edit: ["tags[TAG.uid] === uid", "true"],
+    test: ["tests/scenarios/lifecycle/copy_test.ts", "source has another resource's tags"],
+  },
+  "a copy does not check its grant when it logs in": {
+    file: "src/actor/operations/copy.ts",
+    edit: ["precondition(source.isAuthorized());", ""],
+    test: ["tests/scenarios/lifecycle/copy_test.ts", "prevents the Job"],
+  },
+  "any attempt of a copy can be completed": {
+    file: "src/actor/operations/copy.ts",
+    edit: ["database.copy.attempt !== attempt", "false"],
+    test: ["tests/scenarios/lifecycle/copy_test.ts", "a later attempt has emptied"],
+  },
+  "a terminating class is released from the cache alone": {
+    file: "src/controller/classes/finalizer.ts",
+    edit: ["await this.#isUsed(object, name, signal)", "false"],
+    test: ["tests/scenarios/access/class_deletion_test.ts", "the watch has not delivered"],
+  },
+  "a class is released before its resources are listed": {
+    file: "src/controller/classes/finalizer.ts",
+    edit: ["isComplete() && ", ""],
+    test: ["tests/scenarios/access/class_deletion_test.ts", "cannot be listed"],
+  },
+  "a locked copy is purged": {
+    file: "src/account/purger.ts",
+    edit: ["isOriginal(database) === false", "false"],
+    test: ["tests/scenarios/lifecycle/recovery_test.ts", "turns out to be a copy"],
+  },
+  "a retained database is purged": {
+    file: "src/account/purger.ts",
+    edit: ["if (isRetained(database))", "if (false)"],
+    test: ["tests/scenarios/lifecycle/recovery_test.ts", "is tagged as retained"],
+  },
+  "a purge ignores a resource that waits for the databaseName": {
+    file: "src/account/purger.ts",
+    edit: ["spec.databaseName === databaseName", "false"],
+    test: ["tests/scenarios/lifecycle/recovery_test.ts", "waits for its databaseName"],
+  },
+  "a purge ignores the server's clock": {
+    file: "src/account/purger.ts",
+    edit: ["lock.remainingSeconds > 0", "false"],
+    test: ["tests/scenarios/lifecycle/recovery_test.ts", "clock falls behind"],
+  },
   "a deletion ignores the recovery window": {
     file: "src/statechart/guards/deletion.ts",
     edit: ["parseDuration(recoveryWindowOf(ctx.object)) > 0", "false"],
