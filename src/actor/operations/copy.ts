@@ -13,7 +13,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Jobs } from "../../kube/jobs_port.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { oneLine } from "../../statechart/conditions/condition.ts";
-import { hasCopySucceeded, isCopyUnwanted } from "../../statechart/guards/copy.ts";
+import { hasCopySucceeded } from "../../statechart/guards/copy.ts";
 import { isAbandoned } from "../../statechart/guards/deletion.ts";
 import { attemptTime, COPY_DEADLINE_MS, COPY_PENDING_MS } from "../../statechart/model/copy.ts";
 import { ownership } from "../../statechart/model/ownership.ts";
@@ -96,7 +96,10 @@ async function startJob(
     {
       priority: "create",
       context: contextFor(run, source.client),
-      precondition: () => precondition(!isCopyUnwanted(requireUnchanged(run)) && source.isAuthorized()),
+      precondition: () => {
+        requireUnchanged(run);
+        precondition(source.isAuthorized());
+      },
     },
   );
   const { notices, ...program } = await guardedMutation(

@@ -8,6 +8,7 @@ import { ManualClock } from "../../support/manual_clock.ts";
 import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
 import { awsError, described, instance, KEYS, ok, stubRds } from "./aws_rds_stub.ts";
 import { serveRaw } from "./raw_server.ts";
+import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
 
 const PASSWORD = "never-to-be-seen-0123456789";
 
@@ -235,7 +236,9 @@ Deno.test("beforeSend runs immediately before each mutating request, and its err
   let allowed = 0;
   let fresh = false;
   const sent: [string, boolean][] = [];
-  const tags = "<Tag><Key>old</Key><Value>1</Value></Tag>";
+  const tags = Object.entries(withKeyList({ old: "1" })).map(([key, value]) =>
+    `<Tag><Key>${key}</Key><Value>${value}</Value></Tag>`
+  ).join("");
   const { provider } = stubRds(({ action }) => {
     if (action === "DescribeDBInstances") return described(instance({ TagList: tags }));
     return ok(action, action === "ModifyDBInstance" ? instance() : "");
@@ -246,7 +249,7 @@ Deno.test("beforeSend runs immediately before each mutating request, and its err
     queueMicrotask(() => fresh = false);
   };
   const change = { sizeGb: 30, userTags: { a: "1" } };
-  const actions = ["ModifyDBInstance", "AddTagsToResource", "RemoveTagsFromResource"];
+  const actions = ["ModifyDBInstance", "RemoveTagsFromResource", "AddTagsToResource"];
   for (let n = 0; n < actions.length; n++) {
     allowed = n;
     sent.length = 0;
