@@ -118,7 +118,7 @@ export class ActorStores implements Stores {
     this.cache.put(observation, this.env.clock.monotonic());
     if (this.cache.observation !== observation || observation.kind === "absent") return;
     const { database } = observation;
-    const { id, state, pending, disruptive } = database;
+    const { id, state, updates: { pending, disruptive } = {} } = database;
     const { log, resource: { object } } = this;
     // Reset the attempt count of updates that took effect, so that the same drift can be repaired again
     // later.
@@ -134,7 +134,7 @@ export class ActorStores implements Stores {
       );
     }
     // The provider replaces the operator's password when it takes over.
-    if (database.managedPassword) this.secret.password = undefined;
+    if (database.configuration?.managedPassword) this.secret.password = undefined;
     if (state !== "Available") return;
     for (const secret of this.secrets) secret.databaseAvailable(id, observation.sentAt);
     // A failed database recovered after the operator asked the provider to delete it. Forget the delete

@@ -27,8 +27,6 @@ export interface Database {
   readonly id: string;
   /** A unique name that, unlike `id`, can move to another database. On RDS, the DB instance identifier. */
   readonly identifier?: string | undefined;
-  /** The identifier that a blue/green switchover took from this database, to give it to its replacement. */
-  readonly retiredFrom?: string | undefined;
   /**
    * True if the operator created this database. False for a copy that only inherited its tags, such as a
    * restored snapshot. Absent if the provider cannot distinguish the two.
@@ -39,11 +37,8 @@ export interface Database {
    * `endpoint` then does not mean that the database is empty.
    */
   readonly mayHoldData?: true | undefined;
-  readonly name: string;
   /** The database's name on its SQL server. Absent if the provider does not support `spec.databaseName`. */
   readonly databaseName?: string | undefined;
-  /** The extensions that are known to be installed. Absent if the provider does not track them. */
-  readonly extensions?: readonly string[] | undefined;
   readonly engine: string;
   readonly version: string;
   /** Size in GiB. */
@@ -51,41 +46,14 @@ export interface Database {
   /** Reported only by providers that do not enforce `sizeGb` as a limit. */
   readonly usedBytes?: number | undefined;
   readonly state: DatabaseState;
-  /**
-   * The provider's raw status, such as `backing-up`, shown as `status.providerState`. Defaults to `state`.
-   */
+  /** The provider's raw status, such as `backing-up`, shown as `status.providerState`. */
   readonly providerState: string;
-  /** Set if `providerState` is not recognized, so the database may or may not accept connections. */
-  readonly unknownState?: true | undefined;
-  /** A known reason why the database does not serve its clients, which a user must fix. */
-  readonly problem?: "Stopped" | "StorageFull" | undefined;
-  /** Set if the database is `Modifying` and accepts no connections meanwhile, as during a restart. */
-  readonly offline?: true | undefined;
-  /** Set if the provider accepts no other change until `sizeGb` has grown. */
-  readonly resizeFirst?: true | undefined;
-  /**
-   * The keys of an `UpdateRequest` whose change can interrupt service. If the provider accepts such
-   * a change but does not apply it, the operator does not repeat it on its own.
-   */
-  readonly disruptive?: readonly string[] | undefined;
-  /** Changes that wait for an administrator, such as a reboot. Each is complete sentences: cause, then fix. */
-  readonly notices?: readonly string[] | undefined;
+  readonly problem?: Problem | undefined;
   /**
    * Set if the database is `Locked`. Also set, with the state `Deleting`, if its purge was interrupted or
    * someone dropped it while it was locked. It can then no longer be recovered, and a purge removes the rest.
    */
   readonly lock?: DatabaseLock | undefined;
-  /**
-   * Set if a database of this name exists, but is not as the operator left it: it has another owner, or the
-   * operator's record of it is lost. The operator reports it and does not delete it. The text is complete
-   * sentences for the resource's status: the cause, and then what an administrator must do.
-   */
-  readonly conflict?: string | undefined;
-  /**
-   * Set if the database stays `Provisioning` until an administrator acts. It can be deleted meanwhile. The text
-   * is complete sentences: the cause, then the fix.
-   */
-  readonly obstacle?: string | undefined;
   /**
    * Set until a {@linkcode Copier} has completed the database. Meanwhile it is `Provisioning`, has no `endpoint`
    * and admits only the copy's login. It can be tagged and deleted.
@@ -106,6 +74,31 @@ export interface Database {
    * users.
    */
   readonly access?: DatabaseAccess | undefined;
+  readonly configuration?: Configuration | undefined;
+  readonly updates?: Updates | undefined;
+}
+
+/**
+ * What is wrong with a database. A `message` is complete sentences for the status: the cause, then the fix.
+ *
+ * - `UnknownState`: `providerState` is not recognized, so the database may or may not accept connections.
+ * - `Stopped`, `StorageFull`: it does not serve its clients until a user acts.
+ * - `Offline`: it is `Modifying` and accepts no connections meanwhile, as during a restart.
+ * - `Conflict`: it has another owner on its server, or its record is lost. The operator does not delete it.
+ * - `Blocked`: it stays `Provisioning` until an administrator acts. It can be deleted meanwhile.
+ */
+export type Problem =
+  | { readonly kind: "UnknownState" | "Stopped" | "StorageFull" | "Offline" }
+  | { readonly kind: "Conflict" | "Blocked"; readonly message: string };
+
+/** The values, besides the engine, version and size, that are compared with the spec and the class. */
+export interface Configuration {
+  /** The extensions that are known to be installed. Absent if the provider does not track them. */
+  readonly extensions?: readonly string[] | undefined;
+  /**
+   * Whether the provider refuses to delete the database. Absent if it does not support deletion protection.
+   */
+  readonly deletionProtection?: boolean | undefined;
   /**
    * True if the provider manages this database's password itself, as RDS can with Secrets Manager. False if
    * the operator must set it. If absent, {@linkcode ProviderInfo.passwords} applies.
@@ -113,10 +106,6 @@ export interface Database {
   readonly managedPassword?: boolean | undefined;
   /** Where the provider keeps a password that it manages, such as the ARN of a secret. */
   readonly passwordSecret?: string | undefined;
-  /**
-   * Whether the provider refuses to delete the database. Absent if it does not support deletion protection.
-   */
-  readonly deletionProtection?: boolean | undefined;
   /** The values of the settings that a resource can choose. One that is absent is not checked for drift. */
   readonly settings?: Readonly<Record<string, SettingState>> | undefined;
   /**
@@ -125,6 +114,12 @@ export interface Database {
   readonly userTags?: Readonly<Record<string, string>> | undefined;
   /** The class parameters that the database does not match, keyed by parameter name. */
   readonly parameterDrift?: Readonly<Record<string, ParameterDrift>> | undefined;
+  /** Changes that wait for an administrator, such as a reboot. Each is complete sentences: cause, then fix. */
+  readonly notices?: readonly string[] | undefined;
+}
+
+/** The state of updates, for a provider that applies them after it has responded. */
+export interface Updates {
   /** Changes that the provider has accepted but not yet applied. */
   readonly pending?:
     | {
@@ -139,6 +134,15 @@ export interface Database {
       readonly window?: string;
     }
     | undefined;
+  /**
+   * The keys of an `UpdateRequest` whose change can interrupt service. If the provider accepts such
+   * a change but does not apply it, the operator does not repeat it on its own.
+   */
+  readonly disruptive?: readonly string[] | undefined;
+  /** Set if the provider accepts no other change until `sizeGb` has grown. */
+  readonly resizeFirst?: true | undefined;
+  /** The identifier that a blue/green switchover took from this database, to give it to its replacement. */
+  readonly retiredFrom?: string | undefined;
 }
 
 /** One setting of a database, as text in the form that `spec.parameters` uses. */

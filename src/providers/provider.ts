@@ -112,7 +112,7 @@ export interface UpdateRequest {
   readonly deletionProtection?: boolean | undefined;
   /** As in a create. Other changes can depend on them, but only the `parameters.*` keys select what changes. */
   readonly settings?: CreateRequest["settings"];
-  /** Replaces {@linkcode Database.userTags}. Other tags are kept. */
+  /** Replaces {@linkcode Configuration.userTags}. Other tags are kept. */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
   /**
    * A key such as `parameters.multiAz` changes that setting or class parameter. The value is a setting's text,
@@ -173,7 +173,7 @@ export interface DatabaseProvider {
   list(options: ListOptions): Promise<DatabasePage>;
   /**
    * Returns what the provider logged about a database in the last `seconds`, with the likeliest cause of a
-   * failed update first. Required of providers that report {@linkcode Database.disruptive}.
+   * failed update first. Required of providers that report {@linkcode Updates.disruptive}.
    */
   events?(id: string, seconds: number, options: CallOptions): Promise<readonly string[] | undefined>;
   /** Fails as `create` would for a request that is known to be unsupported. Changes nothing. */

@@ -23,15 +23,13 @@ const STATUS_PATTERNS: readonly (readonly [RegExp, DatabaseState])[] = [
 
 /**
  * Maps a provider's status to a database state, ignoring case. An unrecognized status becomes `Modifying`
- * with `unknownState` set, so the operator waits. Mapping it to `Failed` would be unsafe, because the
+ * with the problem `UnknownState`, so the operator waits. Mapping it to `Failed` would be unsafe, because the
  * operator may replace a failed database.
  */
-export function toState(status: string): Pick<Database, "state" | "unknownState" | "problem"> {
+export function toState(status: string): Pick<Database, "state" | "problem"> {
   const normalized = status.trim().toLowerCase().replace(/[\s_]+/g, "-");
   const state = STATUS_PATTERNS.find(([pattern]) => pattern.test(normalized))?.[1];
-  if (/^stopp(ed|ing)$/.test(normalized)) {
-    return { state: "Modifying", unknownState: true, problem: "Stopped" };
-  }
-  if (state === undefined) return { state: "Modifying", unknownState: true };
-  return /^storage-?full$/.test(normalized) ? { state, problem: "StorageFull" } : { state };
+  if (/^stopp(ed|ing)$/.test(normalized)) return { state: "Modifying", problem: { kind: "Stopped" } };
+  if (state === undefined) return { state: "Modifying", problem: { kind: "UnknownState" } };
+  return /^storage-?full$/.test(normalized) ? { state, problem: { kind: "StorageFull" } } : { state };
 }

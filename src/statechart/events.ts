@@ -9,6 +9,7 @@
  */
 import type { Context } from "./context.ts";
 import { hasOpenAttempt } from "./model/copy.ts";
+import { hasUnknownState } from "./model/database.ts";
 import { driftOf, isEmpty } from "./model/drift.ts";
 import { ownership, repointTarget } from "./model/ownership.ts";
 import { isTerminating } from "./model/resource.ts";
@@ -101,7 +102,7 @@ export function classifyDatabase(ctx: Context): EventType {
   if (database.state === "Locked" && !isTerminating(object)) {
     return observing ? "database.failed" : "database.locked";
   }
-  if (!observing && (ownership(ctx, database) !== "ours" || database.conflict !== undefined)) {
+  if (!observing && (ownership(ctx, database) !== "ours" || database.problem?.kind === "Conflict")) {
     return "database.notOwned";
   }
   switch (database.state) {
@@ -112,7 +113,9 @@ export function classifyDatabase(ctx: Context): EventType {
     case "Failed":
       return observing || everAvailable(ctx) ? "database.failed" : "database.provisioningFailed";
   }
-  if (database.unknownState) return everAvailable(ctx) ? "database.unknownState" : "database.provisioning";
+  if (hasUnknownState(database)) {
+    return everAvailable(ctx) ? "database.unknownState" : "database.provisioning";
+  }
   if (database.state === "Modifying" && !observing) return "database.modifying";
   if (specProblem(object) !== undefined) return "database.drifted";
 
@@ -120,7 +123,7 @@ export function classifyDatabase(ctx: Context): EventType {
   // A scheduled update can wait days for its maintenance window. Meanwhile, keep reporting any differences
   // from the class's parameters instead of only `database.modifying`.
   const reports = reported.length + notices.length > 0;
-  const hidesDrift = reports && database.pending?.window !== undefined;
+  const hidesDrift = reports && database.updates?.pending?.window !== undefined;
   if (pending && isEmpty(change) && !hidesDrift) return "database.modifying";
   if (!isEmpty(change) || irreparable.length > 0 || reports) return "database.drifted";
   return database.endpoint === undefined ? "database.provisioning" : "database.inSync";

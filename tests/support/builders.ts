@@ -103,7 +103,6 @@ export function buildDatabase(change: Partial<Database> = {}): Database {
   const state = change.state ?? "Available";
   return {
     id: "db-1",
-    name: "orders",
     engine: "postgres",
     version: "14.2",
     sizeGb: 20,

@@ -78,8 +78,8 @@ export function setPassword(run: OperationRun): Promise<void> {
   // A password rotation gets a lower priority, because the Secret's current password still works.
   const priority = publishedSecret(run.ctx) && pendingSecret(run.ctx) ? "followUp" : "urgent";
   return guardedMutation(run, { priority, isWanted }, async (mutation) => {
-    const { id, state, unknownState, access } = await mutation.readOwned();
-    precondition(state === "Available" && !unknownState);
+    const { id, state, access } = await mutation.readOwned();
+    precondition(state === "Available");
     const stored = await readPassword(run);
     const { password, revision, alternate } = stored;
     // Cancel if the Secret is outdated. It may still describe another database, so the statechart must

@@ -10,6 +10,7 @@ import { type Database, ProviderError } from "../../providers/provider.ts";
 import type { Context } from "../../statechart/context.ts";
 import { isGranted } from "../../statechart/model/access.ts";
 import type { Observation } from "../../statechart/model/database.ts";
+import { hasUnknownState } from "../../statechart/model/database.ts";
 import { asksToAdopt, isOriginal, mayReclaim, originalTag } from "../../statechart/model/ownership.ts";
 import { isAdopted } from "../../statechart/model/policies.ts";
 import { adoptionTarget } from "../../statechart/queries/discovery.ts";
@@ -186,7 +187,7 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
   // Refuse the database that a blue/green switchover leaves behind. An outdated manifest can still name it.
   if (
     object.status?.providerId === undefined && database.tags[TAG.uid] !== undefined &&
-    !isOriginal(database) && database.retiredFrom !== undefined
+    !isOriginal(database) && database.updates?.retiredFrom !== undefined
   ) {
     throw new OperationError(
       "taken",
@@ -195,13 +196,15 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
       } was retired by a blue/green switchover. Set spec.providerId to the database that replaced it. To adopt the retired database anyway, rename it first.`,
     );
   }
-  const { state, unknownState, providerState } = database;
+  const { state, providerState } = database;
   // A new resource can finish a copy that an earlier one retained.
   const resumesCopy = database.copy && object.spec.restoreFrom?.database && !object.status?.providerId;
   if (state !== "Available" && state !== "Locked" && !resumesCopy) {
     throw new OperationError(
       "busy",
-      `Database ${quote(id)} cannot be adopted while it is ${unknownState ? quote(providerState) : state}`,
+      `Database ${quote(id)} cannot be adopted while it is ${
+        hasUnknownState(database) ? quote(providerState) : state
+      }`,
       {
         code: state === "Failed" ? "DatabaseFailed" : undefined,
       },

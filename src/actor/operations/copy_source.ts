@@ -84,9 +84,12 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
       throw error instanceof ProviderError && error.errorClass === "absent" ? unavailable : error;
     },
   );
-  const { tags, state, conflict, offline } = database;
-  const isOwned = tags[TAG.uid] === uid && tags[TAG.cluster] === env.clusterId() && conflict === undefined;
-  if (!isOwned || offline || (state !== "Available" && state !== "Modifying")) throw unavailable;
+  const { tags, state, problem } = database;
+  const isOwned = tags[TAG.uid] === uid && tags[TAG.cluster] === env.clusterId() &&
+    problem?.kind !== "Conflict";
+  if (!isOwned || problem?.kind === "Offline" || (state !== "Available" && state !== "Modifying")) {
+    throw unavailable;
+  }
   return {
     database,
     client,

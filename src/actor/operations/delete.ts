@@ -45,7 +45,7 @@ export function deleteDatabase(run: OperationRun): Promise<void> {
     const ctx = stores.context();
     const { object } = ctx;
     if (
-      database.deletionProtection && specOf(object).deletionProtection === false &&
+      database.configuration?.deletionProtection && specOf(object).deletionProtection === false &&
       database.state === "Available"
     ) {
       await mutation.update(database.id, { deletionProtection: false });
@@ -107,7 +107,7 @@ function unlessCrdIsDeleted(
     stores.resource.crdTerminating = await env.crd.read(signal) !== "established";
     await env.crd.whileWaiting(async () => {
       const database = await mutation.readOwned();
-      precondition(database.state !== "Deleting" && database.conflict === undefined);
+      precondition(database.state !== "Deleting" && database.problem?.kind !== "Conflict");
       precondition(!isProvisioningOrUpdating(stores.context()));
       await work(mutation, database);
     });

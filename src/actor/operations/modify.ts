@@ -33,7 +33,7 @@ export async function modify(run: OperationRun): Promise<void> {
     const accepted = await sendAny(
       mutation,
       database.id,
-      database.resizeFirst && sizeGb ? { sizeGb } : change,
+      database.updates?.resizeFirst && sizeGb ? { sizeGb } : change,
     );
     stores.log.updateAttempts = countAttempts(stores.log.updateAttempts, accepted, timestamp(env.clock));
     stores.backoff.acceptedUpdates++;

@@ -42,7 +42,7 @@ export async function observe(run: OperationRun): Promise<void> {
   const observation = await readTarget(run, observedId(object) ?? "", namespaceUid);
   // After a blue/green switchover, a name in `spec.providerId` belongs to the replacement. Resolve it again.
   const { observeOnly, resolvedProviderId: resolved } = object.status?.internal ?? {};
-  const replaced = observation.kind === "absent" || observation.database.retiredFrom !== undefined;
+  const replaced = observation.kind === "absent" || observation.database.updates?.retiredFrom !== undefined;
   if (replaced && observeOnly && resolved !== undefined && resolved.name === specOf(object).providerId) {
     await readTarget(run, resolved.name, namespaceUid, resolved.id);
   }

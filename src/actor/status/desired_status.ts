@@ -74,7 +74,7 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     if (shown) {
       if (database.endpoint !== undefined) status.endpoint = database.endpoint;
       status.providerState = database.providerState;
-      const { engine, version, sizeGb, settings, passwordSecret } = database;
+      const { engine, version, sizeGb, configuration: { settings, passwordSecret } = {} } = database;
       const used = usageToReport(database, before.observed?.used);
       const parameters = Object.entries(settings ?? {})
         .filter(([name]) => specOf(object).parameters?.[name] !== undefined)

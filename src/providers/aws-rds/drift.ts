@@ -5,7 +5,7 @@
  */
 import type { DBInstance, ModifyDBInstanceCommandInput } from "@aws-sdk/client-rds";
 import { printable } from "../classify.ts";
-import type { Database, ParameterDrift, SettingState } from "../provider.ts";
+import type { Configuration, ParameterDrift, SettingState } from "../provider.ts";
 import {
   groupName,
   instanceClassFor,
@@ -190,7 +190,7 @@ export function parameterDriftOf(
   instance: DBInstance,
   parameters: RdsParameters,
   restoring: string | undefined,
-): Database["parameterDrift"] {
+): Configuration["parameterDrift"] {
   const drift: Record<string, ParameterDrift> = {};
   for (const name of NAMES) {
     const afterRestore = restoring !== undefined && SET_AFTER_RESTORE.includes(name);

@@ -7,7 +7,7 @@ import type { DBInstance } from "@aws-sdk/client-rds";
 import { TAG } from "../../api/constants.ts";
 import { InvalidResponseError } from "../http/response.ts";
 import { printable } from "../classify.ts";
-import type { Database } from "../provider.ts";
+import type { Configuration, Database, Updates } from "../provider.ts";
 import { toState } from "../states.ts";
 import { DISRUPTIVE_PARAMETERS, parameterDriftOf, parameterOf, settingStatesOf } from "./drift.ts";
 import { engineOf } from "./engines.ts";
@@ -35,17 +35,17 @@ const SPEC_FIELDS: Readonly<Record<string, string>> = {
 
 /**
  * Maps an RDS status to a database state. Statuses such as `stopping` and `renaming` have no matching state.
- * They get the `unknownState` flag, so the operator waits for the status to change.
+ * They are reported as a problem, so the operator waits for the status to change.
  */
 function stateOf(
   status: string,
   instance: DBInstance,
-): Pick<Database, "state" | "unknownState" | "offline" | "problem"> {
-  if (status === "stopped") return { state: "Failed", problem: "Stopped" };
+): Pick<Database, "state" | "problem"> {
+  if (status === "stopped") return { state: "Failed", problem: { kind: "Stopped" } };
   if (BROKEN.test(status)) return { state: "Failed" };
   // "If you modify the DB instance class, an outage occurs during the change" (ModifyDBInstance).
   if (OFFLINE.test(status) || (status === "modifying" && instance.PendingModifiedValues?.DBInstanceClass)) {
-    return { state: "Modifying", offline: true };
+    return { state: "Modifying", problem: { kind: "Offline" } };
   }
   if (status === "delete-precheck") return { state: "Deleting" };
   // RDS still reports `available` for a moment before it applies a new password.
@@ -94,13 +94,10 @@ export function databaseOf(instance: DBInstance, parameters: RdsParameters, now:
   return {
     id,
     identifier,
-    // A blue/green switchover renames the blue instance from NAME to NAME-old1.
-    retiredFrom: /^(.+)-old\d+$/.exec(identifier)?.[1],
     original: isDerivedIdentifier(identifier, tags),
     // An instance restored from a snapshot always counts as holding data. The snapshot may have been deleted
     // since, so the instance could be the only copy.
     ...(neverCompleted(status, instance) && !(TAG.restoredFrom in tags) ? {} : { mayHoldData: true }),
-    name: tags[TAG.crName] ?? identifier,
     engine,
     version: need("EngineVersion"),
     sizeGb,
@@ -111,17 +108,23 @@ export function databaseOf(instance: DBInstance, parameters: RdsParameters, now:
     // RDS omits the creation time until provisioning finishes.
     createdAt: (instance.InstanceCreateTime ?? new Date(now)).toISOString(),
     ...accessOf(instance, engine),
-    managedPassword: instance.MasterUserSecret !== undefined,
-    ...(secretArn && { passwordSecret: printable(secretArn, 1024) }),
-    ...(status === "storage-full"
-      ? { resizeFirst: true, disruptive: DISRUPTIVE_WHEN_FULL }
-      : { disruptive: DISRUPTIVE }),
-    ...(notices.length > 0 && { notices }),
-    deletionProtection: instance.DeletionProtection ?? false,
-    settings,
-    userTags: userTagsOf(tags),
-    ...(parameterDrift && { parameterDrift }),
-    ...pendingOf(instance, { parameterDrift, settings }, parameters),
+    configuration: {
+      managedPassword: instance.MasterUserSecret !== undefined,
+      ...(secretArn && { passwordSecret: printable(secretArn, 1024) }),
+      ...(notices.length > 0 && { notices }),
+      deletionProtection: instance.DeletionProtection ?? false,
+      settings,
+      userTags: userTagsOf(tags),
+      ...(parameterDrift && { parameterDrift }),
+    },
+    updates: {
+      // A blue/green switchover renames the blue instance from NAME to NAME-old1.
+      retiredFrom: /^(.+)-old\d+$/.exec(identifier)?.[1],
+      ...(status === "storage-full"
+        ? { resizeFirst: true, disruptive: DISRUPTIVE_WHEN_FULL }
+        : { disruptive: DISRUPTIVE }),
+      ...pendingOf(instance, { parameterDrift, settings }, parameters),
+    },
   };
 }
 
@@ -159,9 +162,9 @@ function noticesOf(instance: DBInstance, compared: object): string[] {
 /** Returns changes that RDS has accepted but not yet applied. */
 function pendingOf(
   instance: DBInstance,
-  { parameterDrift: drift = {}, settings = {} }: Pick<Database, "parameterDrift" | "settings">,
+  { parameterDrift: drift = {}, settings = {} }: Pick<Configuration, "parameterDrift" | "settings">,
   { applyImmediately }: RdsParameters,
-): Pick<Database, "pending"> {
+): Pick<Updates, "pending"> {
   const { EngineVersion, AllocatedStorage } = instance.PendingModifiedValues ?? {};
   const { DBInstanceStatus: status = "", PreferredMaintenanceWindow: window } = instance;
   // An instance that is out of storage cannot wait for the maintenance window. The operator does not repeat a

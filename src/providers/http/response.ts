@@ -128,7 +128,7 @@ export function parseDatabase(value: unknown, expectedId?: string): Database {
 }
 
 function toDatabase(
-  { endpoint, pending, state, access, usedGb, clientToken, ...rest }: z.output<typeof databaseBody>,
+  { name, endpoint, pending, state, access, usedGb, clientToken, ...rest }: z.output<typeof databaseBody>,
 ): Database {
   const { version, sizeGb } = pending ?? {};
   return {
@@ -137,10 +137,15 @@ function toDatabase(
     ...(clientToken === undefined ? {} : { original: clientToken === clientTokenOf(rest.tags) }),
     ...toState(state),
     providerState: printable(state, 253),
-    access: access ?? accessOf(rest.engine, rest.name),
+    access: access ?? accessOf(rest.engine, name),
     ...(endpoint === undefined ? {} : { endpoint: printable(endpoint, 1024) }),
     ...(version === undefined && sizeGb === undefined ? {} : {
-      pending: { ...(version === undefined ? {} : { version }), ...(sizeGb === undefined ? {} : { sizeGb }) },
+      updates: {
+        pending: {
+          ...(version === undefined ? {} : { version }),
+          ...(sizeGb === undefined ? {} : { sizeGb }),
+        },
+      },
     }),
   };
 }

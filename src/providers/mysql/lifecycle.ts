@@ -94,7 +94,7 @@ export class Lifecycle {
         id: formatId(this.id),
         state: "Available",
         tags: {},
-        conflict: lostRecord(this.id.name),
+        problem: lostRecord(this.id.name),
       };
     }
     const { database } = this.#present(found);
@@ -207,7 +207,7 @@ export class Lifecycle {
       if (disable !== undefined) before = await this.#users.disable(stored, disable);
     }
     if (stored === undefined && Object.values(tags).every((value) => value === null)) return database;
-    before ??= await this.#blankRecord(database.name, database.sizeGb);
+    before ??= await this.#blankRecord(database.sizeGb);
     const merged = Object.entries({ ...before.tags, ...tags }).filter((tag): tag is [string, string] =>
       tag[1] !== null
     );
@@ -330,8 +330,8 @@ export class Lifecycle {
   }
 
   /** Returns a record for a database that has none. If one was lost, its users count as former users. */
-  async #blankRecord(name = this.id.name, sizeGb = 0): Promise<DatabaseRecord> {
-    const { server, derived } = this.id;
+  async #blankRecord(sizeGb = 0): Promise<DatabaseRecord> {
+    const { server, name, derived } = this.id;
     const formerUsers = [];
     let user;
     while (await this.#users.exists(user = newUser(this.id, formerUsers.length))) formerUsers.push(user);

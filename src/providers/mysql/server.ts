@@ -8,7 +8,13 @@ import { clientTokenOf } from "../../api/constants.ts";
 import { GIB } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
 import { printable } from "../classify.ts";
-import { type Database, type ListOptions, ProviderError, type UnreadableDatabase } from "../provider.ts";
+import {
+  type Database,
+  type ListOptions,
+  type Problem,
+  ProviderError,
+  type UnreadableDatabase,
+} from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
 import { describeLogins } from "../sql/logins.ts";
@@ -308,19 +314,20 @@ export class Server extends SqlServer<ServerInfo> {
       id: formatId({ ...id, derived: (record ?? id).derived }),
       original: record?.server === info.identity &&
         isDerivedFrom(record.derived ?? name, clientTokenOf(tags)),
-      name: record?.name ?? printable(name),
       databaseName: name,
       engine: info.engine,
       version: info.version,
       sizeGb: record?.sizeGb ?? Math.ceil((usedBytes ?? 0) / GIB),
       ...(record === undefined || usedBytes === undefined ? {} : { usedBytes }),
       ...state,
-      ...(record?.notice === undefined ? {} : { notices: [record.notice] }),
-      ...(exists && collation !== MARKER_COLLATION
-        ? { settings: immutableSettings({ encoding: encodingOf(collation), collation }) }
-        : {}),
+      configuration: {
+        notices: record?.notice === undefined ? undefined : [record.notice],
+        settings: exists && collation !== MARKER_COLLATION
+          ? immutableSettings({ encoding: encodingOf(collation), collation })
+          : undefined,
+      },
       ...(record?.lock === undefined ? {} : { lock: describeLock(record.lock, now) }),
-      ...(record === undefined && isCreated(id) ? { conflict: lostRecord(name) } : {}),
+      ...(record === undefined && isCreated(id) ? { problem: lostRecord(name) } : {}),
       // Report the endpoint as soon as creation has finished (`passwordHash` is then unset), even if the
       // database fails later. The operator assumes that a failed database without an endpoint never held
       // data, and may replace it.
@@ -345,12 +352,14 @@ export class Server extends SqlServer<ServerInfo> {
   }
 }
 
-/** Returns the {@linkcode Database.conflict} of a database that the operator created but has no record of. */
-export function lostRecord(name: string): string {
-  return `Database ${
-    printable(name)
-  } exists, but the operator's record of it is missing from ${SCHEMA}.records. ` +
+/** Returns the problem of a database that the operator created but has no record of. */
+export function lostRecord(name: string): Problem {
+  const message =
+    `Database ${
+      printable(name)
+    } exists, but the operator's record of it is missing from ${SCHEMA}.records. ` +
     "Ask an administrator to restore that row from a backup, or to allow the database to be adopted.";
+  return { kind: "Conflict", message };
 }
 
 async function storedIdentity(session: Session): Promise<string | undefined> {

@@ -79,7 +79,7 @@ async function handOver(
   if (!found.exists) {
     throw new ProviderError(
       "rejected",
-      found.database.conflict ?? "the database does not exist",
+      found.conflict ?? "the database does not exist",
       {
         code: "Conflict",
       },
@@ -92,7 +92,7 @@ async function handOver(
   const taken = { ...next, ...formerSlots(next, slots), instance: found.row.instance ?? undefined };
   if (record === undefined) {
     await session.query(asRole(owner, "SELECT")); // Fails unless an administrator granted the owner role.
-    if (found.database.conflict === undefined) return taken;
+    if (found.conflict === undefined) return taken;
     // The name proves that the lost record belonged to the same resource, whose main user keeps its passwords.
     if (isDerivedFrom(key, clientTokenOf(next.tags))) {
       const enabled = roles.filter((role) => role.canLogIn).map((role) => role.name);

@@ -74,9 +74,9 @@ export function purge(server: Server, id: DatabaseId, request: PurgeRequest, cal
     if (found === undefined) return await dropRoles(session, keyOf(id), roles);
     const { name, row, record, database } = found;
     if (record !== undefined) checkOwner(name, record.tags, request);
-    if (found.exists || database.conflict !== undefined) {
+    if (found.exists || conflict !== undefined) {
       checkDue(name, record?.lock, row.now.getTime());
-      if (database.conflict !== undefined || isReplaced(row, record)) throw replacedByHand(name);
+      if (conflict !== undefined || isReplaced(row, record)) throw replacedByHand(name);
       const [guest] = await session.query<{ name: string }>(TENANT_LOGIN, [name]);
       const login = row.public === true ? "PUBLIC" : (roles.find((role) => role.canLogIn) ?? guest)?.name;
       if (login !== undefined) throw unlockedByHand(name, login);
@@ -118,9 +118,9 @@ export async function freeName(session: Session, name: string, tags: Database["t
 }
 
 /** Returns the record of a database that the operator may lock or drop. Throws `rejected` for any other. */
-function removable({ record, database }: CatalogEntry): DatabaseRecord {
+function removable({ record, conflict, database }: CatalogEntry): DatabaseRecord {
   const refuse = (code: string, why: string) => new ProviderError("rejected", why, { code });
-  if (database.conflict !== undefined) throw refuse("Conflict", database.conflict);
+  if (conflict !== undefined) throw refuse("Conflict", conflict);
   if (record === undefined) throw refuse("NotManaged", "The database is not managed by this operator");
   if (database.providerState !== NOT_EMPTY) return record;
   throw refuse(

@@ -183,6 +183,8 @@ export interface CatalogEntry {
   readonly exists: boolean;
   readonly record: DatabaseRecord | undefined;
   readonly row: CatalogRow;
+  /** Why the database is not as the operator left it, and the fix. */
+  readonly conflict: string | undefined;
   readonly database: Database;
 }
 
@@ -234,20 +236,22 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
     exists,
     record,
     row,
+    conflict,
     database: {
       id: formatId(idOfRow(row, origin.identity)),
       original: isOriginal(row, record, origin),
-      name: record?.name ?? printable(name),
       databaseName: name,
-      ...(record === undefined ? {} : { extensions: installedExtensions(record, row.extensions ?? []) }),
       engine: "postgres",
       version: formatVersion(versionOf(row.version)),
       sizeGb: record?.sizeGb ?? Math.ceil((row.size ?? 0) / GIB),
       // Report usage only for managed databases. The others have no requested size to compare it with.
       ...(record === undefined || row.size === null ? {} : { usedBytes: row.size }),
-      ...(conflict === undefined ? {} : { conflict }),
-      ...(record?.notice === undefined ? {} : { notices: [record.notice] }),
-      ...(exists && row.settings ? { settings: immutableSettings(row.settings) } : {}),
+      ...(conflict === undefined ? {} : { problem: { kind: "Conflict", message: conflict } }),
+      configuration: {
+        extensions: record && installedExtensions(record, row.extensions ?? []),
+        notices: record?.notice === undefined ? undefined : [record.notice],
+        settings: exists && row.settings ? immutableSettings(row.settings) : undefined,
+      },
       ...(record?.lock === undefined ? {} : { lock: describeLock(record.lock, row.now.getTime()) }),
       ...(record?.copy === undefined ? {} : { copy: { attempt: record.copy.attempt } }),
       ...stateOf(row, record, exists ? "own" : conflict === undefined ? "none" : "foreign"),
@@ -331,7 +335,7 @@ function stateOf(
   row: CatalogRow,
   record: DatabaseRecord | undefined,
   found: "own" | "foreign" | "none",
-): Pick<Database, "state" | "providerState" | "mayHoldData" | "obstacle"> {
+): Pick<Database, "state" | "providerState" | "mayHoldData" | "problem"> {
   if (record?.lock !== undefined) {
     const state = record.deleting === true || found === "none" ? "Deleting" : "Locked";
     return { state, providerState: state };
@@ -349,7 +353,7 @@ function stateOf(
     return {
       state: "Provisioning",
       providerState: row.locked === true ? "Provisioning" : CREATE_INTERRUPTED,
-      ...(record.obstacle === undefined ? {} : { obstacle: record.obstacle }),
+      ...(record.obstacle === undefined ? {} : { problem: { kind: "Blocked", message: record.obstacle } }),
     };
   }
   if (record?.copy !== undefined && (found === "own" || record.copy.stage === "discarding")) {

@@ -115,14 +115,18 @@ function asProviderError(verb: CallVerb, signal: AbortSignal, cause: unknown): u
   return cause; // Any other error is a bug in the simulation and must not be hidden.
 }
 
-function toDatabase(view: DatabaseView): Database {
-  const { updatedAt: _updatedAt, state, clientToken, usedGb, ...rest } = view;
+function toDatabase(view: DatabaseView & { readonly conflict?: string }): Database {
+  const { updatedAt: _, name, state, clientToken, usedGb, pending, deletionProtection, conflict, ...rest } =
+    view;
   return {
     ...rest,
     ...(usedGb === undefined ? {} : { usedBytes: Math.ceil(usedGb * GIB) }),
     ...(clientToken === undefined ? {} : { original: clientToken === clientTokenOf(view.tags) }),
     ...(state === "Locked" ? { state } : toState(state)),
     providerState: state,
-    access: accessOf(view.engine, view.name),
+    ...(conflict !== undefined && { problem: { kind: "Conflict", message: conflict } }),
+    ...(deletionProtection !== undefined && { configuration: { deletionProtection } }),
+    ...(pending && { updates: { pending } }),
+    access: accessOf(view.engine, name),
   };
 }

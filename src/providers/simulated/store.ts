@@ -126,7 +126,7 @@ export function view(
   record: CloudRecord,
   settings: CloudSettings,
   now: number,
-): DatabaseView & Pick<Database, "lock" | "conflict"> {
+): DatabaseView & Pick<Database, "lock"> & Pick<CloudRecord, "conflict"> {
   const { purgeAt, otherLogins = [], conflict } = record;
   return {
     id: record.id,

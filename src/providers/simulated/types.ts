@@ -45,7 +45,7 @@ export interface CloudRecord {
   otherLogins?: readonly string[] | undefined;
   /** Why a purge that is due is rejected, such as another login's session. */
   purgeRefusal?: string | undefined;
-  /** The value of `Database.conflict`. While it is set, the database cannot be locked, purged or deleted. */
+  /** The message of a `Conflict` problem. While it is set, the database cannot be locked, purged or deleted. */
   conflict?: string | undefined;
   pending?: { version?: string; sizeGb?: number } | undefined;
   /** The master user's current credentials. Absent if no password was set. */

@@ -4,7 +4,7 @@
  * @module
  */
 import type { z } from "zod";
-import { type CreateRequest, type Database, ProviderError } from "../provider.ts";
+import { type Configuration, type CreateRequest, ProviderError } from "../provider.ts";
 
 /** Parses the settings of a request. Throws `rejected` if one is invalid. */
 export function requestedSettings<T>(schema: z.ZodType<T>, { settings = {} }: CreateRequest): T {
@@ -15,8 +15,8 @@ export function requestedSettings<T>(schema: z.ZodType<T>, { settings = {} }: Cr
   throw new ProviderError("rejected", text, { code: "InvalidParameter" });
 }
 
-/** Returns {@linkcode Database.settings} for the values that a server reports. */
-export function immutableSettings(values: Readonly<Record<string, string>>): Database["settings"] {
+/** Returns {@linkcode Configuration.settings} for the values that a server reports. */
+export function immutableSettings(values: Readonly<Record<string, string>>): Configuration["settings"] {
   return Object.fromEntries(
     Object.entries(values).map(([name, actual]) => [name, { actual, immutable: true }]),
   );

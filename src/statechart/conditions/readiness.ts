@@ -8,6 +8,7 @@ import type { Database } from "../../providers/provider.ts";
 import { quote } from "../../util/text.ts";
 import { type Context, forSecret } from "../context.ts";
 import { adjustedDuration } from "../model/class.ts";
+import { hasUnknownState } from "../model/database.ts";
 import { repointTarget } from "../model/ownership.ts";
 import { isAdopted } from "../model/policies.ts";
 import { isObserveOnly } from "../model/spec.ts";
@@ -87,8 +88,8 @@ function databaseReadiness(ctx: Context): ConditionValue | undefined {
   }
   const database = presentDatabase(ctx);
   if (database === undefined || !isServing(database) || !mayBeShown(ctx)) return undefined;
-  const { offline, providerState, state, endpoint } = database;
-  if (offline) {
+  const { problem, providerState, state, endpoint } = database;
+  if (problem?.kind === "Offline") {
     return no(
       "Updating",
       `The provider reports the state ${quote(providerState)}, in which the database is offline.`,
@@ -106,7 +107,7 @@ function databaseReadiness(ctx: Context): ConditionValue | undefined {
 /** Returns a condition if the provider manages a password that the operator is expected to publish. */
 function passwordTakenOver(ctx: Context): ConditionValue | undefined {
   const { object, view } = ctx;
-  const { passwordSecret, tags = {} } = presentDatabase(ctx) ?? {};
+  const { configuration: { passwordSecret } = {}, tags = {} } = presentDatabase(ctx) ?? {};
   if (passwordSecret === undefined || isObserveOnly(object)) return undefined;
   const handmade = isAdopted(object) && !(TAG.provisioned in tags);
   const intended = handmade || TAG.managedPassword in tags || view.provider?.passwords !== "always";
@@ -123,7 +124,7 @@ function passwordTakenOver(ctx: Context): ConditionValue | undefined {
  * state, so that the database can still be resized.
  */
 function storageFull(database: Database | undefined): ConditionValue | undefined {
-  return database?.problem === "StorageFull"
+  return database?.problem?.kind === "StorageFull"
     ? no("StorageFull", `The database has used all of its ${database.sizeGb} GiB. Increase spec.sizeGb.`)
     : undefined;
 }
@@ -133,7 +134,7 @@ function storageFull(database: Database | undefined): ConditionValue | undefined
  * serving.
  */
 function isServing(database: Database): boolean {
-  return database.endpoint !== undefined && !database.unknownState &&
+  return database.endpoint !== undefined && !hasUnknownState(database) &&
     (database.state === "Available" || database.state === "Modifying");
 }
 
@@ -192,7 +193,7 @@ export function inSyncCondition(ctx: Context): ConditionValue {
       );
   }
   const emulated = object.spec.deletionProtection === true &&
-    presentDatabase(ctx)?.deletionProtection === undefined;
+    presentDatabase(ctx)?.configuration?.deletionProtection === undefined;
   const adjusted = adjustedDuration(object);
   return classLimit(ctx) ?? secretFailure(ctx) ?? full ?? nothingToRotate(ctx) ??
     (adjusted === undefined ? undefined : no("NotAllowed", adjusted)) ??

@@ -8,6 +8,7 @@ import { parseDuration } from "../../api/duration.ts";
 import { exponentialMs } from "../../util/backoff.ts";
 import type { Context } from "../context.ts";
 import { forbiddenDeletion } from "../model/class.ts";
+import { hasUnknownState } from "../model/database.ts";
 import { candidates, ownership } from "../model/ownership.ts";
 import { policiesOf } from "../model/policies.ts";
 import { recoveryWindowOf } from "../model/recovery_window.ts";
@@ -136,9 +137,10 @@ export function isBeingDeleted(ctx: Context): boolean {
 
 /** The database is being provisioned or updated, during which providers refuse a delete. */
 export function isProvisioningOrUpdating(ctx: Context): boolean {
-  const { state, unknownState, obstacle, copy } = databaseOf(ctx);
-  const stuck = unknownState && ctx.view.now - ctx.cache.phaseSince >= UNKNOWN_STATE_TIMEOUT_MS;
-  return (state === "Provisioning" && (obstacle ?? copy) === undefined) || (state === "Modifying" && !stuck);
+  const database = databaseOf(ctx);
+  const { state, problem, copy } = database;
+  const stuck = hasUnknownState(database) && ctx.view.now - ctx.cache.phaseSince >= UNKNOWN_STATE_TIMEOUT_MS;
+  return (state === "Provisioning" && (problem ?? copy) === undefined) || (state === "Modifying" && !stuck);
 }
 
 /** The spec enables deletion protection, or requires a snapshot that the provider cannot take. */

@@ -5,6 +5,7 @@
  */
 import { pollFailure } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
+import { hasUnknownState } from "../model/database.ts";
 import { driftOf, isEmpty, observedInStatus } from "../model/drift.ts";
 import { asksToAdopt, mayReclaim, ownership } from "../model/ownership.ts";
 import { policiesOf } from "../model/policies.ts";
@@ -63,8 +64,10 @@ export function isMaintenance(ctx: Context): boolean {
   // Some providers report the new values before an update ends, which would make the update look like
   // maintenance. Detect that case with `status.observed`, which keeps the old values even across operator
   // restarts.
-  const { sizeGb = database.sizeGb, version = database.version, settings } = observedInStatus(status);
-  const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version, settings }).change);
+  const { sizeGb = database.sizeGb, version = database.version, configuration: { settings } = {} } =
+    observedInStatus(status);
+  const configuration = { ...database.configuration, settings };
+  const updating = !isEmpty(driftOf(spec, { ...database, sizeGb, version, configuration }).change);
   return isEmpty(change) && !pending && !immutable && !updating;
 }
 
@@ -152,7 +155,7 @@ export function mayFollowIdentifier(ctx: Context): boolean {
   if (successorOf(ctx) !== undefined) return !isTerminating(ctx.object);
   // A blue/green switchover first renames the old database. Do not follow that rename, because the new
   // database is about to take over the name.
-  const retiredFrom = presentDatabase(ctx)?.retiredFrom;
+  const retiredFrom = presentDatabase(ctx)?.updates?.retiredFrom;
   return retiredFrom === undefined || retiredFrom !== ctx.object.status?.identifier;
 }
 
@@ -172,7 +175,7 @@ export function isSwitchingOver(ctx: Context): boolean {
  */
 export function isApplyingPassword(ctx: Context): boolean {
   const database = presentDatabase(ctx);
-  return isPasswordPending(ctx) && database?.state === "Modifying" && !database.unknownState;
+  return isPasswordPending(ctx) && database?.state === "Modifying" && !hasUnknownState(database);
 }
 
 /**

@@ -46,3 +46,13 @@ export function isRenamed(
   return id === status?.providerId && tags[TAG.uid] === metadata.uid &&
     (status.identifier ?? identifier) !== identifier;
 }
+
+/** Returns whether it is unknown if the database accepts connections. A stopping database may still do so. */
+export function hasUnknownState({ state, problem }: Database): boolean {
+  return problem?.kind === "UnknownState" || (problem?.kind === "Stopped" && state === "Modifying");
+}
+
+/** Returns why the database is not as the operator left it on its server, and the fix. */
+export function conflictOf(database: Database | undefined): string | undefined {
+  return database?.problem?.kind === "Conflict" ? database.problem.message : undefined;
+}

@@ -73,7 +73,7 @@ function unwanted(
   field: string,
   actual: unknown,
   value: unknown,
-  { pending }: Compared,
+  { updates: { pending } = {} }: Compared,
 ): Difference | undefined {
   if (value === undefined || value === actual || pending?.requested === undefined) return undefined;
   return pending.requested.includes(field.replace(PARAMETER, ""))
@@ -88,13 +88,15 @@ function unwanted(
 function comparedSetting(name: string): ComparedField {
   const field = PARAMETER + name;
   return {
-    observed: ({ settings }) => settings?.[name]?.actual,
+    observed: ({ configuration }) => configuration?.settings?.[name]?.actual,
     compare: (spec, database) => {
-      const state = database.settings?.[name];
+      const state = database.configuration?.settings?.[name];
       if (state === undefined) return undefined;
       const { actual, pending, immutable } = state;
       const desired = spec.parameters?.[name];
-      if (desired === undefined && database.parameterDrift?.[name]?.action === "wait") return undefined;
+      if (desired === undefined && database.configuration?.parameterDrift?.[name]?.action === "wait") {
+        return undefined;
+      }
       if (desired === undefined || desired === actual) return unwanted(field, actual, pending, database);
       if (desired === pending) return { pending: true };
       return immutable
@@ -107,7 +109,7 @@ function comparedSetting(name: string): ComparedField {
 /** Converts `status.observed` to the fields of a database. */
 export function observedInStatus({ observed = {} }: ExternalDatabaseStatus = {}): Observed {
   const settings = Object.entries(observed.parameters ?? {}).map(([name, actual]) => [name, { actual }]);
-  return { ...observed, settings: Object.fromEntries(settings) };
+  return { ...observed, configuration: { settings: Object.fromEntries(settings) } };
 }
 
 /** The fields that are checked for drift, by their name in the spec. A new field needs only a row here. */
@@ -130,8 +132,8 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
   },
   // Installed extensions that the spec does not list are not drift, because dropping one could drop data.
   extensions: {
-    observed: (database) => database.extensions,
-    compare: ({ extensions = [] }, { extensions: actual }) =>
+    observed: (database) => database.configuration?.extensions,
+    compare: ({ extensions = [] }, { configuration: { extensions: actual } = {} }) =>
       actual === undefined || extensions.every((name) => actual.includes(name))
         ? undefined
         : { change: { extensions } },
@@ -140,7 +142,7 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
     observed: (database) => database.version,
     compare: ({ version }, database) => {
       const match = (actual: string) => matchVersion(version, actual, majorVersionParts(database.engine));
-      const pending = database.pending?.version;
+      const pending = database.updates?.pending?.version;
       if (match(database.version) === "satisfied") {
         return unwanted("version", database.version, pending, database);
       }
@@ -158,9 +160,9 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
     observed: (database) => database.sizeGb,
     compare: ({ sizeGb }, database) => {
       if (database.sizeGb >= sizeGb) {
-        return unwanted("sizeGb", database.sizeGb, database.pending?.sizeGb, database);
+        return unwanted("sizeGb", database.sizeGb, database.updates?.pending?.sizeGb, database);
       }
-      const { sizeGb: pending = 0, requested } = database.pending ?? {};
+      const { sizeGb: pending = 0, requested } = database.updates?.pending ?? {};
       // Providers round a resize up, but by no more than a tenth.
       const excessive = requested?.includes("sizeGb") && pending > Math.ceil(sizeGb * 1.1);
       return pending < sizeGb || excessive ? { change: { sizeGb } } : { pending: true };
@@ -168,8 +170,8 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
   },
   // Deletion protection is reconciled only if the spec sets it and the provider supports it.
   deletionProtection: {
-    observed: (database) => database.deletionProtection,
-    compare: ({ deletionProtection }, { deletionProtection: actual }) =>
+    observed: (database) => database.configuration?.deletionProtection,
+    compare: ({ deletionProtection }, { configuration: { deletionProtection: actual } = {} }) =>
       deletionProtection === undefined || actual === undefined || deletionProtection === actual
         ? undefined
         : { change: { deletionProtection } },
@@ -185,12 +187,12 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
         },
   },
   tags: {
-    observed: (database) => database.userTags,
+    observed: (database) => database.configuration?.userTags,
     compare: ({ tags = {}, managementPolicy }, database) => {
       const missing = Object.entries(tags).some(([key, value]) => database.tags?.[key] !== value);
       // For an ObserveOnly resource, extra tags are not drift, because the database's owner set them.
       const obsolete = managementPolicy !== "ObserveOnly" &&
-        Object.keys(database.userTags ?? {}).some((key) => !Object.hasOwn(tags, key));
+        Object.keys(database.configuration?.userTags ?? {}).some((key) => !Object.hasOwn(tags, key));
       return missing || obsolete ? { change: { tags } } : undefined;
     },
   },
@@ -206,7 +208,7 @@ const PARAMETER = "parameters.";
  */
 export function comparedFields(
   spec: Partial<ExternalDatabaseSpec>,
-  { parameterDrift, settings = {}, pending, tags = {} }: Observed,
+  { configuration: { parameterDrift, settings = {} } = {}, updates: { pending } = {}, tags = {} }: Observed,
 ): Readonly<Record<string, ComparedField>> {
   if ((parameterDrift ?? spec.parameters ?? pending) === undefined) return COMPARED_FIELDS;
   const rows = { ...COMPARED_FIELDS };
@@ -231,7 +233,7 @@ export function comparedFields(
 
 /** Returns the database's value of a compared field, for display. */
 function observedValue(name: string, database: Observed): unknown {
-  const setting = database.settings?.[name.replace(PARAMETER, "")];
+  const setting = database.configuration?.settings?.[name.replace(PARAMETER, "")];
   return setting?.actual ?? comparedFields({}, database)[name]?.observed(database);
 }
 
@@ -265,7 +267,7 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
     pending: differences.some((d) => d.pending),
     irreparable: differences.flatMap((d) => d.irreparable ?? []),
     reported: differences.flatMap((d) => d.reported ?? []),
-    notices: [...differences.flatMap((d) => d.notice ?? []), ...database.notices ?? []],
+    notices: [...differences.flatMap((d) => d.notice ?? []), ...database.configuration?.notices ?? []],
     immutable,
     fields,
   };

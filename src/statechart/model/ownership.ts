@@ -77,7 +77,7 @@ export function candidates(
     const moved = unretained.find((d) =>
       d.identifier !== undefined &&
       (named.tags[TAG.adopted] === undefined
-        ? isOriginal(d) && named.retiredFrom === d.identifier
+        ? isOriginal(d) && named.updates?.retiredFrom === d.identifier
         : d.identifier === named.tags[TAG.original])
     );
     return [moved ?? named];

@@ -30,7 +30,7 @@ export function permittedChange(
   const retryRequested = reconcileDue(ctx.object) || isEdited(ctx.object);
   const { acceptedUpdates } = ctx.backoff;
   const { observation } = ctx.cache;
-  const { disruptive = [] } = observation?.kind === "present" ? observation.database : {};
+  const { disruptive = [] } = observation?.kind === "present" ? observation.database.updates ?? {} : {};
   const sent: Record<string, unknown> = {};
   let retryInMs: number | undefined;
   for (const [field, value] of changedFields(change)) {
@@ -61,18 +61,20 @@ export function openAttempts(
   if (attempts.length === 0 && time === undefined) return attempts;
   const { change, fields } = driftOf(spec, database);
   const unapplied: Readonly<Record<string, unknown>> = {
-    ...driftOf(spec, { ...database, pending: undefined }).change,
+    ...driftOf(spec, { ...database, updates: undefined }).change,
   };
-  const running = (database.disruptive ?? []).filter((field) => !(field in change)).flatMap((field) => {
-    const known = attempts.find((r) => r.field === field);
-    if (known === undefined) {
-      return time && field in unapplied
-        ? countAttempts([], { [field]: unapplied[field] } as Change, time)
-        : [];
-    }
-    const { failure: _, ...attempt } = known;
-    return database.state !== "Available" || fields.includes(field) ? [attempt] : [];
-  });
+  const running = (database.updates?.disruptive ?? []).filter((field) => !(field in change)).flatMap(
+    (field) => {
+      const known = attempts.find((r) => r.field === field);
+      if (known === undefined) {
+        return time && field in unapplied
+          ? countAttempts([], { [field]: unapplied[field] } as Change, time)
+          : [];
+      }
+      const { failure: _, ...attempt } = known;
+      return database.state !== "Available" || fields.includes(field) ? [attempt] : [];
+    },
+  );
   return [...pendingAttempts(attempts, change), ...running];
 }
 

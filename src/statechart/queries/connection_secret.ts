@@ -42,7 +42,7 @@ import { presentDatabase } from "./observation.ts";
 
 /** Returns whether the operator can or must set this database's password. Undefined if it cannot. */
 export function passwordSupport(ctx: Context): NonNullable<View["provider"]>["passwords"] {
-  const managed = presentDatabase(ctx)?.managedPassword;
+  const managed = presentDatabase(ctx)?.configuration?.managedPassword;
   if (managed === undefined) return ctx.view.provider?.passwords;
   return managed ? undefined : "always";
 }
@@ -62,7 +62,9 @@ export function needsSecret(ctx: Context): boolean | undefined {
   if (isAdopted(object) && binding?.id === undefined && !database?.tags[TAG.provisioned]) return false;
   if (ctx.view.provider === undefined) return undefined;
   const passwords = passwordSupport(ctx);
-  if (passwords === undefined && binding !== undefined && !database?.managedPassword) return undefined;
+  if (passwords === undefined && binding !== undefined && !database?.configuration?.managedPassword) {
+    return undefined;
+  }
   return passwords === "always";
 }
 
@@ -223,7 +225,7 @@ export function appliedRevision(ctx: Context): string | undefined {
 function acceptedRevision(ctx: Context): string | undefined {
   const { status } = ctx.object;
   const id = status?.providerId;
-  if (id === undefined || presentDatabase(ctx)?.managedPassword) return undefined;
+  if (id === undefined || presentDatabase(ctx)?.configuration?.managedPassword) return undefined;
   const set = ctx.secret.password;
   if (set?.id === id) return set.pendingSince === undefined ? set.revision : undefined;
   const binding = bindingOf(ctx.object, ctx.secret.user);
@@ -320,7 +322,7 @@ export function secretWriteDueAt(ctx: Context): number {
 /** Returns when the Secret's password must be sent to the provider, ignoring backoff. */
 export function passwordDueAt(ctx: Context): number {
   const database = boundDatabase(ctx);
-  if (database?.state !== "Available" || database.unknownState) return Infinity;
+  if (database?.state !== "Available") return Infinity;
   const provisional = ctx.secret.password?.provisional;
   const applied = appliedRevision(ctx) === desiredRevision(ctx);
   if (isPasswordPending(ctx) || (applied && !provisional)) return Infinity;

@@ -13,7 +13,7 @@ import { presentDatabase } from "./observation.ts";
 /** Returns the disruptive updates that were sent, are no longer in progress and are still needed. */
 export function failedAttempts(ctx: Context): readonly UpdateAttempt[] {
   const database = presentDatabase(ctx);
-  const sent = ctx.log.updateAttempts.filter(({ field }) => database?.disruptive?.includes(field));
+  const sent = ctx.log.updateAttempts.filter(({ field }) => database?.updates?.disruptive?.includes(field));
   if (sent.length === 0 || database?.state !== "Available" || specProblem(ctx.object)) return [];
   return pendingAttempts(sent, driftOf(desiredSpec(ctx.object), database).change);
 }

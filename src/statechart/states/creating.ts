@@ -9,6 +9,7 @@ import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
 import { NO_ENDPOINT, secretNameTooLong } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
+import { hasUnknownState } from "../model/database.ts";
 import { secretName } from "../model/users.ts";
 import { discoveredDatabase } from "../queries/discovery.ts";
 import { databaseOf, quotedId } from "../queries/observation.ts";
@@ -125,7 +126,7 @@ export const Creating: StateConfig = {
       synced: (ctx) => {
         const database = databaseOf(ctx);
         if (database.state === "Provisioning") return beingProvisioned(database);
-        return database.unknownState ? unrecognizedState(ctx) : NO_ENDPOINT;
+        return hasUnknownState(database) ? unrecognizedState(ctx) : NO_ENDPOINT;
       },
     }),
     copying,
@@ -136,8 +137,8 @@ export const Creating: StateConfig = {
   },
 };
 
-function beingProvisioned({ id, obstacle }: Database): ConditionValue {
-  if (obstacle !== undefined) return no("ProvisioningBlocked", obstacle);
+function beingProvisioned({ id, problem }: Database): ConditionValue {
+  if (problem?.kind === "Blocked") return no("ProvisioningBlocked", problem.message);
   return no("Creating", `Database ${quote(id)} is being provisioned.`);
 }
 

@@ -12,6 +12,7 @@ import { providerError } from "../conditions/provider_failure.ts";
 import { polledReadiness } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
 import { isAdoptionUnfinished, keepsDatabase, nothingToCleanUp } from "../guards/deletion.ts";
+import { conflictOf, hasUnknownState } from "../model/database.ts";
 import { candidates } from "../model/ownership.ts";
 import { DEFAULT_WINDOW } from "../model/recovery_window.ts";
 import { specOf } from "../model/spec.ts";
@@ -191,7 +192,7 @@ export const Deleting: StateConfig = {
       synced: (ctx) =>
         isAdoptionUnfinished(ctx) ? deleting(ctx) : no(
           "Conflict",
-          (presentDatabase(ctx)?.conflict ??
+          (conflictOf(presentDatabase(ctx)) ??
             `Cannot delete database ${
               quotedId(ctx)
             } because it does not have this resource's tags. Restore its ${TAG.uid} tag.`) +
@@ -246,8 +247,8 @@ function nextOwnerCheckAt(ctx: Context): number {
 }
 
 function busy(ctx: Context): ConditionValue {
-  const { state, unknownState, providerState } = databaseOf(ctx);
-  const problem = unknownState
+  const { state, providerState } = databaseOf(ctx);
+  const problem = hasUnknownState(databaseOf(ctx))
     ? `is in the unrecognized state ${quote(providerState)}. Waiting up to five minutes before deleting it.`
     : `cannot be deleted during ${state === "Provisioning" ? "provisioning" : "an update"}. ` +
       "Waiting for it to finish.";

@@ -260,7 +260,7 @@ function updating(ctx: Context): ConditionValue {
 }
 
 function awaitedWindow(ctx: Context): string | undefined {
-  return presentDatabase(ctx)?.pending?.window;
+  return presentDatabase(ctx)?.updates?.pending?.window;
 }
 
 function awaitingUpdate(ctx: Context): ConditionValue {
@@ -388,7 +388,7 @@ function copyFound(ctx: Context): ConditionValue {
 function conflict(ctx: Context): ConditionValue {
   const database = databaseOf(ctx);
   if (ownership(ctx, database) === "otherCluster") return otherCluster(database);
-  if (database.conflict !== undefined) return no("Conflict", database.conflict);
+  if (database.problem?.kind === "Conflict") return no("Conflict", database.problem.message);
   if (database.state === "Locked") {
     return lockedCondition(database, `It is not recovered because ${recoveryObstacle(ctx, database)}.`);
   }
@@ -405,7 +405,7 @@ function conflict(ctx: Context): ConditionValue {
 
 function unhealthy(ctx: Context): ConditionValue {
   const id = quotedId(ctx);
-  if (databaseOf(ctx).problem === "Stopped") {
+  if (databaseOf(ctx).problem?.kind === "Stopped") {
     return no(
       "DatabaseStopped",
       `Database ${id} is stopped. Ask an administrator to start it at the provider.`,

@@ -10,6 +10,7 @@ import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
 import { NO_ENDPOINT, polledReadiness, readiness } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
+import { hasUnknownState } from "../model/database.ts";
 import { recreationWaitMs } from "../model/recreation.ts";
 import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly } from "../model/spec.ts";
@@ -275,7 +276,7 @@ function switchoverConflict(ctx: Context): ConditionValue {
  */
 export function nextStatePollAt(ctx: Context): number {
   const { cache, view } = ctx;
-  const intervalMs = databaseOf(ctx).unknownState ? (cache.readAt - cache.phaseSince) / 19 : 0;
+  const intervalMs = hasUnknownState(databaseOf(ctx)) ? (cache.readAt - cache.phaseSince) / 19 : 0;
   return intervalMs >= view.pollMs
     ? nextIdleReadAt(ctx)
     : Math.max(nextPollAt(ctx), cache.readAt + intervalMs);

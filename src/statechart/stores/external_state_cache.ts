@@ -111,8 +111,8 @@ export class ExternalStateCache {
 
 function phaseOf(observation: Observation): string {
   if (observation.kind === "absent") return observation.id;
-  const { id, state, endpoint, pending, tags } = observation.database;
+  const { id, state, endpoint, updates, tags } = observation.database;
   const stable = state === "Failed" ||
-    (state === "Available" && endpoint !== undefined && pending === undefined);
+    (state === "Available" && endpoint !== undefined && updates?.pending === undefined);
   return `${id} ${tags[TAG.uid]} ${stable}`;
 }

@@ -113,8 +113,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const { id } = made;
     const ready = await available(id);
     const { engine, version, sizeGb, tags } = ready;
-    assertEquals([ready.name, engine, version, sizeGb], [
-      wanted.name,
+    assertEquals([engine, version, sizeGb], [
       wanted.engine,
       wanted.version,
       wanted.sizeGb,

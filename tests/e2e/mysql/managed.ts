@@ -147,7 +147,7 @@ onEachEngine(
           using tenant = await f.login(database);
           const [row] = await tenant.sql("SELECT @@character_set_database AS e, @@collation_database AS c");
           assert(expected.test(row!["c"]!), row!["c"]);
-          assertEquals(database.settings, {
+          assertEquals(database.configuration?.settings, {
             encoding: { actual: row!["e"]!, immutable: true },
             collation: { actual: row!["c"]!, immutable: true },
           });

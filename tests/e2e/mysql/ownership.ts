@@ -76,14 +76,14 @@ onEachEngine("a database without its record is a conflict until it is adopted", 
     using former = await run(f, database, "CREATE VIEW v AS SELECT 1");
     await f.server.sql("DELETE FROM externaldatabase.records");
     const lost = await f.provider.get(id, CALL);
-    assertEquals([lost.id, lost.tags, typeof lost.conflict], [id, {}, "string"]);
+    assertEquals([lost.id, lost.tags, lost.problem?.kind], [id, {}, "Conflict"]);
     assertEquals([await classOf(purge(f, database)), await classOf(f.provider.delete(id, CALL))], [
       "busy",
       "rejected",
     ]);
 
     const repaired = await f.provider.tag(id, tags, CALL);
-    assertEquals([repaired.id, repaired.conflict, await f.logsIn(database)], [id, undefined, false]);
+    assertEquals([repaired.id, repaired.problem, await f.logsIn(database)], [id, undefined, false]);
     await assertRejects(() => former.sql("SELECT 1"));
     using tenant = await f.login(await f.provider.logins!.setPassword(id, { password: "new" }, CALL), "new");
     await tenant.sql("SELECT * FROM v");

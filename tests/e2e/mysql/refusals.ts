@@ -33,8 +33,8 @@ export const MYSQL_REFUSAL_TESTS: Tests = {
     );
     const { id } = await given(f);
     await adopt(f, await named("db_shop")(f));
-    const { tags, conflict } = await f.provider.get(id, CALL);
-    assertEquals([tags, typeof conflict], [{}, "string"]);
+    const { tags, problem } = await f.provider.get(id, CALL);
+    assertEquals([tags, problem?.kind], [{}, "Conflict"]);
   },
 
   async "refuses to forget a dropped database that its tenant has created again meanwhile"(f) {

@@ -93,7 +93,7 @@ withSource("a copy under write load is consistent and complete", async (server, 
 
   const done = await copy.finish(2);
   assertEquals([done.state, done.copy], ["Available", undefined]);
-  assertEquals(done.extensions, ["citext", "hstore", "pg_buffercache", "plpgsql"]);
+  assertEquals(done.configuration?.extensions, ["citext", "hstore", "pg_buffercache", "plpgsql"]);
   assertEquals(
     await sql(
       server,
@@ -117,8 +117,8 @@ withSource("a copy under write load is consistent and complete", async (server, 
   );
   const login = { user: "report", access: "ReadOnly", alternate: false } as const;
   await other.logins.setPassword(copy.id, { password: PASSWORD, login }, CALL);
-  const { access, extensions } = await other.update(copy.id, { extensions: ["ltree"] }, CALL);
-  assert(extensions!.includes("ltree"));
+  const { access, configuration } = await other.update(copy.id, { extensions: ["ltree"] }, CALL);
+  assert(configuration!.extensions!.includes("ltree"));
   const reader = { ...copy.login, user: access!.logins.find(({ user }) => user === "report")!.username };
   assertEquals(await value(server, "TABLE t", reader), 1);
 

@@ -25,8 +25,8 @@ for (const major of MAJORS) {
     await using provider = providerOn(server.urlOf(OPERATOR));
     const made = await provider.create(requestFor(server, { password, extensions: ["citext"] }), CALL);
     const asTenant = (text: string) => sql(server, text, tenantOf(made));
-    const listed = async () => (await listAll(provider)).items[0]!.extensions;
-    assertEquals([made.state, made.extensions], ["Available", ["citext", "plpgsql"]]);
+    const listed = async () => (await listAll(provider)).items[0]!.configuration?.extensions;
+    assertEquals([made.state, made.configuration?.extensions], ["Available", ["citext", "plpgsql"]]);
     await asTenant("CREATE TABLE t (name citext); CREATE EXTENSION hstore");
 
     await provider.update(made.id, { extensions: ["hstore", "uuid-ossp", "uuid-ossp"] }, CALL);
@@ -77,11 +77,11 @@ Deno.test("a template supplies untrusted extensions, and its name injects nothin
   const made = await create(["pageinspect", "citext"]);
   const user = await enable(provider, made.id, READER, password);
   await sql(server, "TABLE seeded", { ...tenantOf(made), user });
-  assertEquals(made.extensions, ["citext", "pageinspect", "plpgsql"]);
+  assertEquals(made.configuration?.extensions, ["citext", "pageinspect", "plpgsql"]);
   // A create succeeds even if an extension cannot be installed, because the database is usable without it.
   // The operator later handles the missing extension as drift.
   const partial = await create([HOSTILE[0]!]);
-  assertEquals([partial.state, partial.extensions], ["Available", []]);
+  assertEquals([partial.state, partial.configuration?.extensions], ["Available", []]);
 
   for (const { id } of [made, partial]) await provider.delete(id, CALL);
   await sql(server, `ALTER DATABASE ${quoted} IS_TEMPLATE false`);

@@ -143,7 +143,7 @@ test("a removed owner keeps no access through a password, a grant or a membershi
   using intruder = await f.connect({ ...outsider, database: main.database });
   await owner.sql(`BEGIN; SET ROLE ${main.username}; ALTER ROLE CURRENT_USER PASSWORD 'held'`);
 
-  const { notices } = await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
+  const { configuration } = await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
   assertEquals([await works(f, { ...main, password: "stolen" }), await works(f, main)], [false, true]);
   await assertRejects(() => intruder!.sql("SELECT 1"));
   await assertRejects(() => f.connect({ ...outsider, database: main.database }));
@@ -151,7 +151,7 @@ test("a removed owner keeps no access through a password, a grant or a membershi
     using client = await f.connect(credentials);
     await assertDenied(client!, `SET ROLE ${main.username}`);
   }
-  assertStringIncludes(notices![0]!, "public.t");
+  assertStringIncludes(configuration!.notices![0]!, "public.t");
 
   const refusal = async () => (await failure(logIn(f, database, { ...MIGRATOR, access: "ReadWrite" }))).code;
   assertEquals(await refusal(), "UnsafeLogin");

@@ -41,8 +41,8 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
         await using _server = server;
         await using _provider = provider;
         // The temporary login must work too.
-        const { extensions } = await provider.create(requestFor(server, { extensions: ["citext"] }), CALL);
-        assertEquals(extensions?.includes("citext"), true);
+        const { configuration } = await provider.create(requestFor(server, { extensions: ["citext"] }), CALL);
+        assertEquals(configuration?.extensions?.includes("citext"), true);
         for (const { id } of (await listAll(provider)).items) await provider.delete(id, CALL);
         assertEquals(await leftovers(server), before);
       },
@@ -119,7 +119,8 @@ Deno.test("a minor version in which DISCARD ALL resets the role gets a warning u
   assertEquals([await roleAfterDiscard(), (await findings(provider)).warnings], ["owner", []]);
 });
 
-const settingsOf = ({ settings }: Database) => Object.values(settings!).map(({ actual }) => actual);
+const settingsOf = ({ configuration }: Database) =>
+  Object.values(configuration!.settings!).map(({ actual }) => actual);
 
 Deno.test("new databases are UTF-8 with the server's locale, unless the class or the resource chooses", async (t) => {
   await using server = await newServer(18);
@@ -183,7 +184,7 @@ Deno.test("an owner that cannot create tables cannot log in, and its database ca
   await inTemplate0(server, "ALTER SCHEMA public OWNER TO admin");
   const request = requestFor(server, { password });
   await provider.create(request, CALL);
-  const { id, state, endpoint, obstacle, databaseName } = await provider.create(request, CALL);
+  const { id, state, endpoint, problem, databaseName } = await provider.create(request, CALL);
   assertEquals([state, endpoint], ["Provisioning", undefined]);
   await assertRejects(() => logsIn(server, databaseName!, password), Error, "not permitted to log in");
   const { lock } = await provider.recovery.lock(
@@ -192,7 +193,7 @@ Deno.test("an owner that cannot create tables cannot log in, and its database ca
     CALL,
   );
   await provider.recovery.unlock(id, { lock: lock! }, CALL);
-  assertEquals((await provider.get(id, CALL)).obstacle, obstacle);
+  assertEquals((await provider.get(id, CALL)).problem, problem);
 
   for (
     const change of [
@@ -210,7 +211,10 @@ Deno.test("an owner that cannot create tables cannot log in, and its database ca
   await Deno.writeTextFile(`${server.dir}/data/pg_hba.conf`, rules);
   await server.start();
   await using restricted = providerOn(server.urlOf(OPERATOR));
-  assertStringIncludes((await restricted.create(requestFor(server), CALL)).obstacle!, "pg_hba.conf");
+  assertStringIncludes(
+    JSON.stringify((await restricted.create(requestFor(server), CALL)).problem),
+    "pg_hba.conf",
+  );
 });
 
 Deno.test("resources report a closed schema and a spec that does not fit their locale", async (t) => {

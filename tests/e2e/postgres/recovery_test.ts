@@ -1,5 +1,5 @@
 /** Tests locking, recovering and purging, and databases that someone dropped, replaced or restored. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { Login } from "../../../src/providers/provider.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -9,6 +9,7 @@ import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provi
 import { runOrThrow } from "../support/process.ts";
 import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
+import { conflictOf } from "../../../src/statechart/model/database.ts";
 
 const WEEK = 7 * 86_400;
 const RENEWED = "renewed-0123456789";
@@ -287,7 +288,8 @@ onSharedServer(
       ]]
     ) {
       for (const statement of change) await sql(server, statement);
-      const { state, mayHoldData, tags, conflict = "" } = await provider.tag(id, { a: "1" }, CALL);
+      const tagged = await provider.tag(id, { a: "1" }, CALL);
+      const [{ state, mayHoldData, tags }, conflict = ""] = [tagged, conflictOf(tagged)];
       assertEquals([state, mayHoldData, tags[TAG.uid], tags["a"]], ["Failed", true, owner, "1"]);
       assertStringIncludes(conflict, '"dba"');
       assertEquals(await classOf(provider.delete(id, CALL)), "rejected");
@@ -295,7 +297,7 @@ onSharedServer(
       assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
       await sql(server, /run: (.*;)/.exec(conflict)![1]!);
       const repaired = await provider.get(id, CALL);
-      assertEquals([repaired.state, repaired.conflict], ["Available", undefined]);
+      assertEquals([repaired.state, repaired.problem], ["Available", undefined]);
       await isolated();
     }
     // With the right owner, the operator itself keeps other tenants out.
@@ -320,9 +322,9 @@ onSharedServer(
       await sql(server, "DELETE FROM externaldatabase.records WHERE database = 'shop'", STORE);
       const lost = await provider.get(id, CALL);
       assertEquals([lost.id, lost.tags, await classOf(provider.delete(id, CALL))], [id, {}, "rejected"]);
-      assert(lost.conflict);
+      assertEquals(lost.problem?.kind, "Conflict");
       const repaired = await provider.tag(id, tags, CALL);
-      assertEquals([repaired.tags, repaired.conflict, await outcome(server, login)], [
+      assertEquals([repaired.tags, repaired.problem, await outcome(server, login)], [
         tags,
         undefined,
         expected,
@@ -391,8 +393,8 @@ Deno.test("healthy and locked databases survive pg_dumpall, and are absent until
     env: { PGPASSWORD: new URL(old.url).password },
   });
   const states = (await listAll(after)).items.map((
-    { id, state, conflict, original },
-  ) => [id, [state, conflict, original]]);
+    { id, state, problem, original },
+  ) => [id, [state, problem, original]]);
   assertEquals(Object.fromEntries(states), {
     [live.id]: ["Available", undefined, true],
     [locked.id]: ["Locked", undefined, true],

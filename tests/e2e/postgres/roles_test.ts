@@ -81,7 +81,7 @@ for (const major of [14, 18] as const) {
       await using restarted = providerOn(server.urlOf(OPERATOR));
       assertStringIncludes((await failure(listAll(restarted))).message, '"admin"');
       await sql(server, `ALTER DATABASE ${STORE.database} OWNER TO "${OPERATOR.user}"`);
-      assertEquals((await retryUntil(() => restarted.get(second.id, CALL), () => true))?.conflict, undefined);
+      assertEquals((await retryUntil(() => restarted.get(second.id, CALL), () => true))?.problem, undefined);
     });
   });
 }

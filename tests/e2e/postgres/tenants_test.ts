@@ -215,5 +215,5 @@ Deno.test("replicas create the operator's database together, and refuse one that
 
   await sql(server, `DROP DATABASE ${STORE.database} WITH (FORCE)`);
   const lost = await retryUntil(() => provider.get(made[0]!.id, CALL), () => true);
-  assert(lost?.conflict !== undefined && !(TAG.uid in lost.tags));
+  assert(lost?.problem?.kind === "Conflict" && !(TAG.uid in lost.tags));
 });

@@ -86,8 +86,8 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
       await current.sql(text);
     }
     using lesser = await logIn(f, database, { ...MIGRATOR, access: "ReadWrite" });
-    const { notices } = await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
-    assertStringIncludes(notices![0]!, "wipe");
+    const { configuration } = await f.provider.logins!.disable!(database.id, removal(MIGRATOR), CALL);
+    assertStringIncludes(configuration!.notices![0]!, "wipe");
     for (const client of [previous, current]) {
       await assertRejects(() => client.sql("SELECT 1"));
       assert(!await works(f, client));
@@ -100,7 +100,7 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
     using again = await logIn(f, database, MIGRATOR);
     assertNotEquals(again.username, previous.username);
     using _rotated = await logIn(f, database, ALTERNATE);
-    assertEquals((await f.provider.get(database.id, CALL)).notices, undefined);
+    assertEquals((await f.provider.get(database.id, CALL)).configuration?.notices, undefined);
     await assertDeletes(f, database);
   },
 
@@ -186,7 +186,7 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
         if (!listed) await assertRejects(() => client.sql("SELECT 1"));
       });
       await assertRejects(() => client.sql("SELECT 1"));
-      assertEquals([usernameIn(after, MIGRATOR), after.notices, await works(f, credentials)], [
+      assertEquals([usernameIn(after, MIGRATOR), after.configuration?.notices, await works(f, credentials)], [
         undefined,
         undefined,
         false,

@@ -64,7 +64,7 @@ Deno.test("RDS copies an instance", async (t) => {
     const copy = await provider(extra).get(id, CALL);
     assertEquals(copy.tags, { ...request.tags, [TAG.restoring]: "true" });
     assertEquals([copy.version, copy.sizeGb, copy.original], [source.version, 400, true]);
-    assertEquals(copy.parameterDrift, undefined);
+    assertEquals(copy.configuration?.parameterDrift, undefined);
     assertEquals(restores().at(-1)?.parameters.get("DBSubnetGroupName"), "copies");
 
     await provider(extra).logins!.setPassword(id, { password: "password-of-the-copy" }, CALL);

@@ -164,7 +164,7 @@ Deno.test("a size and version change interrupted at any request can be retried",
         assertEquals(await classOf(first.update(id, change, CALL)), n < 2 ? "retryable" : "unknown");
         const seen = await second.get(id, CALL);
         // Like the operator, retry only if the change was not accepted.
-        if (seen.pending === undefined && seen.sizeGb < 40) await second.update(id, change, CALL);
+        if (seen.updates?.pending === undefined && seen.sizeGb < 40) await second.update(id, change, CALL);
         await retryUntil(() => second.get(id, CALL), ({ sizeGb, version }) => {
           return sizeGb === 40 && version === "17.2";
         });

@@ -55,11 +55,11 @@ Deno.test("RDS accepts the provider's requests", async (t) => {
       `${engine} with ${JSON.stringify(parameters)} grows from ${sizeGb} to ${to} GiB`,
       async () => {
         const database = await create(parameters, { engine, sizeGb });
-        assertEquals((await database.get()).parameterDrift, undefined);
+        assertEquals((await database.get()).configuration?.parameterDrift, undefined);
         await database.modify({ sizeGb: to });
         const { allocatedStorage, storage } = await database.instance();
         assertEquals([allocatedStorage >= to, storage[1]], [true, iops]);
-        assertEquals((await database.get()).parameterDrift, undefined);
+        assertEquals((await database.get()).configuration?.parameterDrift, undefined);
       },
     );
   }
@@ -77,7 +77,7 @@ Deno.test("RDS accepts the provider's requests", async (t) => {
     async () => {
       const database = await create({ applyImmediately: false }, {});
       await database.modify({ "parameters.multiAz": "true" }, { multiAz: true });
-      assertEquals((await database.get()).parameterDrift?.["multiAz"]?.action, "repair");
+      assertEquals((await database.get()).configuration?.parameterDrift?.["multiAz"]?.action, "repair");
       await database.modify({ "parameters.multiAz": "false" });
       assertEquals((await database.instance()).pending, {});
     },

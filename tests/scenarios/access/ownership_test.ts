@@ -291,7 +291,7 @@ Deno.test("a new resource does not adopt an instance that a switchover retired",
         get: async (...args) => ({
           ...await provider.get(...args),
           identifier: "orders-old1",
-          retiredFrom: "orders",
+          updates: { retiredFrom: "orders" },
         }),
       },
     });

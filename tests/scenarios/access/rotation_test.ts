@@ -304,7 +304,7 @@ Deno.test("a database keeps rotating after the provider starts to manage the pas
     await provision(world, "orders", { rotation: { interval: "1h" } });
     first.crash();
     const cloud = createSimulatedProvider(world.cloud, { clock: world.clock });
-    const unmanaged = (database: Database) => ({ ...database, managedPassword: false });
+    const unmanaged = (database: Database) => ({ ...database, configuration: { managedPassword: false } });
     world.start({
       provider: {
         ...cloud,

@@ -9,7 +9,7 @@ import { type Accounts, GOLD, ordersInGold, withAccounts } from "../../support/a
 import { POLL_INTERVAL } from "../../support/fleet.ts";
 import type { World } from "../../support/world.ts";
 
-const RETIRED = { identifier: "orders-old1", retiredFrom: "orders" };
+const RETIRED = { identifier: "orders-old1", updates: { retiredFrom: "orders" } };
 
 /** Runs `body` once `orders` has recorded the database `blue` under the name "orders". */
 function test(name: string, body: (accounts: Accounts, blue: string, world: World) => Promise<void>): void {

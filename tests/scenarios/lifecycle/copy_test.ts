@@ -306,8 +306,10 @@ const retagged = (tags: Record<string, string>) => (old: Record<string, string>)
 const UNUSABLE_SOURCES: Record<string, (tags: Record<string, string>) => Partial<Database>> = {
   "has another resource's tags": retagged({ [TAG.uid]: "another" }),
   "has another cluster's tags": retagged({ [TAG.cluster]: "another" }),
-  "has another owner on its server": () => ({ conflict: "The role dba owns the database." }),
-  "is offline": () => ({ offline: true }),
+  "has another owner on its server": () => ({
+    problem: { kind: "Conflict", message: "The role dba owns the database." },
+  }),
+  "is offline": () => ({ problem: { kind: "Offline" } }),
   "has failed": () => ({ state: "Failed" }),
   "uses more than spec.sizeGb": () => ({ usedBytes: 21 * 2 ** 30 }),
 };

@@ -29,7 +29,6 @@ export const PERIOD = 300_000;
 export function database(id: string, uid?: string): Database {
   return {
     id,
-    name: id,
     engine: "postgres",
     version: "14.2",
     sizeGb: 20,

@@ -25,6 +25,7 @@ import {
   tagList,
   upgradeTargets,
 } from "./aws_rds_stub.ts";
+import { hasUnknownState } from "../../../src/statechart/model/database.ts";
 
 const TAGS = { "db.my.domain/uid": "u-1", "db.my.domain/cluster": "c-1", "db.my.domain/incarnation": "1" };
 
@@ -125,7 +126,10 @@ Deno.test("a class can opt out of Extended Support, and reports instances that h
   ]);
   const enrolled = instance({ EngineLifecycleSupport: "open-source-rds-extended-support" });
   const { provider } = stubRds(() => described(enrolled), { parameters });
-  assertEquals((await provider.get("db-AAAA", CALL)).parameterDrift?.["extendedSupport"]?.action, "report");
+  assertEquals(
+    (await provider.get("db-AAAA", CALL)).configuration?.parameterDrift?.["extendedSupport"]?.action,
+    "report",
+  );
 });
 
 Deno.test("a create without a password uses a random or RDS-managed password", async () => {
@@ -265,7 +269,7 @@ Deno.test("RDS statuses are mapped, and an invalid instance does not hide the ot
   for (const [DBInstanceStatus, state, unknownState] of states) {
     const { provider } = stubRds(() => described(instance({ DBInstanceStatus })));
     const read = await provider.get("db-AAAA", CALL);
-    assertEquals([read.state, read.unknownState, read.providerState], [
+    assertEquals([read.state, hasUnknownState(read) || undefined, read.providerState], [
       state,
       unknownState,
       DBInstanceStatus,
@@ -294,13 +298,13 @@ Deno.test("a read reports storage growth, pending changes and connection details
   assertEquals((await read({ AllocatedStorage: "35" })).sizeGb, 35);
   const PendingModifiedValues = "<AllocatedStorage>40</AllocatedStorage><EngineVersion>17.2</EngineVersion>";
   const pending = await read({ PendingModifiedValues });
-  assertEquals([pending.state, pending.pending], ["Available", {
+  assertEquals([pending.state, pending.updates?.pending], ["Available", {
     sizeGb: 40,
     version: "17.2",
     requested: [],
   }]);
   const changed = await read({ PendingModifiedValues: "<MasterUserPassword>****</MasterUserPassword>" });
-  assertEquals([changed.state, changed.pending], ["Modifying", undefined]);
+  assertEquals([changed.state, changed.updates?.pending], ["Modifying", undefined]);
   const creating = await read({
     DBInstanceStatus: "creating",
     Endpoint: undefined,
@@ -319,7 +323,7 @@ Deno.test("a read reports storage growth, pending changes and connection details
     type: "mysql",
     username: "dbadmin",
   });
-  assertEquals((await read({ DeletionProtection: "true" })).deletionProtection, true);
+  assertEquals((await read({ DeletionProtection: "true" })).configuration?.deletionProtection, true);
 });
 
 Deno.test("a list filters by tags, honors small page sizes and detects broken pagination", async () => {
@@ -448,7 +452,7 @@ Deno.test("class drift ignores case and order, and never repairs the network", a
     const { provider } = stubRds(() => described(found), {
       parameters: { repairDrift: true, ...parameters },
     });
-    const { parameterDrift = {} } = await provider.get("db-AAAA", CALL);
+    const { configuration: { parameterDrift = {} } = {} } = await provider.get("db-AAAA", CALL);
     return Object.fromEntries(Object.entries(parameterDrift).map(([name, { action }]) => [name, action]));
   };
   const same = { securityGroups: "sg-1, sg-2", parameterGroup: "Tuned-{major}", port: "5432" };
@@ -488,7 +492,9 @@ Deno.test("an obsolete user tag is removed before the list of keys forgets it", 
       ? described(instance({ TagList: tagList({ ...withKeyList({ old: "1" }), foreign: "1" }) }))
       : ok(action)
   );
-  const { tags, userTags } = await provider.update("db-AAAA", { userTags: { new: "2" } }, CALL);
+  const { tags, configuration: { userTags } = {} } = await provider.update("db-AAAA", {
+    userTags: { new: "2" },
+  }, CALL);
   assertEquals([tags["old"], tags["foreign"], userTags], [undefined, "1", { new: "2" }]);
   assertEquals(requests.slice(1).map(({ action }) => action), [
     "RemoveTagsFromResource",

@@ -72,7 +72,7 @@ Deno.test("printable truncates text and escapes control characters", () => {
 });
 
 Deno.test("an unrecognized status never maps to Failed or Deleting", () => {
-  assertEquals(toState("stopped"), { state: "Modifying", unknownState: true, problem: "Stopped" });
+  assertEquals(toState("stopped"), { state: "Modifying", problem: { kind: "Stopped" } });
   for (
     const word of [
       "",
@@ -82,7 +82,7 @@ Deno.test("an unrecognized status never maps to Failed or Deleting", () => {
       "undeleting",
     ]
   ) {
-    assertEquals(toState(word), { state: "Modifying", unknownState: true }, word);
+    assertEquals(toState(word), { state: "Modifying", problem: { kind: "UnknownState" } }, word);
   }
   for (const word of ["Provisioning", "Available", "Modifying", "Deleting", "Failed"] as const) {
     assertEquals(toState(word), { state: word });

@@ -5,6 +5,7 @@ import { type DatabaseProvider, ProviderError } from "../../../src/providers/pro
 import { systemClock } from "../../../src/util/clock.ts";
 import { CALL, classOf, createRequest, listAll } from "../../support/provider_calls.ts";
 import { http, type RawRequest, type RawResponse, serveRaw } from "./raw_server.ts";
+import { hasUnknownState } from "../../../src/statechart/model/database.ts";
 
 const REQUEST = createRequest();
 const DATABASE = {
@@ -312,7 +313,7 @@ Deno.test("unrecognized states are flagged, and optional fields may be missing",
     await withServer(() => ({ bytes: http(200, JSON.stringify(body)) }), async (provider) => {
       const database = await provider.get("db-1", CALL);
       assertEquals([database.state, database.providerState], [state, word]);
-      assertEquals(database.unknownState, state === "Modifying" ? true : undefined);
+      assertEquals(hasUnknownState(database), state === "Modifying");
       assertEquals([database.endpoint, database.tags], [undefined, {}]);
     });
   }

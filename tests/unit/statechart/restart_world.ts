@@ -38,7 +38,7 @@ export class RestartWorld extends World {
     const named = (database: Database) => ({
       ...database,
       identifier: database.id + this.identifierSuffix,
-      retiredFrom: this.identifierSuffix === "-old1" ? database.id : undefined,
+      updates: { retiredFrom: this.identifierSuffix === "-old1" ? database.id : undefined },
     });
     this.#process?.crash();
     this.#process = this.start({

@@ -74,8 +74,14 @@ Deno.test("another database name or a missing extension is drift, but an additio
     return detailOf({ object, stores } as unknown as RunnerView, history, new ManualClock()).fields
       .filter(({ result }) => result !== "same").map(({ field }) => field);
   };
-  assertEquals(differences({ databaseName: "shop", extensions: ["citext", "hstore"] }), []);
-  assertEquals(differences({ databaseName: "other", extensions: [] }), ["databaseName", "extensions"]);
+  assertEquals(
+    differences({ databaseName: "shop", configuration: { extensions: ["citext", "hstore"] } }),
+    [],
+  );
+  assertEquals(differences({ databaseName: "other", configuration: { extensions: [] } }), [
+    "databaseName",
+    "extensions",
+  ]);
 });
 
 Deno.test("a different engine or major version is drift, but a newer minor version or larger disk is not", () => {
@@ -129,10 +135,12 @@ Deno.test("compares the instance class, the tags and the class parameters", () =
     class: { name: "rds", parameters: [{ name: "instanceClass" }], tags: { b: "2" } },
   };
   const database = buildDatabase({
-    settings: { instanceClass: { actual: "db.a" } },
     tags: { a: "1", b: "2", [TAG.uid]: object.metadata.uid },
-    userTags: { a: "1", b: "2" },
-    parameterDrift: { multiAz: { desired: "true", actual: "false", action: "report" } },
+    configuration: {
+      settings: { instanceClass: { actual: "db.a" } },
+      userTags: { a: "1", b: "2" },
+      parameterDrift: { multiAz: { desired: "true", actual: "false", action: "report" } },
+    },
   });
   const cache = { observation: { kind: "present", database, sentAt: 0 } };
   const runner = { object, stores: { ...stores, cache } };

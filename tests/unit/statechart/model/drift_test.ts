@@ -11,8 +11,10 @@ const drift = (wanted: Partial<typeof spec>, found: Partial<Database>) =>
   driftOf({ ...spec, ...wanted }, buildDatabase(found));
 
 const CLASS_DRIFT = {
-  settings: { instanceClass: { actual: "db.a" } },
-  parameterDrift: { instanceClass: { actual: "db.a", desired: "db.b", action: "repair" } },
+  configuration: {
+    settings: { instanceClass: { actual: "db.a" } },
+    parameterDrift: { instanceClass: { actual: "db.a", desired: "db.b", action: "repair" } },
+  },
 } as const;
 
 const TABLE: readonly (readonly [
@@ -30,21 +32,32 @@ const TABLE: readonly (readonly [
   ["size and version both differ", { sizeGb: 50, version: "15" }, {}, { sizeGb: 50, version: "15" }],
   ["a newer minor version is not drift", {}, { version: "14.7" }, {}],
   ["a newer major version is never downgraded", {}, { version: "16.1" }, {}, { irreparable: 1 }],
-  ["the desired size is pending", { sizeGb: 50 }, { pending: { sizeGb: 50 } }, {}, { pending: true }],
-  ["a larger size is pending", { sizeGb: 50 }, { pending: { sizeGb: 60 } }, {}, { pending: true }],
-  ["a smaller size is pending", { sizeGb: 50 }, { pending: { sizeGb: 40 } }, { sizeGb: 50 }],
-  ["the desired version is pending", { version: "15" }, { pending: { version: "15.2" } }, {}, {
+  ["the desired size is pending", { sizeGb: 50 }, { updates: { pending: { sizeGb: 50 } } }, {}, {
     pending: true,
   }],
-  ["a different version is pending", { version: "15" }, { pending: { version: "14.9" } }, { version: "15" }],
+  ["a larger size is pending", { sizeGb: 50 }, { updates: { pending: { sizeGb: 60 } } }, {}, {
+    pending: true,
+  }],
+  ["a smaller size is pending", { sizeGb: 50 }, { updates: { pending: { sizeGb: 40 } } }, { sizeGb: 50 }],
+  ["the desired version is pending", { version: "15" }, { updates: { pending: { version: "15.2" } } }, {}, {
+    pending: true,
+  }],
+  ["a different version is pending", { version: "15" }, { updates: { pending: { version: "14.9" } } }, {
+    version: "15",
+  }],
   [
     "only the field that is not pending needs an update",
     { version: "15", sizeGb: 50 },
-    { pending: { version: "15" } },
+    { updates: { pending: { version: "15" } } },
     { sizeGb: 50 },
     { pending: true },
   ],
-  ["unrequested pending changes are ignored", {}, { pending: { sizeGb: 99, version: "19" } }, {}],
+  [
+    "unrequested pending changes are ignored",
+    {},
+    { updates: { pending: { sizeGb: 99, version: "19" } } },
+    {},
+  ],
   ["the provider reports an engine alias", {}, { engine: "PostgreSQL" }, {}],
   ["the spec uses an engine alias", { engine: "PGSQL" }, { engine: "postgres" }, {}],
   ["mssql is an alias of SQLServer", { engine: "mssql" }, { engine: "SQLServer" }, {}],
@@ -65,24 +78,26 @@ const TABLE: readonly (readonly [
   ],
   ["engine names ignore case and whitespace", { engine: "Postgres" }, { engine: " POSTGRES " }, {}],
   ["the spec has a non-numeric version", { version: "14-lts" }, {}, { version: "14-lts" }],
-  ["an override is applied", { parameters: { a: "2" } }, { settings: { a: { actual: "1" } } }, {
+  ["an override is applied", { parameters: { a: "2" } }, {
+    configuration: { settings: { a: { actual: "1" } } },
+  }, {
     "parameters.a": "2",
   }],
   [
     "an override is pending",
     { parameters: { a: "2" } },
-    { settings: { a: { actual: "1", pending: "2" } } },
+    { configuration: { settings: { a: { actual: "1", pending: "2" } } } },
     {},
     { pending: true },
   ],
   ["a requested value that the spec no longer wants is canceled", { parameters: { a: "1" } }, {
-    settings: { a: { actual: "1", pending: "2" } },
-    pending: { requested: ["a"] },
+    configuration: { settings: { a: { actual: "1", pending: "2" } } },
+    updates: { pending: { requested: ["a"] } },
   }, { "parameters.a": "1" }],
   [
     "an immutable setting is only reported",
     { parameters: { a: "2" } },
-    { settings: { a: { actual: "1", immutable: true } } },
+    { configuration: { settings: { a: { actual: "1", immutable: true } } } },
     {},
     { engine: true, irreparable: 1 },
   ],
@@ -131,7 +146,11 @@ Deno.test("drift: an update never shrinks a disk or downgrades a version", () =>
     fc.integer({ min: 1, max: 100 }),
     fc.option(fc.record({ sizeGb: fc.integer({ min: 1, max: 100 }) }), { nil: undefined }),
     (wanted, observed, want, have, pending) => {
-      const d = drift({ version: wanted, sizeGb: want }, { version: observed, sizeGb: have, pending });
+      const d = drift({ version: wanted, sizeGb: want }, {
+        version: observed,
+        sizeGb: have,
+        updates: { pending },
+      });
       if (d.change.sizeGb !== undefined) assert(d.change.sizeGb > have);
       if (d.change.version !== undefined) {
         const [a = 0, b = 0] = wanted.split(".").map(Number);
@@ -167,6 +186,6 @@ Deno.test("drift: changes are formatted, and long values are truncated", () => {
 });
 
 Deno.test("a change of extensions names only those that are added", () => {
-  const database = buildDatabase({ extensions: ["citext", "plpgsql"] });
+  const database = buildDatabase({ configuration: { extensions: ["citext", "plpgsql"] } });
   assertEquals(describeChange({ extensions: ["citext", "pg_trgm"] }, database), "extensions (add pg_trgm)");
 });
