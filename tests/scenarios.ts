@@ -38,6 +38,7 @@ import "./scenarios/lifecycle/idle_test.ts";
 import "./scenarios/lifecycle/many_at_once_test.ts";
 import "./scenarios/lifecycle/namespace_shares_test.ts";
 import "./scenarios/lifecycle/recovery_test.ts";
+import "./scenarios/lifecycle/repair_test.ts";
 import "./scenarios/lifecycle/request_counts_test.ts";
 import "./scenarios/lifecycle/retain_test.ts";
 import "./scenarios/lifecycle/update_test.ts";

@@ -308,6 +308,10 @@ export class ProviderClient {
     return this.#modify(id, "metadata", { tags }, how, (o) => this.#provider.tag(id, tags, o));
   }
 
+  repair(id: string, how: MutationCall) {
+    return this.#modify(id, "values", {}, how, (o) => this.#provider.repair!(id, o));
+  }
+
   setPassword(id: string, request: PasswordRequest, how: MutationCall) {
     return this.#modify(id, "values", request, how, (o) => this.#has("logins").setPassword(id, request, o));
   }

@@ -145,6 +145,16 @@ export class Mutation {
     return this.#change(id, (how) => this.run.env.client.disableLogins(id, request, how));
   }
 
+  /** Repairs the resource's database. The response is cached like a read, because it may show no progress. */
+  async repair(id: string): Promise<void> {
+    const { value, receivedAt } = await this.#send(
+      "update",
+      id,
+      (how) => this.run.env.client.repair(id, how),
+    );
+    storeRead(this.run, { kind: "present", database: value, sentAt: receivedAt });
+  }
+
   /** Changes a database's tags. `isAllowed` is an additional precondition. */
   async tag(kind: "adopt" | "tag", { id }: Database, tags: TagPatch, isAllowed?: Check): Promise<Tagged> {
     return (await this.#send(kind, id, (how) => this.run.env.client.tag(id, tags, how), isAllowed)).value;

@@ -85,11 +85,18 @@ export interface Database {
  * - `Stopped`, `StorageFull`: it does not serve its clients until a user acts.
  * - `Offline`: it is `Modifying` and accepts no connections meanwhile, as during a restart.
  * - `Conflict`: it has another owner on its server, or its record is lost. The operator does not delete it.
- * - `Blocked`: it stays `Provisioning` until an administrator acts. It can be deleted meanwhile.
+ * - `Unfinished`: its create was interrupted, so it stays `Provisioning` until it is repaired.
+ * - `Blocked`: like `Unfinished`, but a repair succeeds only after an administrator has acted.
+ * - `Exposed`: other tenants can connect to it, and it stays `Modifying` until it is repaired.
  */
 export type Problem =
-  | { readonly kind: "UnknownState" | "Stopped" | "StorageFull" | "Offline" }
-  | { readonly kind: "Conflict" | "Blocked"; readonly message: string };
+  | { readonly kind: "UnknownState" | "Stopped" | "StorageFull" | "Offline" | "Unfinished" }
+  | { readonly kind: "Conflict" | "Blocked" | "Exposed"; readonly message: string };
+
+/** Returns whether a database's create stopped partway, and needs a repair to go on. */
+export function isUnfinished({ problem }: Database): boolean {
+  return problem?.kind === "Unfinished" || problem?.kind === "Blocked";
+}
 
 /** The values, besides the engine, version and size, that are compared with the spec and the class. */
 export interface Configuration {

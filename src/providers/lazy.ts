@@ -21,6 +21,7 @@ const METHODS = [
   "create",
   "update",
   "tag",
+  "repair",
   "delete",
 ] as const;
 
@@ -28,7 +29,7 @@ const METHODS = [
 export function createLazyProvider(
   name: string,
   load: () => Promise<DatabaseProvider>,
-  capabilities: readonly (keyof typeof CAPABILITIES)[],
+  capabilities: readonly (keyof typeof CAPABILITIES)[] = [],
 ): DatabaseProvider {
   let loading: Promise<DatabaseProvider> | undefined;
   const loaded = () => {

@@ -154,7 +154,7 @@ export interface DatabasePage {
 
 /**
  * A service that hosts databases. Methods reject only with {@linkcode ProviderError} or an error from
- * `beforeSend`.
+ * `beforeSend`. A read never changes a database.
  */
 export interface DatabaseProvider {
   /** The name used in classes, logs and metrics. */
@@ -184,6 +184,8 @@ export interface DatabaseProvider {
   update(id: string, request: UpdateRequest, options: CallOptions): Promise<Database>;
   /** Changes a database's tags, which name its owner. Tagging an unmanaged database adopts it. */
   tag(id: string, tags: TagPatch, options: CallOptions): Promise<Tagged>;
+  /** Resolves the problems `Unfinished`, `Blocked` and `Exposed`. Required of providers that report them. */
+  repair?(id: string, options: CallOptions): Promise<Database>;
   /**
    * Starts deleting a database, which may stay in `Deleting` for a while. Fails as `absent` if it does not
    * exist.

@@ -45,6 +45,7 @@ export const EVENTS = {
     "A resource that is not being deleted records a database that is locked until its purge.",
   "database.notOwned":
     "The database lacks the resource's UID tag or this cluster's tag, or has another owner on its server.",
+  "database.unfinished": "The create stopped partway, and does not go on by itself.",
   "database.provisioning": "The database is not usable yet.",
   "database.awaitingCopy": "The database is to be a copy, and is not complete yet.",
   "database.provisioningFailed": "The database failed before it was ever usable, so it holds no data.",
@@ -52,6 +53,7 @@ export const EVENTS = {
   "database.failed": "A database that may hold data has failed.",
   "database.unknownState":
     "The provider reports a state that the operator does not recognize, such as stopped.",
+  "database.exposed": "Other tenants can connect to the database.",
   "database.modifying": "The provider is changing the database.",
   "database.drifted": "The database differs from the spec or from the parameters of its class.",
   "database.inSync": "The database is available and matches the spec.",
@@ -102,11 +104,16 @@ export function classifyDatabase(ctx: Context): EventType {
   if (database.state === "Locked" && !isTerminating(object)) {
     return observing ? "database.failed" : "database.locked";
   }
-  if (!observing && (ownership(ctx, database) !== "ours" || database.problem?.kind === "Conflict")) {
+  const kind = database.problem?.kind;
+  if (!observing && (ownership(ctx, database) !== "ours" || kind === "Conflict")) {
     return "database.notOwned";
   }
   switch (database.state) {
     case "Provisioning":
+      // A copy's own attempts report what blocks its target.
+      if (!observing && (kind === "Unfinished" || (kind === "Blocked" && !database.copy))) {
+        return "database.unfinished";
+      }
       return database.copy === undefined ? "database.provisioning" : "database.awaitingCopy";
     case "Deleting":
       return discarded ? "database.provisioningFailed" : "database.deleting";
@@ -116,6 +123,7 @@ export function classifyDatabase(ctx: Context): EventType {
   if (hasUnknownState(database)) {
     return everAvailable(ctx) ? "database.unknownState" : "database.provisioning";
   }
+  if (kind === "Exposed" && !observing) return "database.exposed";
   if (database.state === "Modifying" && !observing) return "database.modifying";
   if (specProblem(object) !== undefined) return "database.drifted";
 

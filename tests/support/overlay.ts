@@ -4,6 +4,7 @@
  * @module
  */
 import type { Database, DatabaseProvider } from "../../src/providers/provider.ts";
+import { aroundChanges } from "./provider_calls.ts";
 
 /** Returns a provider whose responses include the current `fields` of each database, which are keyed by ID. */
 export function withFields(
@@ -14,7 +15,7 @@ export function withFields(
   return {
     ...inner,
     get: async (...args) => show(await inner.get(...args)),
-    modify: async (...args) => show(await inner.modify(...args)),
+    ...aroundChanges(inner, (send) => send().then(show)),
     list: async (...args) => {
       const page = await inner.list(...args);
       return { ...page, items: page.items.map(show) };

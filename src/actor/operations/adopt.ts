@@ -196,10 +196,12 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
       } was retired by a blue/green switchover. Set spec.providerId to the database that replaced it. To adopt the retired database anyway, rename it first.`,
     );
   }
-  const { state, providerState } = database;
+  const { state, providerState, problem } = database;
   // A new resource can finish a copy that an earlier one retained.
   const resumesCopy = database.copy && object.spec.restoreFrom?.database && !object.status?.providerId;
-  if (state !== "Available" && state !== "Locked" && !resumesCopy) {
+  // Only its owner repairs a database, so waiting would not help.
+  const needsRepair = problem?.kind === "Unfinished" || problem?.kind === "Exposed";
+  if (state !== "Available" && state !== "Locked" && !resumesCopy && !needsRepair) {
     throw new OperationError(
       "busy",
       `Database ${quote(id)} cannot be adopted while it is ${

@@ -1,9 +1,9 @@
 /**
- * The operation that updates a database to match its spec.
+ * The operations that update or repair a database.
  *
  * @module
  */
-import { ProviderError } from "../../providers/provider.ts";
+import { isUnfinished, ProviderError } from "../../providers/provider.ts";
 import { mayUpdate } from "../../statechart/guards/drift.ts";
 import {
   type Change,
@@ -44,6 +44,15 @@ export async function modify(run: OperationRun): Promise<void> {
       action: "Update",
       note: `Updating ${describeChange(accepted, database)} because ${cause}.`,
     });
+  });
+}
+
+/** Finishes an interrupted create, or ends the access of other tenants. */
+export function repair(run: OperationRun): Promise<void> {
+  return guardedMutation(run, { priority: "urgent", isWanted: () => true }, async (mutation) => {
+    const database = await mutation.readOwned();
+    precondition(isUnfinished(database) || database.problem?.kind === "Exposed");
+    await mutation.repair(database.id);
   });
 }
 

@@ -19,7 +19,7 @@ import { create } from "./create.ts";
 import { clearId, recordId } from "./database_id.ts";
 import { deleteDatabase, discard, lock, purge, recordIntent } from "./delete.ts";
 import { addFinalizer, removeFinalizer } from "./finalizer.ts";
-import { modify } from "./modify.ts";
+import { modify, repair } from "./modify.ts";
 import { confirm, lookup, observe } from "./reads.ts";
 import { repoint } from "./repoint.ts";
 import { retain } from "./retain.ts";
@@ -35,6 +35,7 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   disableLogin,
   discard,
   endCopy,
+  finishCreate: repair,
   lock,
   lookup,
   modify,
@@ -46,6 +47,7 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   removeFinalizer,
   repoint,
   resetCopy,
+  restrictAccess: repair,
   retain,
   revokeUsers,
   setPassword,

@@ -389,7 +389,8 @@ function absentProvider(className: string): DatabaseProvider {
     get: refuse,
     list: refuse,
     create: refuse,
-    modify: refuse,
+    update: refuse,
+    tag: refuse,
     delete: refuse,
   };
 }

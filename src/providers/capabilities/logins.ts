@@ -14,12 +14,12 @@ export interface LoginCredentials {
 }
 
 /** A request to set a password. */
-export interface PasswordRequest {
+export type PasswordRequest = {
   /** Never logged. */
   readonly password: string;
   /** Only for a database that reports `access.logins`. @default MAIN_LOGIN */
   readonly login?: Login | undefined;
-}
+};
 
 /** A request to disable logins. */
 export interface DisableRequest {

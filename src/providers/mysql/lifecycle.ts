@@ -57,7 +57,7 @@ import {
   userOf,
   usersOf,
 } from "./record.ts";
-import { CREATE_INTERRUPTED, type Entry, lostRecord, type Server } from "./server.ts";
+import { type Entry, lostRecord, type Server } from "./server.ts";
 import { briefly, identifier, literal, type Session } from "./session.ts";
 import { charsetOf, charsetSchema } from "./settings.ts";
 import { Users } from "./users.ts";
@@ -77,10 +77,6 @@ export class Lifecycle {
     this.#users = new Users(server, session, id.name);
   }
 
-  /**
-   * Reads the database and completes its creation if that was interrupted. This happens during a read because
-   * the operator sends no further create once it has the database's id.
-   */
   async get(): Promise<Database> {
     const found = await this.server.read(this.session, this.id);
     // After the record was lost, another resource adopted the database under the id without `derived`.
@@ -97,11 +93,13 @@ export class Lifecycle {
         problem: lostRecord(this.id.name),
       };
     }
-    const { database } = this.#present(found);
-    if (database.providerState !== CREATE_INTERRUPTED) {
-      return database;
-    }
-    return await this.#acquire() ? await this.#resume(await this.#read()) : database;
+    return await this.#inspect(this.#present(found));
+  }
+
+  /** Completes an interrupted create. */
+  async repair(): Promise<Database> {
+    if (!await this.#acquire()) throw this.#busy();
+    return await this.#resume(await this.#read());
   }
 
   /** Creates the database, or returns the database already created with the same idempotency token. */
@@ -222,6 +220,7 @@ export class Lifecycle {
     if (stored === undefined) await this.#users.shutOut(before);
     if (stored === undefined || others) {
       record = { ...record, ...formerSlots(record), logins: [], revoked: true };
+      if (record.passwordHash !== undefined) record.passwordHash = this.#users.hash();
       // A new tenant gets new users. The events of the former users could otherwise set their passwords.
       if (stored !== undefined) {
         record.formerUsers = [...stored.formerUsers ?? [], stored.user];
@@ -296,22 +295,18 @@ export class Lifecycle {
     else if (entry.database.state !== "Deleting") throw this.#busy();
   }
 
+  /** Returns the entry's database, which has failed if its create was interrupted and it now has content. */
+  async #inspect(entry: Entry): Promise<Database> {
+    const { problem, ...database } = entry.database;
+    if (problem?.kind !== "Unfinished" || !await this.#hasForeignData(entry)) return entry.database;
+    return { ...database, state: "Failed", providerState: "DatabaseNotEmpty", mayHoldData: true };
+  }
+
   async #resume(entry: Entry, password?: string): Promise<Database> {
-    const { database, record, exists } = entry;
-    if (record === undefined || database.state !== "Provisioning") return database;
-    if (entry.taken) return { ...database, state: "Failed", providerState: "CreateRefused" };
-    if (await this.#hasForeignData(entry)) {
-      return { ...database, state: "Failed", providerState: "DatabaseNotEmpty", mayHoldData: true };
-    }
-    try {
-      await this.#provision(
-        password === undefined ? record : { ...record, passwordHash: this.#users.hash(password) },
-        exists,
-      );
-    } catch (error) {
-      if (!isStatementError(error)) throw error;
-      return { ...database, state: "Failed", providerState: "CreateRefused" };
-    }
+    const database = await this.#inspect(entry);
+    if (database.state !== "Provisioning") return database;
+    const hash = password !== undefined && { passwordHash: this.#users.hash(password) };
+    await this.#provision({ ...entry.record!, ...hash }, entry.exists);
     return await this.#result();
   }
 
@@ -481,15 +476,14 @@ export class Lifecycle {
   }
 
   /**
-   * Reads the database after a change. If the read fails, the error class is `unknown` or `retryable`.
+   * Reads the database after a change. If the read fails, the error class is `unknown`.
    * `rejected` would wrongly imply that the change was not applied.
    */
   async #result(): Promise<Database> {
     try {
       return (await this.#read()).database;
     } catch (error) {
-      const errorClass = this.session.call.verb === "get" ? "retryable" : "unknown";
-      throw this.#error(errorClass, "ReadBackFailed", `cannot be read after the change: ${messageOf(error)}`);
+      throw this.#error("unknown", "ReadBackFailed", `cannot be read after the change: ${messageOf(error)}`);
     }
   }
 

@@ -80,7 +80,7 @@ export function createMysqlProvider(
   async function cachePassword(
     call: Call,
     database: Database,
-    { password, login }: Pick<ModifyRequest, "password" | "login">,
+    { password, login }: Pick<CreateRequest, "password"> & Pick<ModifyRequest, "login">,
   ) {
     const user = database.access?.logins?.find((each) => isSameLogin(each, login ?? MAIN_LOGIN))?.username;
     if (database.engine !== "mysql" || user === undefined || password === undefined) return database;
@@ -156,6 +156,7 @@ export function createMysqlProvider(
       }),
     update: change,
     tag: (id, tags, options) => change(id, { tags }, options),
+    repair: (id, options) => on("modify", id, options, (database) => database.repair()),
     delete: (id, options) =>
       servers.perform("delete", options, async (call) => {
         if (options.finalSnapshot !== undefined) {

@@ -53,9 +53,6 @@ const PAGE = 250;
 /** How long to stop measuring database sizes after a size query fails. */
 const UNMEASURED_MS = 600_000;
 
-/** The `providerState` of a partly created database. The next `get` call completes the creation. */
-export const CREATE_INTERRUPTED = "CreateInterrupted";
-
 /** What a server reported about itself. */
 export interface ServerInfo extends SqlServerInfo {
   readonly engine: Engine;
@@ -74,12 +71,8 @@ export interface ServerInfo extends SqlServerInfo {
 /** What the server has under one name: a database, the operator's metadata row (`record`), or both. */
 export interface Entry {
   readonly record: DatabaseRecord | undefined;
+  /** False if the database of this name lacks the marker collation, and so belongs to someone else. */
   readonly exists: boolean;
-  /**
-   * True if a database has this name but lacks the operator's marker collation, so it belongs to someone
-   * else. `exists` is then false.
-   */
-  readonly taken: boolean;
   /** True if someone dropped the database while it was in use. Only its users and its record remain. */
   readonly dropped: boolean;
   /** The server's time in milliseconds since the Unix epoch, or NaN without a record. */
@@ -309,7 +302,7 @@ export class Server extends SqlServer<ServerInfo> {
     this.refuseCopy(record?.address);
     const usedBytes = taken ? undefined : this.#sizes.get(name);
     const tags = record?.tags ?? {};
-    const state = stateOf(record, exists, row?.locked === 1);
+    const state = stateOf(record, exists, taken, row?.locked === 1);
     const database: Database = {
       id: formatId({ ...id, derived: (record ?? id).derived }),
       original: record?.server === info.identity &&
@@ -348,7 +341,7 @@ export class Server extends SqlServer<ServerInfo> {
       // MySQL stores no creation time, so report the Unix epoch if the operator did not create the database.
       createdAt: record?.createdAt ?? "1970-01-01T00:00:00.000Z",
     };
-    return { record, exists, taken, dropped: !exists && state.state === "Available", now, database };
+    return { record, exists, dropped: !exists && state.state === "Available", now, database };
   }
 }
 
@@ -380,8 +373,9 @@ async function records(session: Session, condition: string): Promise<RecordRow[]
 function stateOf(
   record: DatabaseRecord | undefined,
   exists: boolean,
+  taken: boolean,
   locked: boolean,
-): Pick<Database, "state" | "providerState"> {
+): Pick<Database, "state" | "providerState" | "problem"> {
   if (record?.lock !== undefined) {
     const state = exists && record.deleting !== true ? "Locked" : "Deleting";
     return { state, providerState: state };
@@ -392,7 +386,9 @@ function stateOf(
       : { state: "Failed", providerState: "DeleteInterrupted" };
   }
   if (record?.ownsData === false) {
-    return { state: "Provisioning", providerState: locked ? "Provisioning" : CREATE_INTERRUPTED };
+    if (locked) return { state: "Provisioning", providerState: "Provisioning" };
+    if (taken) return { state: "Failed", providerState: "CreateRefused" };
+    return { state: "Provisioning", providerState: "CreateInterrupted", problem: { kind: "Unfinished" } };
   }
   return { state: "Available", providerState: "Available" };
 }

@@ -11,17 +11,16 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
-import type { CreateRequest, Database } from "../provider.ts";
-import { ProviderError } from "../provider.ts";
+import { type CreateRequest, type Database, isUnfinished, ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { force } from "./access.ts";
-import { classifySqlState, isStatementError, sqlState } from "./errors.ts";
+import { classifySqlState, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
 import { installExtensions, requireTrusted } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
 import { requestDigest } from "../sql/requests.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { freeName } from "./remove.ts";
-import { type CatalogEntry, CREATE_INTERRUPTED, NAME_IN_USE, OPEN_TO_ALL } from "./rows.ts";
+import { type CatalogEntry, NAME_IN_USE } from "./rows.ts";
 import { openPublicSchema } from "./public_schema.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { localeOf, localeSchema } from "./settings.ts";
@@ -88,7 +87,7 @@ export async function create(
       ? undefined
       : current;
     if (found !== undefined) sameRequest(found, request);
-    if (found !== undefined && (!locked || found.database.providerState !== CREATE_INTERRUPTED)) {
+    if (found !== undefined && (!locked || !isUnfinished(found.database))) {
       return found.database;
     }
     if (!locked) {
@@ -191,40 +190,22 @@ async function copyTemplate(
   });
 }
 
-/**
- * Completes an interrupted create, or closes a database that is {@linkcode OPEN_TO_ALL}. The session must hold
- * the database's advisory lock. The provider's `get` calls this, because the operator does not repeat a
- * create once it has found the database.
- *
- * No leadership check is needed, because the steps are idempotent and run under the lock. If the server
- * rejects a step, the database is reported as `Failed` so that it can be deleted.
- */
-export async function finish(
-  server: Server,
-  id: DatabaseId,
-  call: Call,
-  session: Session,
-): Promise<Database> {
-  const read = () => server.get(call, session, id);
-  const found = await read();
-  const { name, owner, record, row, database } = found;
-  if (database.providerState === OPEN_TO_ALL) {
-    const save = saveRecord(found, { ...record!, instance: row.instance ?? undefined });
-    await force(
-      session,
-      [owner],
-      `${revokeAccess(name, owner)}; ${reopenDatabase(name, owner, row.limit)}; ${save}`,
-    );
+/** Completes an interrupted create, or closes a database that every tenant can connect to. */
+export function repair(server: Server, id: DatabaseId, call: Call): Promise<Database> {
+  return server.run(call, async (session) => {
+    if (!await session.lock(id.name)) throw lockedByAnother();
+    const read = () => server.get(call, session, id);
+    const found = await read();
+    const { name, owner, record, row, database } = found;
+    if (database.problem?.kind === "Exposed") {
+      const save = saveRecord(found, { ...record!, instance: row.instance ?? undefined });
+      const statements = [revokeAccess(name, owner), reopenDatabase(name, owner, row.limit), save];
+      await force(session, [owner], statements.join("; "));
+    } else if (isUnfinished(database)) {
+      await completeSteps(server, session, { ...found, record: record! }, read);
+    }
     return (await read()).database;
-  }
-  if (database.providerState !== CREATE_INTERRUPTED || record === undefined) return database;
-  try {
-    await completeSteps(server, session, { ...found, record }, read);
-  } catch (error) {
-    if (!isStatementError(error)) throw error;
-    return { ...database, state: "Failed", providerState: "CreateRefused" };
-  }
-  return (await read()).database;
+  });
 }
 
 /**

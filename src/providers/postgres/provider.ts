@@ -28,13 +28,13 @@ import type { ModifyRequest } from "../sql/requests.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
 import { createCopier, withProgress } from "./copy.ts";
-import { checkCreate, create, finish } from "./create.ts";
+import { checkCreate, create, repair } from "./create.ts";
 import { asProviderError, loginRefusal } from "./errors.ts";
 import { modify } from "./modify.ts";
 import { type DatabaseId, parseId } from "../sql/names.ts";
 import { tagFragment } from "./record.ts";
 import { lock, purge, remove } from "./remove.ts";
-import { CREATE_INTERRUPTED, DROPPED, idOfRow, OPEN_TO_ALL } from "./rows.ts";
+import { DROPPED, idOfRow } from "./rows.ts";
 import { POSTGRES_URL, type PostgresParameters, Server } from "./servers.ts";
 import { IDLE_SECONDS, ServerPool } from "./session.ts";
 import { PER_DATABASE } from "./settings.ts";
@@ -113,15 +113,16 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
       });
     },
     get: (id, options) =>
-      on("get", id, options, (server, parsed, call) =>
-        server.run(call, async (session) => {
-          const { database } = await server.get(call, session, parsed);
-          if (![CREATE_INTERRUPTED, OPEN_TO_ALL].includes(database.providerState)) {
-            return await withProgress(session, database);
-          }
-          // If the lock is held, another session is completing the create.
-          return await session.lock(parsed.name) ? await finish(server, parsed, call, session) : database;
-        })),
+      on(
+        "get",
+        id,
+        options,
+        (server, id, call) =>
+          server.run(
+            call,
+            async (session) => await withProgress(session, (await server.get(call, session, id)).database),
+          ),
+      ),
     async list(options) {
       return await servers.perform("list", options, async (call) => {
         return await listPage(
@@ -140,6 +141,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
     },
     update: change,
     tag: (id, tags, options) => change(id, { tags }, options),
+    repair: (id, options) => on("modify", id, options, repair),
     async delete(id, options) {
       if (options.finalSnapshot !== undefined) {
         throw new ProviderError(

@@ -72,7 +72,7 @@ export function purge(server: Server, id: DatabaseId, request: PurgeRequest, cal
     if (found !== undefined && found.database.id !== formatId(id)) return; // The roles are another database's.
     const roles = await ownRoles(session, keyOf(id));
     if (found === undefined) return await dropRoles(session, keyOf(id), roles);
-    const { name, row, record, database } = found;
+    const { name, row, record, conflict } = found;
     if (record !== undefined) checkOwner(name, record.tags, request);
     if (found.exists || conflict !== undefined) {
       checkDue(name, record?.lock, row.now.getTime());

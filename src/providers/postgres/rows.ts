@@ -306,15 +306,6 @@ function isOriginal(
   return server === undefined ? undefined : server === origin.identity;
 }
 
-/** The `providerState` of a partly created database. The next `get` call completes the creation. */
-export const CREATE_INTERRUPTED = "CreateInterrupted";
-
-/**
- * The `providerState` of a database that an administrator created again for its owner role, and that every
- * tenant can therefore connect to. The next `get` call revokes that.
- */
-export const OPEN_TO_ALL = "OpenToAll";
-
 /** The `providerState` of a record whose database was dropped. Callers see such a database as absent. */
 export const DROPPED = "Dropped";
 
@@ -350,10 +341,14 @@ function stateOf(
     return { state: "Failed", providerState: NOT_EMPTY, mayHoldData: true };
   }
   if (record?.ready === false || ((record?.unchecked || record?.pendingExtensions) && found === "own")) {
+    const problem = record.obstacle ? { kind: "Blocked", message: record.obstacle } as const : undefined;
+    if (row.locked === true) return { state: "Provisioning", providerState: "Provisioning", problem };
+    // Someone else took the name before the operator created the database.
+    if (found === "none" && row.owner !== null) return { state: "Failed", providerState: "CreateRefused" };
     return {
       state: "Provisioning",
-      providerState: row.locked === true ? "Provisioning" : CREATE_INTERRUPTED,
-      ...(record.obstacle === undefined ? {} : { problem: { kind: "Blocked", message: record.obstacle } }),
+      providerState: "CreateInterrupted",
+      problem: problem ?? { kind: "Unfinished" },
     };
   }
   if (record?.copy !== undefined && (found === "own" || record.copy.stage === "discarding")) {
@@ -365,7 +360,10 @@ function stateOf(
   if (row.limit === HALF_DROPPED) return { state: "Failed", providerState: "DropInterrupted" };
   if (row.connectable !== true) return { state: "Failed", providerState: "ConnectionsRefused" };
   if (record !== undefined && isCreated(row.key) && (row.pristine || row.public && isReplaced(row, record))) {
-    return { state: "Modifying", providerState: OPEN_TO_ALL };
+    const message =
+      `Every tenant on the server can connect to database ${row.name}, because it was created ` +
+      "again. The operator revokes that access, unless the resource is paused or ObserveOnly.";
+    return { state: "Modifying", providerState: "OpenToAll", problem: { kind: "Exposed", message } };
   }
   return { state: "Available", providerState: "Available" };
 }

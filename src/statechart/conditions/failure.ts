@@ -16,6 +16,7 @@ const OPERATION_LABELS = {
   repoint: "Switching to the database in spec.providerId",
   create: "Creating the database",
   recordId: "Recording the database ID",
+  finishCreate: "Finishing the creation of the database",
   startCopy: "Starting the copy",
   watchCopy: "Checking the copy's progress",
   completeCopy: "Finishing the copy",
@@ -24,6 +25,7 @@ const OPERATION_LABELS = {
   observe: "Reading the database",
   confirm: "Checking whether the database exists",
   modify: "Updating the database",
+  restrictAccess: "Revoking the access of other tenants",
   writeSecret: "Writing the connection Secret",
   setPassword: "Setting the password",
   disableLogin: "Disabling the previous login",
@@ -65,6 +67,7 @@ export function failureReason(failure: Failure): Reason {
   const cluster = failure.errorClass === "kubernetes" || failure.errorClass === "conflict";
   switch (failure.operation) {
     case "create":
+    case "finishCreate":
     case "adopt":
     case "recover":
     case "repoint":
@@ -74,6 +77,7 @@ export function failureReason(failure: Failure): Reason {
     case "recordId":
       return "Creating";
     case "modify":
+    case "restrictAccess":
       return busy || cluster ? "Updating" : "UpdateFailed";
     case "discard":
     case "delete":

@@ -98,9 +98,11 @@ function databaseReadiness(ctx: Context): ConditionValue | undefined {
   return storageFull(database) ?? passwordTakenOver(ctx) ?? {
     status: "True",
     reason: "Available",
-    message: `The provider reports that the database is ${
-      state === "Available" ? "available" : "being updated"
-    } at ${endpoint}`,
+    message: problem?.kind === "Exposed"
+      ? problem.message
+      : `The provider reports that the database is ${
+        state === "Available" ? "available" : "being updated"
+      } at ${endpoint}`,
   };
 }
 

@@ -140,7 +140,8 @@ export function isProvisioningOrUpdating(ctx: Context): boolean {
   const database = databaseOf(ctx);
   const { state, problem, copy } = database;
   const stuck = hasUnknownState(database) && ctx.view.now - ctx.cache.phaseSince >= UNKNOWN_STATE_TIMEOUT_MS;
-  return (state === "Provisioning" && (problem ?? copy) === undefined) || (state === "Modifying" && !stuck);
+  return (state === "Provisioning" && (problem ?? copy) === undefined) ||
+    (state === "Modifying" && !stuck && problem?.kind !== "Exposed");
 }
 
 /** The spec enables deletion protection, or requires a snapshot that the provider cannot take. */

@@ -260,6 +260,7 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
   const change: Change = Object.assign({}, ...differences.map((d) => d.change));
   const immutable = differences.some((d) => d.immutable);
   const { deletionProtection } = change;
+  const exposure = database.problem?.kind === "Exposed" ? [database.problem.message] : [];
   return {
     // If an immutable field such as the engine differs, the spec may be meant for another database. Apply
     // none of its changes, except to deletion protection.
@@ -267,7 +268,11 @@ export function driftOf(spec: ExternalDatabaseSpec, database: Compared): Drift {
     pending: differences.some((d) => d.pending),
     irreparable: differences.flatMap((d) => d.irreparable ?? []),
     reported: differences.flatMap((d) => d.reported ?? []),
-    notices: [...differences.flatMap((d) => d.notice ?? []), ...database.configuration?.notices ?? []],
+    notices: [
+      ...differences.flatMap((d) => d.notice ?? []),
+      ...database.configuration?.notices ?? [],
+      ...exposure,
+    ],
     immutable,
     fields,
   };

@@ -22,6 +22,7 @@ import {
   IDLE,
   nextStatePollAt,
   refreshing,
+  REPAIRING,
   suspended,
   syncingSecret,
   unrecognizedState,
@@ -88,6 +89,7 @@ export const Creating: StateConfig = {
       { guard: "mayCreate", target: ".requesting" },
       { target: "Pending" },
     ],
+    "database.unfinished": ".finishing",
     "database.provisioning": ".provisioning",
     "database.awaitingCopy": ".copying",
     "database.provisioningFailed": ".failed",
@@ -119,6 +121,12 @@ export const Creating: StateConfig = {
       // Report the same condition as the next state, `provisioning`, to avoid a second status write.
       synced: (ctx) => beingProvisioned(discoveredDatabase(ctx)!),
       next: "#Creating.provisioning",
+    }),
+    finishing: operation("finishCreate", {
+      description:
+        "Runs the remaining steps of a create that was interrupted, or that waits for an administrator.",
+      ...REPAIRING,
+      synced: (ctx) => beingProvisioned(databaseOf(ctx)),
     }),
     provisioning: operation("observe", {
       description: "Polls until the database is available and has an endpoint.",

@@ -50,6 +50,9 @@ export const SLOWING = `Checks at growing intervals of up to ${formatDuration(PO
  */
 export const IDLE = { dueAt: nextIdleReadAt, wakeAt: unreadAt, timing: EVERY_POLL };
 
+/** Timers for a repair, which is repeated for as long as it has no effect. */
+export const REPAIRING = { dueAt: (ctx: Context) => nextPollAt(ctx, ctx.log.mutatedAt), timing: SLOWING };
+
 /**
  * Returns the timers of a state that waits for a database to change. The state reads the database at
  * `nextReadAt`. If many databases are changing, it relies on frequent polls of the whole provider account

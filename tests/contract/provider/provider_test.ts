@@ -1,7 +1,8 @@
+import { assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";
 import { mutates } from "../../../src/providers/classify.ts";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
-import type { DatabaseProvider } from "../../../src/providers/provider.ts";
+import type { Database, DatabaseProvider } from "../../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
@@ -11,6 +12,7 @@ import { createTransport, type Fetch } from "../../../src/providers/transport.ts
 import { seededRandom } from "../../../src/util/random.ts";
 import { CloudProxy, type Quirks } from "../../support/cloud_proxy.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
+import { createSmallestProvider } from "./smallest.ts";
 import { providerContract } from "./suite.ts";
 
 /**
@@ -107,3 +109,20 @@ for (const [name, quirks] of Object.entries(VARIANTS)) {
     ({ cloud, clock, http }) => http(new CloudProxy(cloud, clock, quirks).fetch),
   );
 }
+
+providerContract("the smallest provider", () => {
+  const store = new Map<string, Database>();
+  return {
+    provider: createSmallestProvider(store),
+    instant: true,
+    versions: { first: "16" },
+    mutations: () => store.size,
+    close: () => Promise.resolve(),
+  };
+});
+
+Deno.test("CONTRIBUTING.md shows the smallest provider", () => {
+  const read = (path: string) => Deno.readTextFileSync(new URL(path, import.meta.url));
+  const source = read("./smallest.ts");
+  assertStringIncludes(read("../../../CONTRIBUTING.md"), source.slice(source.indexOf("export function")));
+});

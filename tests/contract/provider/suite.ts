@@ -4,50 +4,15 @@
  * @module
  */
 import { assert, assertEquals, assertInstanceOf } from "@std/assert";
-import { TAG } from "../../../src/api/constants.ts";
-import {
-  type CallOptions,
-  type CreateRequest,
-  type Database,
-  type DatabaseProvider,
-  ProviderError,
-} from "../../../src/providers/provider.ts";
-import { ALTERNATE, enable, MIGRATOR, other, removal, WRITER } from "../../support/logins.ts";
-import { CALL, classOf, createRequest, failure, listAll, waitFor } from "../../support/provider_calls.ts";
+import { ProviderError } from "../../../src/providers/provider.ts";
+import { CALL, classOf, listAll } from "../../support/provider_calls.ts";
+import { loginsContract } from "./capabilities/logins.ts";
+import { recoveryContract } from "./capabilities/recovery.ts";
+import { serversContract } from "./capabilities/servers.ts";
+import { snapshotsContract } from "./capabilities/snapshots.ts";
+import { type ContractFixture, contractOf } from "./fixture.ts";
 
-/**
- * A provider under test, with hooks into its backend. Checks that need a missing optional hook are skipped.
- */
-export interface ContractFixture {
-  readonly provider: DatabaseProvider;
-  /** Counts the mutations that reached the backend. */
-  mutations(): number;
-  /** Withholds all further responses. */
-  stall?(): void;
-  /** Advances the backend's virtual clock while a test waits for an operation. Defaults to a real delay. */
-  readonly advance?: () => Promise<unknown>;
-  /** Registers a function to call whenever a mutation is sent. */
-  readonly onSend?: ((fn: () => void) => void) | undefined;
-  /** @default "postgres" */
-  readonly engine?: string | undefined;
-  /** A supported version and, if upgrades are supported, a version to upgrade to. @default 14.2 and 15.1 */
-  readonly versions?: { readonly first: string; readonly next?: string } | undefined;
-  /** Whether all operations finish before the call returns. @default false */
-  readonly instant?: boolean | undefined;
-  /** Checks a password directly against the backend. */
-  readonly logsIn?: ((database: Database, password: string) => boolean | Promise<boolean>) | undefined;
-  /** Returns the names of the final snapshots. */
-  readonly snapshots?: (() => readonly string[]) | undefined;
-  /** Makes the next final snapshot fail. */
-  readonly failSnapshot?: (() => void) | undefined;
-  /** A tag value with special characters, to use if the backend rejects the suite's default value. */
-  readonly oddTag?: string | undefined;
-  /** Two passwords to use if the backend rejects the suite's default passwords. */
-  readonly passwords?: readonly [string, string] | undefined;
-  /** The administrators who keep their access to a locked database. @default none */
-  readonly otherLogins?: readonly string[] | undefined;
-  close(): Promise<void>;
-}
+export type { ContractFixture };
 
 const STATES = ["Provisioning", "Available", "Modifying", "Deleting", "Failed"];
 
@@ -67,26 +32,9 @@ export function providerContract(
 }
 
 async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promise<void> {
-  const { provider, instant, oddTag, logsIn, snapshots, failSnapshot } = fixture;
-  const { versions = { first: "14.2", next: "15.1" } } = fixture;
-  const request = (change: Partial<CreateRequest> = {}) =>
-    createRequest({ engine: fixture.engine ?? "postgres", version: versions.first, ...change });
-  const eventually = <T>(what: string, read: () => Promise<T | undefined | false>) =>
-    waitFor(what, read, fixture.advance);
-  const available = (id: string) =>
-    eventually(`${id} to be available`, async () => {
-      const database = await provider.get(id, CALL);
-      return database.state === "Available" && database;
-    });
-  const created = async (change: Partial<CreateRequest> = {}) =>
-    await available((await provider.create(request(change), CALL)).id);
-  const untilAbsent = (id: string) =>
-    eventually("absence", async () => await classOf(provider.get(id, CALL)) === "absent");
-  const idsByTags = async (tags: Record<string, string>, limit = 100) =>
-    (await listAll(provider, tags, limit)).items.map(({ id }) => id);
-
-  // Real databases are slow to create, so test steps share this one unless they resize or delete it.
-  const shared = await created();
+  const { provider, instant, oddTag } = fixture;
+  const contract = await contractOf(fixture);
+  const { request, eventually, available, created, untilAbsent, idsByTags, shared, versions } = contract;
 
   await t.step("reports its account and consistency limits", async () => {
     const info = await provider.info(CALL);
@@ -321,200 +269,24 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     assertEquals(fixture.mutations(), before);
   });
 
-  await t.step("sets the initial password and changes it", async () => {
-    const [first, second] = fixture.passwords ?? ["Ab3-_q'\\\"$%&~ x1", "second-Password-0123456789"];
-    if ((await provider.info(CALL)).passwords === undefined) return;
-    const { id, access, sizeGb, tags } = await created({ password: first });
-    assert(access !== undefined);
-    assert(/^[a-z][a-z0-9+.-]*$/.test(access.type), access.type);
-    assert(access.database !== "" && access.username !== "");
-    const passwords = async () => {
-      const now = await available(id);
-      assertEquals(now.access, access);
-      return [await logsIn?.(now, first), await logsIn?.(now, second)];
-    };
-    const known = (...all: boolean[]) => logsIn === undefined ? [undefined, undefined] : all;
-    assertEquals(await passwords(), known(true, false));
-    assertEquals((await provider.logins!.setPassword(id, { password: second }, CALL)).id, id);
-    assertEquals(await passwords(), known(false, true));
-    await provider.logins!.setPassword(id, { password: second }, CALL);
-    assertEquals(await passwords(), known(false, true));
-    await provider.logins!.setPassword(id, { password: first }, CALL);
-    assertEquals(await passwords(), known(true, false));
-    const after = await provider.get(id, CALL);
-    assertEquals([after.sizeGb, after.tags], [sizeGb, tags]);
-    const shown = JSON.stringify([after, (await provider.list({ ...CALL, tags })).items]);
-    for (const secret of [first, second]) assert(!shown.includes(JSON.stringify(secret).slice(1, -1)));
+  await t.step("sends no mutation for a read", async () => {
+    const { id, access } = shared;
+    const before = fixture.mutations();
+    await provider.info(CALL);
+    await provider.get(id, CALL);
+    await listAll(provider);
+    await provider.checkCreate?.(request(), CALL);
+    await provider.events?.(id, 60, CALL);
+    await provider.snapshots?.get("unknown", CALL);
+    await provider.logins?.test?.(id, { user: access!.username, password: "wrong" }, CALL);
+    assertEquals(fixture.mutations(), before);
   });
 
-  await t.step("sets a password on a database that has none", async () => {
-    if ((await provider.info(CALL)).passwords === undefined) return;
-    const { id } = shared;
-    await provider.logins!.setPassword(id, { password: "late-Password-0123456789" }, CALL);
-    const now = await available(id);
-    if (logsIn !== undefined) assertEquals(await logsIn(now, "late-Password-0123456789"), true);
-  });
-
-  await t.step("never includes a password in an error", async () => {
-    if ((await provider.info(CALL)).passwords === undefined) return;
-    const { id } = shared;
-    const password = "no-one-may-read-this-0123456789";
-    const errors = await Promise.all([
-      failure(provider.create(request({ sizeGb: -1, password }), CALL)),
-      failure(provider.create(request({ engine: "no such", sizeGb: -1, password }), CALL)),
-      failure(provider.logins!.setPassword("db-unknown", { password }, CALL)),
-      failure(provider.logins!.setPassword(id, { password }, { signal: AbortSignal.abort() })),
-    ]);
-    for (const first of errors) {
-      for (let error: unknown = first; error instanceof Error; error = error.cause) {
-        assert(!`${error.stack}${JSON.stringify(error)}`.includes(password), error.message);
-      }
-    }
-  });
-
-  await t.step("takes a final snapshot first, or refuses the delete", async () => {
-    const name = `final-${crypto.randomUUID()}`;
-    const { id } = await created();
-    if ((await provider.info(CALL)).snapshots !== true) {
-      assertEquals(await classOf(provider.delete(id, { ...CALL, finalSnapshot: name })), "rejected");
-      assertEquals((await provider.get(id, CALL)).state, "Available");
-      return;
-    }
-    if (failSnapshot !== undefined) {
-      failSnapshot();
-      assertEquals(await classOf(provider.delete(id, { ...CALL, finalSnapshot: name })), "rejected");
-      assertEquals((await provider.get(id, CALL)).state, "Available");
-      if (snapshots !== undefined) assertEquals(snapshots().includes(name), false);
-    }
-    await provider.delete(id, { ...CALL, finalSnapshot: name });
-    await untilAbsent(id);
-    if (snapshots !== undefined) assertEquals(snapshots().filter((s) => s === name), [name]);
-    const other = await created();
-    assertEquals(await classOf(provider.delete(other.id, { ...CALL, finalSnapshot: name })), "rejected");
-    assertEquals((await provider.get(other.id, CALL)).state, "Available");
-  });
-
-  if ((await provider.info(CALL)).fields?.includes("users")) {
-    await t.step("gives each login its own username, and lists it until it is disabled", async () => {
-      const { id, access } = await created();
-      const usernames = new Set([access!.username]);
-      for (const login of [ALTERNATE, MIGRATOR, other(MIGRATOR)]) {
-        usernames.add(await enable(provider, id, login, "a-password-0123456789"));
-      }
-      const listed = async () =>
-        new Set((await provider.get(id, CALL)).access!.logins!.map(({ username }) => username));
-      assertEquals([usernames.size, await listed()], [4, usernames]);
-      for (const login of [MIGRATOR, MIGRATOR, WRITER]) {
-        await provider.logins!.disable!(id, removal(login), CALL);
-      }
-      assertEquals(await listed(), new Set([...usernames].slice(0, 2)));
-    });
-  }
-
-  if ((await provider.info(CALL)).fields?.includes("recoveryWindow")) {
-    const HOUR = 3_600;
-    const password = "before-the-lock-0123456789";
-    const owned = ({ tags }: Database) => ({ owner: tags[TAG.uid]! });
-    const lock = (database: Database, windowSeconds: number, call: CallOptions = CALL) =>
-      provider.recovery!.lock(database.id, { ...owned(database), windowSeconds }, call);
-    const purge = (database: Database, call: CallOptions = CALL) =>
-      provider.recovery!.purge(database.id, owned(database), call);
-    const read = ({ id }: Database) => provider.get(id, CALL);
-    const expired = async () => {
-      const database = await lock(await created(), 1);
-      await eventually("the purge time", async () => (await read(database)).lock!.remainingSeconds < 0);
-      return database;
-    };
-    const assertRemaining = ({ lock }: Database, seconds: number) =>
-      assert(Math.abs(lock!.remainingSeconds - seconds) < seconds / 10, JSON.stringify(lock));
-
-    await t.step("locks a database, which keeps its tags and stays listed", async () => {
-      const database = await created({ password });
-      assertEquals(database.lock, undefined);
-      const locked = await lock(database, HOUR);
-      assertEquals([locked.id, locked.state, locked.tags], [database.id, "Locked", database.tags]);
-      assertRemaining(locked, HOUR);
-      assertEquals(locked.lock!.otherLogins, fixture.otherLogins ?? []);
-      if (logsIn !== undefined) assertEquals(await logsIn(database, password), false);
-      const listed = await eventually(
-        "the list",
-        async () => (await listAll(provider, database.tags)).items[0],
-      );
-      for (const seen of [listed, await read(database), await lock(database, 2 * HOUR)]) {
-        assertEquals([seen.state, seen.lock?.purgeAt], ["Locked", locked.lock!.purgeAt]);
-      }
-      assertEquals(await classOf(provider.logins!.setPassword(database.id, { password }, CALL)), "busy");
-    });
-
-    await t.step("recovers a locked database, whose login needs a new password", async () => {
-      const { id, lock: unlock } = await lock(await created({ password }), HOUR);
-      const tags = { [TAG.uid]: crypto.randomUUID() };
-      const stale = { purgeAt: "2020-01-01T00:00:00.000Z" };
-      assertEquals(await classOf(provider.recovery!.unlock(id, { lock: stale, tags }, CALL)), "busy");
-      const unchanged = await provider.get(id, CALL);
-      assertEquals([unchanged.state, unchanged.tags[TAG.uid] === tags[TAG.uid]], ["Locked", false]);
-      await provider.recovery!.unlock(id, { lock: unlock!, tags }, CALL);
-      const recovered = await available(id);
-      assertEquals([recovered.lock, recovered.tags[TAG.uid]], [undefined, tags[TAG.uid]]);
-      assertEquals(await classOf(provider.recovery!.unlock(id, { lock: unlock! }, CALL)), "busy");
-      if (logsIn !== undefined) assertEquals(await logsIn(recovered, password), false);
-      await provider.logins!.setPassword(id, { password: `new-${password}` }, CALL);
-      if (logsIn !== undefined) assertEquals(await logsIn(await available(id), `new-${password}`), true);
-    });
-
-    await t.step("does not purge a database that is not locked or not due", async () => {
-      const database = await created();
-      assertEquals(await classOf(purge(database)), "busy");
-      assertEquals((await read(database)).state, "Available");
-      await lock(database, HOUR);
-      assertEquals(await classOf(purge(database)), "busy");
-      assertEquals((await read(database)).state, "Locked");
-    });
-
-    await t.step("purges an expired database, and accepts a repeated purge", async () => {
-      const database = await expired();
-      await purge(database);
-      assertEquals(await classOf(read(database)), "absent");
-      await purge(database);
-      assertEquals(await classOf(lock(database, HOUR)), "absent");
-    });
-
-    await t.step("does not lock or purge a database that has another owner", async () => {
-      const former = await expired();
-      const tags = { [TAG.uid]: crypto.randomUUID() };
-      assertEquals(await classOf(purge({ ...former, tags })), "busy");
-      await provider.recovery!.unlock(former.id, { lock: former.lock!, tags }, CALL);
-      assertEquals([await classOf(purge(former)), await classOf(lock(former, 1))], ["busy", "busy"]);
-      assertEquals((await read(former)).state, "Available");
-    });
-
-    await t.step("postpones a purge, but never brings it forward", async () => {
-      const postpone = ({ id }: Database, postponePurgeSeconds: number) =>
-        provider.recovery!.postpone(id, postponePurgeSeconds, CALL);
-      assertEquals(await classOf(postpone(shared, HOUR)), "busy");
-      const database = await expired();
-      const postponed = await postpone(database, HOUR);
-      assertRemaining(postponed, HOUR);
-      await postpone(database, 1);
-      assertEquals(await classOf(purge(database)), "busy");
-      const { state, lock } = await read(database);
-      assertEquals([state, lock?.purgeAt], ["Locked", postponed.lock!.purgeAt]);
-    });
-
-    await t.step("neither locks nor purges when beforeSend throws", async () => {
-      const database = await expired();
-      const fence = new Error("Not the leader");
-      const call = {
-        ...CALL,
-        beforeSend: () => {
-          throw fence;
-        },
-      };
-      assertEquals(await lock(shared, HOUR, call).catch((e) => e), fence);
-      assertEquals(await purge(database, call).catch((e) => e), fence);
-      assertEquals([(await read(shared)).state, (await read(database)).state], ["Available", "Locked"]);
-    });
-  }
+  const info = await provider.info(CALL);
+  if (info.passwords !== undefined) await loginsContract(t, contract);
+  if (info.fields?.includes("recoveryWindow")) await recoveryContract(t, contract);
+  if (info.servers !== undefined) await serversContract(t, contract);
+  await snapshotsContract(t, contract);
 
   // This step must be last, because the backend stops responding.
   if (fixture.stall === undefined) return;

@@ -3,6 +3,7 @@ import { providerContract } from "../../contract/provider/suite.ts";
 import { sqlContract } from "../../contract/provider/sql/suite.ts";
 import { LONG } from "../../support/long.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
+import { REPAIR_TESTS } from "../providers/repairs.ts";
 import { ENGINES } from "../support/mysql.ts";
 import { MYSQL_REFUSAL_TESTS } from "./refusals.ts";
 import { subjectOn } from "./subject.ts";
@@ -47,5 +48,9 @@ for (const engine of ENGINES) {
 }
 
 for (const engine of LONG ? ENGINES : ["mariadb"] as const) {
-  sqlContract(engine, () => subjectOn(engine), { ...MYSQL_REFUSAL_TESTS, ...NEWER_FORMAT_TESTS });
+  sqlContract(engine, () => subjectOn(engine), {
+    ...MYSQL_REFUSAL_TESTS,
+    ...NEWER_FORMAT_TESTS,
+    ...REPAIR_TESTS,
+  });
 }

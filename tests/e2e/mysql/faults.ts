@@ -48,7 +48,7 @@ export async function deleteAll({ provider, server }: Fixture): Promise<void> {
   assertEquals([await objectsOn(server), await listAll(provider)], [[], { items: [], unreadable: [] }]);
 }
 
-for (const recovery of ["create", "get", "delete"]) {
+for (const recovery of ["create", "repair", "delete"]) {
   onEachEngine(
     `a ${recovery} recovers a create that is interrupted after any statement`,
     (f) =>
@@ -58,7 +58,7 @@ for (const recovery of ["create", "get", "delete"]) {
         await interrupt(create);
         const [found] = (await listAll(f.provider, request.tags)).items;
         if (found !== undefined && recovery !== "delete") {
-          const send = recovery === "get" ? () => f.provider.get(found.id, CALL) : create;
+          const send = recovery === "repair" ? () => f.provider.repair!(found.id, CALL) : create;
           assert(await f.logsIn((await retryUntil(send, ({ state }) => state === "Available"))!));
           assertEquals((await objectsOn(f.server)).length, 2);
         }
@@ -120,7 +120,13 @@ onEachEngine(
       const { id } = await interrupted(f);
       const name = id.split("/")[1];
       await f.server.sql(`CREATE DATABASE ${name}; USE ${name}; CREATE ${content}`);
-      for (const found of [await f.provider.get(id, CALL), await f.provider.create(request, CALL)]) {
+      for (
+        const found of [
+          await f.provider.get(id, CALL),
+          await f.provider.repair!(id, CALL),
+          await f.provider.create(request, CALL),
+        ]
+      ) {
         assertEquals([found.providerState, found.mayHoldData, found.access], [
           "DatabaseNotEmpty",
           true,

@@ -7,12 +7,13 @@ import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
+import { EXPOSURE_TESTS, REPAIR_TESTS } from "../providers/repairs.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
 import { leftovers, logsIn, MAJORS, OPERATOR, providerOn, sharedServer } from "./support.ts";
 import { POSTGRES_REFUSAL_TESTS } from "./refusals.ts";
 import { subjectOn } from "./subject.ts";
 
-const MUTATES = /^(CREATE|COMMENT|ALTER|SET LOCAL|DROP|DELETE|DO)/;
+const MUTATES = /^(CREATE|COMMENT|ALTER|SET LOCAL|DROP|DELETE|DO|GRANT|REVOKE|INSERT)/;
 const LOCKS = /^SELECT pg_(try_)?advisory/;
 
 const locksOrMutates = (text: string) => LOCKS.test(text) || MUTATES.test(text);
@@ -70,5 +71,7 @@ for (const major of MAJORS) {
     ...POSTGRES_REFUSAL_TESTS,
     ...TWO_COPY_CALL_TESTS,
     ...NEWER_FORMAT_TESTS,
+    ...REPAIR_TESTS,
+    ...EXPOSURE_TESTS,
   });
 }

@@ -119,7 +119,7 @@ withSource("a copy under write load is consistent and complete", async (server, 
   await other.logins.setPassword(copy.id, { password: PASSWORD, login }, CALL);
   const { access, configuration } = await other.update(copy.id, { extensions: ["ltree"] }, CALL);
   assert(configuration!.extensions!.includes("ltree"));
-  const reader = { ...copy.login, user: access!.logins.find(({ user }) => user === "report")!.username };
+  const reader = { ...copy.login, user: access!.logins!.find(({ user }) => user === "report")!.username };
   assertEquals(await value(server, "TABLE t", reader), 1);
 
   await sql(server, "DROP TABLE t", { database: "seeded" });

@@ -46,8 +46,10 @@ async function removeAll(provider: DatabaseProvider, uid: string): Promise<void>
     const { items } = await listAll(provider, { "db.my.domain/uid": uid });
     assert(items.length <= 1, "two databases have the same UID");
     for (const { id } of items) {
-      const { state } = await provider.get(id, CALL);
-      if (state === "Available" || state === "Failed") await provider.delete(id, CALL);
+      const { state, problem } = await provider.get(id, CALL);
+      if (state === "Available" || state === "Failed" || problem?.kind === "Unfinished") {
+        await provider.delete(id, CALL);
+      }
     }
     return items.length;
   }, (left) => left === 0);
@@ -151,19 +153,19 @@ for (const major of MAJORS) {
     });
   });
 
-  Deno.test(`PostgreSQL ${major}: an interrupted create can be found by tag, completed by a read and deleted`, async () => {
+  Deno.test(`PostgreSQL ${major}: an interrupted create can be found by tag, repaired and deleted`, async () => {
     const { create } = await recordCalls(await sharedServer(major));
     await cutEach(major, create, async ({ server, proxy, first, second, names }, n, cut) => {
       const request = requestFor(server, { password: PASSWORD });
       proxy.cutAt(n, cut);
       await classOf(first.create(request, CALL));
-      // Like the operator, poll the database instead of repeating the create.
+      // Like the operator, repair the database instead of repeating the create.
       const { items: [found] } = await listAll(second, {
         "db.my.domain/uid": request.tags["db.my.domain/uid"]!,
       });
       if (found !== undefined) {
         const whole = await retryUntil(
-          () => second.get(found.id, CALL),
+          () => second.repair!(found.id, CALL),
           ({ state }) => state === "Available",
         );
         assertEquals(
@@ -188,7 +190,7 @@ for (const major of MAJORS) {
       await classOf(first.create(request, CALL));
       const { items: [found] } = await listAll(second, request.tags);
       const recover = () =>
-        found && cut === "after" ? second.get(found.id, CALL) : second.create(request, CALL);
+        found && cut === "after" ? second.repair!(found.id, CALL) : second.create(request, CALL);
       const { id, access } = (await retryUntil(recover, ({ state }) => state === "Available"))!;
       const tenant = { user: access!.username, password: PASSWORD, database: databaseName };
       await sql(server, "DROP EXTENSION tcn", tenant);

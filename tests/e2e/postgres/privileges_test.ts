@@ -202,7 +202,7 @@ Deno.test("tagging adopts an existing database, and deleting it keeps its owner 
   }
 });
 
-Deno.test("an interrupted create is Failed while the server rejects the remaining steps", async () => {
+Deno.test("an interrupted create stays unfinished while the server rejects the remaining steps", async () => {
   const server = await sharedServer(18);
   await using provider = providerOn(server.urlOf(OPERATOR));
   const { id } = await provider.create(requestFor(server), CALL);
@@ -215,14 +215,11 @@ Deno.test("an interrupted create is Failed while the server rejects the remainin
     STORE,
   );
   await sql(server, `ALTER ROLE "${OPERATOR.user}" NOCREATEDB`);
-  const refused = await provider.get(id, CALL);
-  assertEquals([refused.state, refused.providerState, refused.endpoint], [
-    "Failed",
-    "CreateRefused",
-    undefined,
-  ]);
+  assertEquals(await classOf(provider.repair!(id, CALL)), "rejected");
+  const { state, problem, endpoint } = await provider.get(id, CALL);
+  assertEquals([state, problem, endpoint], ["Provisioning", { kind: "Unfinished" }, undefined]);
   await sql(server, `ALTER ROLE "${OPERATOR.user}" CREATEDB`);
-  const finished = await provider.get(id, CALL);
+  const finished = await provider.repair!(id, CALL);
   assertEquals([finished.state, finished.id], ["Available", id]);
   await provider.delete(id, CALL);
   assertEquals(await leftovers(server), []);

@@ -10,6 +10,7 @@ import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import type { JobFate } from "../../support/copies.ts";
 import { fleet } from "../../support/fleet.ts";
+import { EXPOSED, UNFINISHED } from "../../support/repairs.ts";
 import type { RestartWorld } from "./restart_world.ts";
 
 type Step = (world: RestartWorld) => unknown;
@@ -133,6 +134,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       fix: [edit(COPY)],
       creates: 2,
     },
+    finishing: { steps: [(w) => w.repairs.problem = UNFINISHED, create()] },
     "failed.exhausted": {
       steps: [configure({ provisionFailures: 1 }), create()],
       fix: [configure({ provisionFailures: 0 }), resize],
@@ -176,6 +178,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
     "notOwned.reported": { steps: [...available, untag], fix: [retag] },
     "renamed.searching renamed.recordingId": { steps: [...available, rename("-new")] },
     "renamed.reported": { steps: [...available, rename("-old1")], fix: [rename("")] },
+    restrictingAccess: { steps: [...available, (w) => w.repairs.problem = EXPOSED] },
     unhealthy: { steps: [...available, change({ state: "Failed" })], fix: [change({ state: "Available" })] },
     repointing: { steps: [...available, (w) => edit({ providerId: w.cloud.insert().id })(w)], retains: 1 },
     refreshing: { steps: [...drifted, annotate(ANNOTATION.reconcile)], fix: [repair] },

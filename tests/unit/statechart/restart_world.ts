@@ -8,6 +8,7 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { pathOf } from "../../../src/statechart/path.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { SimulatedCopies } from "../../support/copies.ts";
+import { SimulatedRepairs } from "../../support/repairs.ts";
 import { type Process, World } from "../../support/world.ts";
 import { aroundChanges } from "../../support/provider_calls.ts";
 
@@ -19,6 +20,7 @@ export class RestartWorld extends World {
   /** Setting this renames every database. */
   identifierSuffix = "";
   readonly copying: SimulatedCopies = new SimulatedCopies(this, seededRandom(1), this.fail);
+  readonly repairs = new SimulatedRepairs();
   #process: Process | undefined;
   #afterStep: (() => void) | undefined;
 
@@ -34,7 +36,9 @@ export class RestartWorld extends World {
 
   /** Kills the operator and starts a new one. */
   restartProcess(): void {
-    const provider = this.copying.wrap(createSimulatedProvider(this.cloud, { clock: this.clock }));
+    const provider = this.repairs.wrap(
+      this.copying.wrap(createSimulatedProvider(this.cloud, { clock: this.clock })),
+    );
     const named = (database: Database) => ({
       ...database,
       identifier: database.id + this.identifierSuffix,
