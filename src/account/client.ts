@@ -196,18 +196,12 @@ export class ProviderClient {
     return (await this.#traced({ verb: "info", priority: "urgent", context, call })).value;
   }
 
-  /** Reads a database by ID. `onSend` gives the caller the time of the request even if the read fails. */
-  get(
-    id: string,
-    priority: Priority,
-    context: CallContext,
-    onSend: (sentAt: number) => void = () => {},
-  ): Promise<TimedResponse<Database>> {
+  /** Reads a database by ID. `context.reads` has the time of the request even if the read fails. */
+  get(id: string, priority: Priority, context: CallContext): Promise<TimedResponse<Database>> {
     const call = async (o: CallOptions) => {
       const sentAt = this.#o.clock.monotonic();
       const reads = context.reads ??= new Map();
       reads.set(id, { ...reads.get(id), sentAt });
-      onSend(sentAt);
       const database = await this.#indexed(this.#provider.get(id, o));
       reads.set(id, { sentAt, identifier: database.identifier });
       return database;
@@ -410,22 +404,6 @@ export class ProviderClient {
     }
   }
 
-  #fence(): void {
-    try {
-      this.#o.fence();
-    } catch (error) {
-      throw new NotSentError(messageOf(error), { cause: error });
-    }
-  }
-
-  #assertMutable(readAt: number | undefined): void {
-    try {
-      this.#o.assertMutable?.(readAt);
-    } catch (error) {
-      throw new NotSentError(messageOf(error), { cause: error });
-    }
-  }
-
   /**
    * Names the connection pool that a call waits for. The provider chooses the server of a create, so creates
    * count as one more pool if there are several. Lists and probes span all servers and wait for none.
@@ -467,14 +445,14 @@ export class ProviderClient {
       let sent = false;
       const beforeSend = precondition === undefined ? undefined : () => {
         precondition();
-        this.#fence();
-        this.#assertMutable(readAt);
+        beforeSending(this.#o.fence);
+        beforeSending(() => this.#o.assertMutable?.(readAt));
         sent = true;
       };
       if (precondition !== undefined) this.#mutations++;
       let outcome = "ok";
       try {
-        this.#fence(); // only the leader may call the provider, even to read
+        beforeSending(this.#o.fence); // only the leader may call the provider, even to read
         const value = await withDeadline(
           { clock, ms: callTimeoutMs, action: `${verb} at ${this.name}`, signal: context.signal },
           (inner) => call({ signal: inner, beforeSend }),
@@ -520,6 +498,15 @@ export class ProviderClient {
     const needsSlot = verb !== "info";
     return this.shares.run("slots", context, () => limiter.run(priority, context, sendInTurn, { needsSlot }))
       .catch(retryIfFull);
+  }
+}
+
+/** Runs a check whose error means that the call is not sent. */
+function beforeSending(check: () => void): void {
+  try {
+    check();
+  } catch (error) {
+    throw new NotSentError(messageOf(error), { cause: error });
   }
 }
 

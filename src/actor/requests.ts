@@ -110,15 +110,14 @@ export async function readById(
   priority = priorityOf(run),
 ): Promise<Observation> {
   const { env, call } = run;
-  // Note when the request leaves the rate limiter. If the credentials change, that time shows which provider
-  // account received the request.
-  let sentAt = env.clock.monotonic();
+  // The time at which the request left the rate limiter shows which account received it, if the credentials change.
+  const sentAt = () => call.reads!.get(id)!.sentAt;
   try {
-    const { value: database } = await env.client.get(id, priority, call, (at) => sentAt = at);
-    return { kind: "present", database, sentAt };
+    const { value: database } = await env.client.get(id, priority, call);
+    return { kind: "present", database, sentAt: sentAt() };
   } catch (error) {
     if (error instanceof ProviderError && error.errorClass === "absent") {
-      return { kind: "absent", id, sentAt };
+      return { kind: "absent", id, sentAt: sentAt() };
     }
     throw error;
   }

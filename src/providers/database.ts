@@ -176,5 +176,11 @@ export interface ParameterDrift {
 /** Changes to tags. Other tags are kept, and `null` removes a tag. */
 export type TagPatch = Readonly<Record<string, string | null>>;
 
+/** Returns the tags after a change. */
+export function patched(tags: Database["tags"], patch: TagPatch = {}): Database["tags"] {
+  const entries = Object.entries({ ...tags, ...patch });
+  return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null));
+}
+
 /** A database after a change of its tags. `otherLogins` is set if the change gave it to another tenant. */
 export type Tagged = Database & Partial<Pick<DatabaseLock, "otherLogins">>;

@@ -13,7 +13,7 @@ import { isReservedTag, tagSyntaxProblem } from "../../api/tags.ts";
 import { checksum } from "../../util/checksum.ts";
 import { printable } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
-import { ProviderError, type TagPatch } from "../provider.ts";
+import { patched, ProviderError, type TagPatch } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
 
@@ -137,9 +137,8 @@ export async function patchTags(
   current: Tags,
   patch: TagPatch,
 ): Promise<Tags> {
-  const patched = Object.entries({ ...current, ...patch })
-    .filter((entry): entry is [string, string] => entry[1] !== null);
-  const added = patched.filter(([key, value]) => current[key] !== value);
+  const next = patched(current, patch);
+  const added = Object.entries(next).filter(([key, value]) => current[key] !== value);
   if (added.length > 0) {
     const Tags = tagListOf(Object.fromEntries(added));
     const command = new AddTagsToResourceCommand({ ResourceName: arn, Tags });
@@ -150,5 +149,5 @@ export async function patchTags(
     const command = new RemoveTagsFromResourceCommand({ ResourceName: arn, TagKeys });
     await clients.rds(call, (client, options) => client.send(command, options));
   }
-  return Object.fromEntries(patched);
+  return next;
 }

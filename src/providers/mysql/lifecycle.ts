@@ -22,7 +22,7 @@ import type {
   PurgeRequest,
   Tagged,
 } from "../provider.ts";
-import { MAIN_LOGIN } from "../provider.ts";
+import { MAIN_LOGIN, patched } from "../provider.ts";
 import { formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
 import { type DatabaseId, formatId, nameTaken } from "../sql/names.ts";
 import { formatRecord } from "../sql/record.ts";
@@ -37,8 +37,8 @@ import {
   unlockedByHand,
 } from "../sql/recovery.ts";
 import {
-  allowsChange,
   changesHands,
+  checkChange,
   type ModifyRequest,
   releasesName,
   requestDigest,
@@ -181,19 +181,10 @@ export class Lifecycle {
     const { database, record: stored, now } = await this.#read();
     if (!locked) throw this.#busy();
     const lock = lockAfter(this.id.name, stored?.lock, request, now);
-    if (!allowsChange(database, request)) {
-      throw this.#error("busy", "InvalidState", `is in state ${database.providerState}`);
-    }
+    checkChange(database, request);
     if (version !== undefined && !this.server.satisfies(version)) {
       const text = `is on a server that runs ${database.version}. Upgrade the server to use "${version}"`;
       throw this.#error("rejected", "VersionOfServer", text);
-    }
-    if (sizeGb !== undefined && sizeGb < database.sizeGb) {
-      throw this.#error(
-        "rejected",
-        "InvalidParameter",
-        `cannot shrink from sizeGb ${database.sizeGb} to ${sizeGb}`,
-      );
     }
     let before = stored;
     if ((password ?? disable) !== undefined) {
@@ -206,13 +197,10 @@ export class Lifecycle {
     }
     if (stored === undefined && Object.values(tags).every((value) => value === null)) return database;
     before ??= await this.#blankRecord(database.sizeGb);
-    const merged = Object.entries({ ...before.tags, ...tags }).filter((tag): tag is [string, string] =>
-      tag[1] !== null
-    );
     let record: DatabaseRecord = {
       ...before,
       sizeGb: sizeGb ?? before.sizeGb,
-      tags: Object.fromEntries(merged),
+      tags: patched(before.tags, tags),
       lock,
     };
     if (unlock !== undefined) record = { ...record, probePassword: undefined, newestTable: undefined };

@@ -8,13 +8,7 @@ import { clientTokenOf } from "../../api/constants.ts";
 import { GIB } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
 import { printable } from "../classify.ts";
-import {
-  type Database,
-  type ListOptions,
-  type Problem,
-  ProviderError,
-  type UnreadableDatabase,
-} from "../provider.ts";
+import { type Database, type Problem, ProviderError, type UnreadableDatabase } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
 import { describeLogins } from "../sql/logins.ts";
@@ -49,7 +43,6 @@ export const MYSQL_URL: UrlFormat = {
   defaultDatabase: SCHEMA,
 };
 
-const PAGE = 250;
 /** How long to stop measuring database sizes after a size query fails. */
 const UNMEASURED_MS = 600_000;
 
@@ -169,9 +162,7 @@ export class Server extends SqlServer<ServerInfo> {
   }
 
   /** Returns a page of managed databases whose names sort after `after`, using a fixed number of queries. */
-  page(call: Call, after: string, options: ListOptions): Promise<ServerPage> {
-    const limit = options.limit === undefined ? PAGE : Math.min(100, Math.max(1, Math.trunc(options.limit)));
-    const tags = Object.entries(options.tags);
+  page(call: Call, after: string, limit: number, tags: [string, string][]): Promise<ServerPage> {
     const filter = [`name > ${literal(after)}`, ...tags.map(hasTag)].join(" AND ");
     return this.pool.run(call, async (session) => {
       const info = await this.#describe(session);

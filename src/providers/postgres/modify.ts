@@ -6,12 +6,12 @@
  */
 import { clientTokenOf } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
-import { MAIN_LOGIN, ProviderError, type Tagged } from "../provider.ts";
+import { MAIN_LOGIN, patched, ProviderError, type Tagged } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../sql/names.ts";
 import { lockAfter } from "../sql/recovery.ts";
-import { allowsChange, changesHands, type ModifyRequest } from "../sql/requests.ts";
+import { changesHands, checkChange, type ModifyRequest } from "../sql/requests.ts";
 import { endAccess, otherLogins } from "./access.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
@@ -28,8 +28,8 @@ import { satisfies, versionOf } from "./versions.ts";
 export async function modify(
   server: Server,
   id: DatabaseId,
-  request: ModifyRequest,
   call: Call,
+  request: ModifyRequest,
 ): Promise<Tagged> {
   const { password, login = MAIN_LOGIN } = request;
   if (password !== undefined && !isUsablePassword(password)) {
@@ -123,13 +123,9 @@ function applyChange(
   server: Server,
 ): DatabaseRecord | undefined {
   const { database, row } = found;
-  const { version, sizeGb, tags = {}, password, disable, extensions } = request;
+  const { version, sizeGb, tags, password, disable, extensions } = request;
   const lock = lockAfter(found.name, found.record?.lock, request, row.now.getTime());
-  if (!allowsChange(database, request)) {
-    throw new ProviderError("busy", `The database is in state ${database.providerState}`, {
-      code: "InvalidState",
-    });
-  }
+  checkChange(database, request);
   if ((password ?? disable ?? extensions) !== undefined && found.record === undefined) {
     throw new ProviderError(
       "rejected",
@@ -146,19 +142,7 @@ function applyChange(
     );
   }
   const record = found.record ?? unmanaged(found, server);
-  if (sizeGb !== undefined && (!Number.isInteger(sizeGb) || sizeGb < record.sizeGb)) {
-    throw new ProviderError(
-      "rejected",
-      `Cannot reduce sizeGb from ${record.sizeGb} to ${sizeGb}`,
-      { code: "InvalidParameter" },
-    );
-  }
-  const next = new Map(Object.entries(record.tags));
-  for (const [key, value] of Object.entries(tags)) {
-    if (value === null) next.delete(key);
-    else next.set(key, value);
-  }
-  const after = { ...record, sizeGb: sizeGb ?? record.sizeGb, tags: Object.fromEntries(next) };
+  const after = { ...record, sizeGb: sizeGb ?? record.sizeGb, tags: patched(record.tags, tags) };
   if (found.record === undefined && JSON.stringify(after) === JSON.stringify(record)) return undefined;
   return { ...after, lock };
 }

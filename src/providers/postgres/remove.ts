@@ -42,7 +42,7 @@ const TENANT_LOGIN =
   AND rolname ~ '${GENERATED}' AND has_database_privilege(r.oid, d.oid, 'CONNECT') LIMIT 1`;
 
 /** Locks a database. The lock is recorded last, so a database is `Locked` only once access has ended. */
-export function lock(server: Server, id: DatabaseId, request: LockRequest, call: Call): Promise<Database> {
+export function lock(server: Server, id: DatabaseId, call: Call, request: LockRequest): Promise<Database> {
   return server.run(call, async (session) => {
     if (!await session.lock(id.name)) throw lockedByAnother();
     const found = await server.get(call, session, id);
@@ -65,7 +65,7 @@ export function lock(server: Server, id: DatabaseId, request: LockRequest, call:
 }
 
 /** Drops a locked database that is due. If the database is gone, removes its roles and its record. */
-export function purge(server: Server, id: DatabaseId, request: PurgeRequest, call: Call): Promise<void> {
+export function purge(server: Server, id: DatabaseId, call: Call, request: PurgeRequest): Promise<void> {
   return server.run(call, async (session) => {
     if (!await session.lock(id.name)) throw lockedByAnother();
     const found = await server.read(call, session, id);

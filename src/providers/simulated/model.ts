@@ -17,7 +17,7 @@ import {
   notFound,
 } from "../http/protocol.ts";
 import { checkCreate, checkModify } from "../http/request.ts";
-import type { ProviderInfo } from "../provider.ts";
+import { patched, type ProviderInfo } from "../provider.ts";
 import type { Effect, Ledger } from "./ledger.ts";
 import {
   apiVerb,
@@ -233,14 +233,7 @@ export class CloudModel {
     } else if (body.postponePurgeSeconds !== undefined) {
       record.purgeAt = Math.max(record.purgeAt!, this.#secondsAfter(at, body.postponePurgeSeconds));
     }
-    if (body.tags !== undefined) {
-      const tags = { ...record.tags };
-      for (const [key, value] of Object.entries(body.tags)) {
-        if (value === null) delete tags[key];
-        else tags[key] = value;
-      }
-      this.store.setTags(record, tags);
-    }
+    if (body.tags !== undefined) this.store.setTags(record, patched(record.tags, body.tags));
     if (settings.protectable && body.deletionProtection !== undefined) {
       record.protected = body.deletionProtection;
     }

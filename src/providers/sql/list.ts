@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { messageOf, sentence } from "../../util/text.ts";
-import { type DatabasePage, ProviderError } from "../provider.ts";
+import { type DatabasePage, type ListOptions, ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { ServerSet, SqlServer } from "./servers.ts";
 
@@ -15,6 +15,18 @@ export interface ServerPage extends Pick<DatabasePage, "items" | "unreadable"> {
   readonly last: string | undefined;
 }
 
+/** Reads up to `limit` databases that have the `tags`, and whose names sort after `after`. */
+export type PageReader<S> = (
+  server: S,
+  call: Call,
+  after: string,
+  limit: number,
+  tags: [string, string][],
+) => Promise<ServerPage>;
+
+/** The default page size. One query must have time to measure the disk usage of this many databases. */
+const PAGE = 250;
+
 /**
  * Returns a page from one server. If one of several servers is unreachable, the page reports it in
  * `unreadable` instead of failing. Its databases then do not look deleted, and the other servers are still
@@ -23,8 +35,8 @@ export interface ServerPage extends Pick<DatabasePage, "items" | "unreadable"> {
 export async function listPage<S extends SqlServer>(
   set: ServerSet<S>,
   call: Call,
-  pageToken: string | undefined,
-  read: (server: S, after: string) => Promise<ServerPage>,
+  { pageToken, tags, limit }: ListOptions,
+  read: PageReader<S>,
 ): Promise<DatabasePage> {
   const servers = await set.current();
   const at = readToken(pageToken, servers);
@@ -34,7 +46,14 @@ export async function listPage<S extends SqlServer>(
   const { requiredServers } = call.options;
   const required: S[] = await Promise.all(requiredServers?.map((id) => set.byIdentity(call, id)) ?? []);
   try {
-    const { last, ...page } = await read(await set.use(call, server), at.after);
+    const size = limit === undefined ? PAGE : Math.min(100, Math.max(1, Math.trunc(limit)));
+    const { last, ...page } = await read(
+      await set.use(call, server),
+      call,
+      at.after,
+      size,
+      Object.entries(tags),
+    );
     // The read shows whether another server has taken over the address.
     for (const identity of requiredServers ?? []) await set.byIdentity(call, identity);
     if (last !== undefined) return { ...page, ...next(at.index, last) };

@@ -5,15 +5,8 @@
  */
 import { createHash } from "node:crypto";
 import { TAG } from "../../api/constants.ts";
-import type {
-  CreateRequest,
-  Database,
-  DisableRequest,
-  PasswordRequest,
-  TagPatch,
-  UnlockRequest,
-  UpdateRequest,
-} from "../provider.ts";
+import { type CreateRequest, type Database, ProviderError } from "../provider.ts";
+import type { DisableRequest, PasswordRequest, TagPatch, UnlockRequest, UpdateRequest } from "../provider.ts";
 
 /** A change of a database's record. All kinds share one procedure, which locks, reads, checks and saves it. */
 export interface ModifyRequest extends UpdateRequest, Partial<PasswordRequest> {
@@ -31,8 +24,19 @@ export function requestDigest({ name, engine, version, sizeGb, tags }: CreateReq
   return createHash("sha256").update(JSON.stringify(parts)).digest("base64url").slice(0, 22);
 }
 
-/** Returns whether a database in this state accepts the change. Tags can change in any state. */
-export function allowsChange({ state }: Database, request: ModifyRequest): boolean {
+/** Throws unless a database in this state and of this size accepts the change. Tags can change in any state. */
+export function checkChange(database: Database, request: ModifyRequest): void {
+  const { providerState, sizeGb } = database;
+  if (!allowsChange(database, request)) {
+    throw new ProviderError("busy", `The database is in state ${providerState}`, { code: "InvalidState" });
+  }
+  if (request.sizeGb !== undefined && (!Number.isInteger(request.sizeGb) || request.sizeGb < sizeGb)) {
+    const text = `Cannot reduce sizeGb from ${sizeGb} to ${request.sizeGb}`;
+    throw new ProviderError("rejected", text, { code: "InvalidParameter" });
+  }
+}
+
+function allowsChange({ state }: Database, request: ModifyRequest): boolean {
   const { version, sizeGb, password, disable, extensions, unlock, postponePurgeSeconds } = request;
   if (state === "Locked" && unlock !== undefined) return true;
   if (state !== "Locked" && (unlock ?? postponePurgeSeconds) !== undefined) return false;

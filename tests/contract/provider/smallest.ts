@@ -3,6 +3,7 @@ import {
   type CallOptions,
   type Database,
   type DatabaseProvider,
+  patched,
   ProviderError,
 } from "../../../src/providers/provider.ts";
 
@@ -53,11 +54,8 @@ export function createSmallestProvider(store: Map<string, Database>): DatabasePr
         const old = find(id);
         return save({ ...old, version: version ?? old.version, sizeGb: sizeGb ?? old.sizeGb }, call);
       }),
-    tag: (id, patch, call) =>
-      send(call, () => {
-        const tags = Object.entries({ ...find(id).tags, ...patch }).filter(([, value]) => value !== null);
-        return save({ ...find(id), tags: Object.fromEntries(tags) as Database["tags"] }, call);
-      }),
+    tag: (id, tags, call) =>
+      send(call, () => save({ ...find(id), tags: patched(find(id).tags, tags) }, call)),
     delete: (id, call) =>
       send(call, () => {
         find(id);

@@ -1,0 +1,105 @@
+/**
+ * The part of a provider that is the same for every SQL engine. Reads are never stale, because only primaries are used.
+ *
+ * `effectBoundSeconds` is how long after its start a call can still change the server. Statements are sent only in
+ * the first half of the call timeout, and may take at most the other half. A stalled process can send a statement
+ * later, but only until the server closes its idle session. The bound is therefore the sum of both timeouts.
+ *
+ * @module
+ */
+import { type CallVerb, printable } from "../classify.ts";
+import type * as api from "../provider.ts";
+import { type CallOptions, type Database, ProviderError } from "../provider.ts";
+import type { Call } from "./call.ts";
+import { listPage, type PageReader } from "./list.ts";
+import { type DatabaseId, parseId } from "./names.ts";
+import type { ModifyRequest } from "./requests.ts";
+import type { ServerSet, SqlServer } from "./servers.ts";
+
+/** A call on one database, which is given the database's server. */
+export type Operation<S, T, R = void> = (server: S, id: DatabaseId, call: Call, request: R) => Promise<T>;
+
+/** What differs between engines. The operations are those of {@linkcode api.DatabaseProvider}. */
+export interface SqlEngine<S extends SqlServer> extends Pick<api.ProviderInfo, "fields" | "settings"> {
+  readonly name: string;
+  /** How long the server keeps an idle session. */
+  readonly idleSeconds: number;
+  /** Returns false for the name of a database that must look absent, such as a system schema. */
+  readonly isManageable?: (name: string) => boolean;
+  readonly page: PageReader<S>;
+  readonly checkCreate: (request: api.CreateRequest, call: Call) => Promise<void>;
+  readonly create: (request: api.CreateRequest, call: Call) => Promise<Database>;
+  readonly get: Operation<S, Database>;
+  readonly modify: Operation<S, api.Tagged, ModifyRequest>;
+  readonly repair: Operation<S, Database>;
+  readonly remove: Operation<S, void>;
+  readonly lock: Operation<S, Database, api.LockRequest>;
+  readonly purge: Operation<S, void, api.PurgeRequest>;
+  readonly testLogin: Operation<S, string | undefined, api.LoginCredentials>;
+}
+
+/** A provider that holds connections until it is closed. */
+export type SqlProvider = api.DatabaseProvider & Required<Pick<api.DatabaseProvider, "repair" | "close">> & {
+  readonly logins: Required<api.Logins>;
+  readonly recovery: api.Recovery;
+};
+
+/** Returns the provider, and `method`, which makes further methods. Neither performs I/O until the first call. */
+export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: SqlEngine<S>) {
+  const { name, fields, settings } = engine;
+  const method =
+    <T, R>(verb: CallVerb, operation: Operation<S, T, R>) =>
+    (text: string, request: R, options: CallOptions) =>
+      servers.perform(verb, options, async (call) => {
+        const id = parseId(text);
+        if (id !== undefined && engine.isManageable?.(id.name) !== false) {
+          return await operation(await servers.byIdentity(call, id.server), id, call, request);
+        }
+        const why = "does not have the form server/database, or names a system database";
+        throw new ProviderError("absent", `The ID "${printable(text, 253)}" ${why}`, { code: "NotFound" });
+      });
+  const modify = method("modify", engine.modify);
+  const provider: SqlProvider = {
+    name,
+    info: (options) =>
+      servers.perform("info", options, async (call) => ({
+        ...await servers.account(call, name),
+        clientTokens: true,
+        readLagSeconds: 0,
+        effectBoundSeconds: Math.ceil(servers.options.timeoutMs / 1_000) + engine.idleSeconds,
+        passwords: "always",
+        defaultOnMissing: "Report",
+        fields: ["databaseName", "users", "rotation.overlap", "recoveryWindow", ...fields ?? []],
+        settings,
+      })),
+    get: (id, options) => method("get", engine.get)(id, undefined, options),
+    list: (options) =>
+      servers.perform("list", options, (call) => listPage(servers, call, options, engine.page)),
+    checkCreate: (request, options) =>
+      servers.perform("get", options, (call) => engine.checkCreate(request, call)),
+    create: (request, options) => servers.perform("create", options, (call) => engine.create(request, call)),
+    update: modify,
+    tag: (id, tags, options) => modify(id, { tags }, options),
+    repair: (id, options) => method("modify", engine.repair)(id, undefined, options),
+    async delete(id, options) {
+      if (options.finalSnapshot === undefined) {
+        return await method("delete", engine.remove)(id, undefined, options);
+      }
+      const text = "This provider does not support snapshots. Dump the database, then change deletionPolicy";
+      throw new ProviderError("rejected", text, { code: "SnapshotUnsupported" });
+    },
+    logins: {
+      setPassword: modify,
+      disable: (id, disable, options) => modify(id, { disable }, options),
+      test: method("get", engine.testLogin),
+    },
+    recovery: {
+      lock: method("delete", engine.lock),
+      unlock: (id, { lock, tags }, options) => modify(id, { unlock: lock, tags }, options),
+      postpone: (id, seconds, options) => modify(id, { postponePurgeSeconds: seconds }, options),
+      purge: method("delete", engine.purge),
+    },
+    close: () => servers.close(),
+  };
+  return { provider, method };
+}
