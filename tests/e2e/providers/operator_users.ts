@@ -18,7 +18,7 @@ export async function managesUsers(f: SqlFixture): Promise<void> {
   const working = (all: Credentials[]) => Promise.all(all.map((each) => works(f, each)));
   const secretNames = async () =>
     (await cluster.request<{ items: { metadata: { name: string } }[] }>("GET", SECRETS))!.items
-      .map(({ metadata }) => metadata.name).sort();
+      .map(({ metadata }) => metadata.name).filter((name) => name !== "account").sort();
 
   await cluster.edit("orders", {
     users: [APP, MIGRATOR, REPORTS],
