@@ -35,12 +35,9 @@ const DERIVED_FLAGS = new Set([
     "provider",
     "cloud-url",
     "cloud-token-file",
-    "postgres-url-file",
-    "mysql-url-file",
     "namespace",
     "listen",
   ],
-  ...["aws-region", "aws-endpoint-url", "aws-parameters-file", "aws-credentials-file"],
   ...[
     "leader-elect",
     "lease-name",
