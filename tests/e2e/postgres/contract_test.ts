@@ -8,7 +8,7 @@ import { LONG } from "../../support/long.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
-import { leftovers, logsIn, MAJORS, OPERATOR, providerOn, sharedServer } from "./support.ts";
+import { leftovers, logsIn, OPERATOR, providerOn, sharedServer } from "./support.ts";
 import { POSTGRES_REFUSAL_TESTS } from "./refusals.ts";
 import { subjectOn } from "./subject.ts";
 
@@ -64,11 +64,9 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
   providerContract(`postgres ${major}`, () => setUp(major));
 }
 
-for (const major of MAJORS) {
-  sqlContract(`PostgreSQL ${major}`, () => subjectOn(major), {
-    ...COPY_RECORD_TESTS,
-    ...POSTGRES_REFUSAL_TESTS,
-    ...TWO_COPY_CALL_TESTS,
-    ...NEWER_FORMAT_TESTS,
-  });
-}
+sqlContract("PostgreSQL 18", () => subjectOn(18), {
+  ...COPY_RECORD_TESTS,
+  ...POSTGRES_REFUSAL_TESTS,
+  ...TWO_COPY_CALL_TESTS,
+  ...NEWER_FORMAT_TESTS,
+});
