@@ -138,14 +138,17 @@ async function race(f: Subject, [given, ...names]: Pair): Promise<void> {
     const send = async (call: Call, provider = f.provider) =>
       await succeeds(call.send(provider, database, source)) && Boolean(succeeded.add(call));
     const { promise: cut, resolve, reject } = Promise.withResolvers<"cut">();
+    let paused: Promise<"cut" | void> | undefined;
     f.proxy.pause = async (statement) => {
-      if (await at(statement, () => send(second!)).catch(reject) !== "cut") return;
+      paused = at(statement, () => send(second!));
+      if (await paused.catch(reject) !== "cut") return;
       f.proxy.reset();
       resolve("cut");
     };
     const sent = send(first!, f.proxied);
     const outcome = await Promise.race([cut, sent]);
     f.proxy.pause = undefined;
+    await paused; // The second call can end the first one's session, and so outlast it.
     const check = async () => {
       const seen = await inspect(f, database);
       for (const call of succeeded) assert(call.promises(seen), Deno.inspect(seen));
