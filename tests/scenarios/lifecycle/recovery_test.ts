@@ -265,7 +265,7 @@ const LAST_MOMENT: Record<string, [Change, "kept" | "purged"]> = {
   "it gets a later purge time": [(s) => s.cloud.edit(s.id, { purgeAt: s.world.clock.now() + HOUR }), "kept"],
   "the server's clock falls behind": [({ accounts, cloud, id }) => {
     const purgeAt = new Date(cloud.get(id)!.purgeAt!).toISOString();
-    accounts.fields.set(id, { lock: { purgeAt, remainingSeconds: 600 } });
+    accounts.fields.set(id, { lock: { purgeAt, remainingSeconds: 600, otherLogins: [] } });
   }, "kept"],
   "the resources cannot be listed": [({ world }) => {
     world.cluster.fault = ({ verb }) => {

@@ -16,7 +16,7 @@ import { isGranted } from "../../../src/statechart/model/access.ts";
 import { isAbsenceConfirmed } from "../../../src/statechart/queries/absence.ts";
 import { databaseOf, successorOf } from "../../../src/statechart/queries/observation.ts";
 import type { LogEntry } from "../../../src/statechart/stores/operation_log.ts";
-import type { View } from "../../../src/statechart/view.ts";
+import type { ServerView, View } from "../../../src/statechart/view.ts";
 import {
   availableStatus,
   buildContext,
@@ -221,7 +221,7 @@ refuses("the recovery of a recorded database", mayRecover, { ...RECORDED, read: 
 refuses("an adoption", mayAdopt, { spec: { providerId: "server/db-1" } }, {
   overLimit: OVER_LIMIT,
   hasCreated: { found: [{ id: "db-2" }] },
-  closedServer: { view: { servers: [{ identity: "server", address: "db:5432", closed: "It is closed" }] } },
+  closedServer: { view: { servers: [{ identity: "server", closed: "It is closed" } as ServerView] } },
 });
 
 refuses("retagging", mayRetag, {
