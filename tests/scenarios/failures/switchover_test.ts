@@ -32,7 +32,10 @@ function test(name: string, body: (accounts: Accounts, blue: string, world: Worl
 function switchOver(accounts: Accounts, blue: string): string {
   const { id } = accounts.cloud("gold").copy(blue);
   accounts.fields.set(id, { identifier: "orders" });
-  accounts.world.waive(["S6", "ownership"], "The cloud does not know that the copy replaced the original");
+  accounts.world.waive(
+    ["S6", "ownership", "credentials"],
+    "The cloud does not know that the copy replaced the original",
+  );
   return id;
 }
 

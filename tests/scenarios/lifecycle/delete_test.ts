@@ -479,7 +479,7 @@ Deno.test("deleting a namespace deletes both new and established databases", () 
   }));
 
 Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>
-  inWorld({}, async (world) => {
+  inWorld({ protectable: true }, async (world) => {
     world.start();
     await provision(world);
     const { id } = world.cloud.edit(world.get("orders")!.status!.providerId!, { protected: true });

@@ -86,7 +86,7 @@ const INTENDED = {
   ...DELETED,
   status: availableStatus({ internal: { deletingProviderId: "db-1" } }),
 } as const;
-const RECOVERY = { provider: { ...provider!, recovery: true } };
+const RECOVERY = { provider: { ...provider!, fields: ["recoveryWindow"] } } as const;
 const SNAPSHOTS = { provider: { ...provider!, snapshots: true } };
 const FOREIGN = { tags: { [TAG.uid]: "another" } };
 const LOCKED = { ...FOREIGN, state: "Locked" } as const;
