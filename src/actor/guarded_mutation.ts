@@ -211,6 +211,7 @@ export class Mutation {
   #check(): Context {
     const ctx = requireUnchanged(this.run);
     precondition((isTerminating(ctx.object) ? deletionSuspensionOf(ctx) : suspensionOf(ctx)) === undefined);
+    // No state starts a mutation for an observer. This check makes that hold for future states too.
     precondition(!isObserveOnly(ctx.object) && this.options.isWanted(ctx));
     return ctx;
   }

@@ -193,11 +193,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ['last.outcome === "accepted"', "true"],
     test: ["tests/unit/statechart/refusals_test.ts", "a release after a lock"],
   },
-  "a recovery trusts the last poll": {
-    file: "src/actor/operations/adopt.ts",
-    edit: ["precondition(isRecoverable(stores.context(), database));", ""],
-    test: ["tests/scenarios/access/takeover_test.ts", "changes its cluster"],
-  },
   "an adoption does not check its grant when it is sent": {
     file: "src/actor/operations/adopt.ts",
     edit: ["!byGrant || isGranted(namespace, database, view)", "true"],

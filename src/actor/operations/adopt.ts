@@ -78,6 +78,7 @@ export async function recover(run: OperationRun): Promise<void> {
           throw new OperationError("retryable", `Database ${quote(id)} no longer exists`);
         }
         const { database } = read;
+        // `isWanted` checks this too, but only because the read happens to update the account's inventory.
         precondition(isRecoverable(stores.context(), database));
         // A resource that records an adopted database goes on treating it as adopted.
         const adopted = isAdopted(object) ? object.metadata.uid : null;

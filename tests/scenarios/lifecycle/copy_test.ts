@@ -15,7 +15,7 @@ import { seededRandom } from "../../../src/util/random.ts";
 import type { CrashPoint } from "../../simulation/harness/plans/plan.ts";
 import { GOLD, OWN_NAMESPACE } from "../../support/accounts.ts";
 import { type JobFate, SimulatedCopies, SOURCE_BYTES } from "../../support/copies.ts";
-import { assertQuiet, databaseOf, message, MINUTE } from "../../support/fleet.ts";
+import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
 import { withFields } from "../../support/overlay.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -222,6 +222,19 @@ Deno.test("a resource that takes over an unfinished copy also waits for its turn
     await world.run(MINUTE);
     assertEquals([world.condition("copy", "Ready"), copies.running.size], ["False/CopyQueued", 2]);
     await world.reaches("copy", "Ready", "True/Available", 15 * MINUTE, 5_000);
+  }));
+
+Deno.test("a resource with a source does not take over a failed database that is no copy", () =>
+  inWorld({}, async (world) => {
+    const { copy } = await setUp(world);
+    await provision(world, "old", { deletionPolicy: "Retain" });
+    const { id } = databaseOf(world, "old");
+    await world.delete("old");
+    world.cloud.edit(id, { state: "Failed" });
+    const since = world.cloud.ledger.mark();
+    copy("copy", { providerId: id });
+    await world.run(MINUTE);
+    assertEquals(world.cloud.ledger.mutatingCalls(since), []);
   }));
 
 Deno.test("another namespace needs a grant, and cannot tell a refused source from a missing one", () =>

@@ -71,6 +71,8 @@ type Change = (setup: Setup) => unknown;
 const retag = (tags: Record<string, string>): Change => ({ cloud, id }) =>
   cloud.edit(id, { tags: { ...cloud.get(id)!.tags, ...tags } });
 
+const tagRetained: Change = (s) => retag({ [TAG.retained]: s.cloud.get(s.id)!.tags[TAG.uid]! })(s);
+
 const ONE_HOUR = { recoveryWindow: "1h" };
 
 test("a deletion that locks the database waits for no timer", { connectionSecretRef: {} }, async (s) => {
@@ -257,7 +259,7 @@ const NAMED_SHOP = { databaseName: "shop" };
 /** What happens to a locked database named "shop" just before its purge, and whether it is then kept. */
 const LAST_MOMENT: Record<string, [Change, "kept" | "purged"]> = {
   "it turns out to be a copy": [retag({ [TAG.original]: "another" }), "kept"],
-  "it is tagged as retained": [retag({ [TAG.uid]: "owner", [TAG.retained]: "owner" }), "kept"],
+  "it is tagged as retained": [tagRetained, "kept"],
   "it is tagged with another cluster": [retag({ [TAG.cluster]: "elsewhere" }), "kept"],
   "it is tagged with another class": [retag({ [TAG.className]: "silver" }), "kept"],
   "it is tagged with an unwatched namespace": [retag({ [TAG.namespace]: "unwatched" }), "kept"],
@@ -356,7 +358,7 @@ test("nothing is purged until a poll has shown whether other databases are missi
 });
 
 test("a retained tag from an earlier policy does not keep a deleted database", ONE_HOUR, async (s) => {
-  retag({ [TAG.retained]: s.world.get("orders")!.metadata.uid })(s);
+  tagRetained(s);
   await s.world.delete("orders");
   await s.world.run(HOUR + MINUTE);
   assertEquals(s.state(), "gone");
@@ -366,7 +368,7 @@ test(
   "policy Retain unlocks a database that already has the retained tag",
   { deletionPolicy: "Retain" },
   async (s) => {
-    retag({ [TAG.retained]: s.world.get("orders")!.metadata.uid })(s);
+    tagRetained(s);
     s.cloud.edit(s.id, { state: "Locked", purgeAt: s.world.clock.now() + HOUR });
     await s.world.delete("orders");
     assertEquals(s.state(), "Available");
@@ -451,14 +453,18 @@ test(
   },
 );
 
-test("a lock is not sent if the class forbids the deletion meanwhile", {}, async (s) => {
-  s.cloud.faults.add({ verbs: ["get"], times: 1, fault: { delayMs: 5_000 } });
-  s.world.cluster.delete("default", "orders");
-  await s.world.run(1_000);
-  await s.editClass({ allowed: { deletionPolicies: ["Retain"] } });
-  await s.world.run(MINUTE);
-  assertEquals(s.state(), "Available");
-});
+test(
+  "a lock is not sent if the class forbids the deletion meanwhile",
+  { deletionPolicy: "Delete" },
+  async (s) => {
+    s.cloud.faults.add({ verbs: ["get"], times: 1, fault: { delayMs: 5_000 } });
+    s.world.cluster.delete("default", "orders");
+    await s.world.run(1_000);
+    await s.editClass({ allowed: { deletionPolicies: ["Retain"] } });
+    await s.world.run(MINUTE);
+    assertEquals(s.state(), "Available");
+  },
+);
 
 test("deleting the CRD locks nothing", ONE_HOUR, async (s) => {
   s.world.cluster.crd = "terminating";
