@@ -196,7 +196,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "an adoption does not check its grant when it is sent": {
     file: "src/actor/operations/adopt.ts",
     edit: ["!byGrant || isGranted(namespace, database, view)", "true"],
-    test: ["tests/scenarios/access/takeover_test.ts", "changes the grant"],
+    test: ["tests/scenarios/access/takeover_test.ts", "its grant is withdrawn"],
   },
   "an adoption does not read its tags back": {
     file: "src/actor/operations/adopt.ts",

@@ -8,6 +8,7 @@ import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { sleep } from "../../../src/util/wait.ts";
 import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
 import { MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 
@@ -134,6 +135,20 @@ for (const [why, prepare] of Object.entries(OWNED)) {
       assertEquals(setup.cloud.ledger.calls({ verb: "modify" }), []);
     }));
 }
+
+Deno.test("an adoption stops if its grant is withdrawn while the previous owner is looked up", () =>
+  withAccounts(async (accounts) => {
+    const { world, cloud, spare, editClass, retag, adopt } = await setUp(accounts);
+    retag(spare, { [TAG.uid]: "deleted", [TAG.namespace]: "other", [TAG.crName]: "a" });
+    world.cluster.fault = async ({ key, phase }) => {
+      if (key?.namespace !== "other" || phase !== "before") return;
+      editClass({ adoption: [] });
+      await sleep(world.clock, 1_000);
+    };
+    adopt(spare);
+    await world.reaches("adopter", "Synced", "False/Conflict");
+    assertEquals(cloud.ledger.calls({ verb: "modify" }), []);
+  }));
 
 Deno.test("an adoption whose tags another writer replaces is not recorded", () =>
   withAccounts(async (accounts) => {
