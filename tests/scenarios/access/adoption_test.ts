@@ -392,3 +392,13 @@ Deno.test("deleting an observer whose adoption never took effect leaves the data
     assert(world.clock.monotonic() - sentAt >= world.cloud.settings.effectBoundMs);
     assertEquals(world.effects(), []);
   }));
+
+Deno.test("an observer that is set to Full during provisioning gets its finalizer", () =>
+  inWorld({}, async (world) => {
+    world.start({ allowAdoption: true });
+    const { id } = world.cloud.insert({ state: "Provisioning", endpoint: undefined });
+    world.cluster.create("default", "orders", { providerId: id, managementPolicy: "ObserveOnly" });
+    await world.waitFor(() => world.get("orders")?.status?.state === "Creating");
+    world.cluster.edit("default", "orders", { managementPolicy: "Full" });
+    await world.waitFor(() => world.get("orders")?.metadata.finalizers?.length === 1);
+  }));

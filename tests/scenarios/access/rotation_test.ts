@@ -319,18 +319,18 @@ Deno.test("a database keeps rotating after the provider starts to manage the pas
     await world.reaches("orders", "Synced", "True/Available");
   }));
 
-Deno.test("the rotation interval starts even if one write of the Secret fails", async () => {
+Deno.test("the next rotation is scheduled whichever write of a rotation fails", async () => {
   for (let failing = 1, writes = 1; failing <= writes; failing++) {
     await inWorld({}, async (world) => {
-      writes = 0;
-      world.secrets.fault = ({ write, phase }) => {
-        if (write && phase === "before" && ++writes === failing) {
-          throw new KubeError("timeout", "no response");
-        }
-      };
       world.start();
       await provision(world, "orders", { connectionSecretRef: {}, rotation: { interval: "1h" } });
-      await world.waitFor(() => world.get("orders")?.status?.binding?.nextRotationTime !== undefined);
+      writes = 0;
+      world.secrets.fault = ({ verb, phase }) => {
+        if (verb === "get" || verb === "list" || phase === "after") return;
+        if (++writes === failing) throw new KubeError("forbidden", "not allowed");
+      };
+      await world.run(70 * MINUTE);
+      assert(Date.parse(world.get("orders")!.status!.binding!.nextRotationTime!) > world.clock.now());
     });
   }
 });

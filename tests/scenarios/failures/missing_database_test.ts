@@ -16,6 +16,7 @@ import {
   POLL_INTERVAL,
   provision,
 } from "../../support/fleet.ts";
+import { sleep } from "../../../src/util/wait.ts";
 import { withFinalizerCheck } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -494,3 +495,18 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
     }
   }
 });
+
+Deno.test("pausing just as a lost database's ID is cleared prevents its replacement", () =>
+  inWorld({}, async (world) => {
+    world.start();
+    await provision(world);
+    world.cloud.remove(databaseOf(world, "orders").id);
+    world.cluster.fault = async ({ verb, phase }) => {
+      if (verb !== "patchStatus" || phase !== "after" || world.get("orders")?.status?.providerId) return;
+      world.cluster.fault = () => {};
+      world.cluster.edit("default", "orders", { paused: true });
+      await sleep(world.clock, 100);
+    };
+    await world.run(6 * POLL_INTERVAL);
+    assertEquals([world.condition("orders", "Synced"), world.cloud.databases()], ["False/Paused", []]);
+  }));

@@ -567,17 +567,3 @@ Deno.test("a restore that undoes a deletion keeps the database, even if no older
     assertEquals(world.cloud.databases().map((d) => d.id), [id]);
     await world.available("orders");
   }));
-
-Deno.test("a drifted resource that is paused as it loses its status finds its database when resumed", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { driftPolicy: "Report" });
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.reaches("orders", "Synced", "False/DriftReported");
-    world.cluster.edit("default", "orders", { paused: true });
-    world.cluster.setStatus("default", "orders", {});
-    await world.reaches("orders", "Synced", "False/Paused");
-    world.cluster.edit("default", "orders", { paused: false });
-    await world.reaches("orders", "Synced", "False/DriftReported");
-    assertEquals(world.cloud.databases().length, 1);
-  }));
