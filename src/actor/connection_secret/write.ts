@@ -26,6 +26,7 @@ import {
   needsSecret,
   pendingSecret,
   watchedSecrets,
+  withoutEndedOverlap,
 } from "../../statechart/queries/connection_secret.ts";
 import { presentDatabase } from "../../statechart/queries/observation.ts";
 import { suspensionOf } from "../../statechart/queries/suspension.ts";
@@ -314,7 +315,7 @@ function advance(
   } else if (published !== undefined && needsPublicationTime(object, published)) {
     published = { ...published, publishedAt: new Date(now).toISOString() };
   }
-  if (published === undefined || now >= nextRotation(object, published)) {
+  if (published === undefined || now >= nextRotation(object, withoutEndedOverlap(ctx, published))) {
     pending ??= {
       password: newPassword(entropy, desiredDetails(ctx).type),
       revision: newRevision(entropy),

@@ -141,11 +141,22 @@ export function pendingSecret(ctx: Context): OwnSecret | undefined {
   return published.next === observed.revision ? observed : undefined;
 }
 
+/**
+ * Returns the record without its overlap if the previous login is already disabled. Otherwise, a later edit of
+ * `spec.rotation` would reopen a finished overlap, and so delay the next rotation.
+ */
+export function withoutEndedOverlap(ctx: Context, record: RotationRecord): RotationRecord {
+  const hasEnded = enabledLogin(ctx, record.alternate) && !enabledLogin(ctx, !record.alternate);
+  return hasEnded && overlapEnd(ctx.object, record) > ctx.view.wallNow
+    ? { ...record, overlap: undefined }
+    : record;
+}
+
 /** Returns when the next rotation starts. None starts while another is in progress. */
 export function rotationDueAt(ctx: Context): number {
   const secret = publishedSecret(ctx);
   if (secret === undefined || pendingSecret(ctx) !== undefined) return Infinity;
-  return fromWallTime(ctx, nextRotation(ctx.object, secret));
+  return fromWallTime(ctx, nextRotation(ctx.object, withoutEndedOverlap(ctx, secret)));
 }
 
 /**
@@ -276,8 +287,9 @@ export function bindingStatus(ctx: Context): Binding | undefined {
     ? ours.rotation
     : before?.rotation;
   const id = revision === undefined ? before?.id : status?.providerId;
-  const nextRotationTime = ours ? timestamp(nextRotation(object, ours)) : before?.nextRotationTime;
-  const overlapEndTime = ours ? timestamp(overlapEnd(object, ours)) : before?.overlapEndTime;
+  const record = ours && withoutEndedOverlap(ctx, ours);
+  const nextRotationTime = record ? timestamp(nextRotation(object, record)) : before?.nextRotationTime;
+  const overlapEndTime = record ? timestamp(overlapEnd(object, record)) : before?.overlapEndTime;
   return {
     name,
     ...(id === undefined ? {} : { id }),

@@ -91,6 +91,29 @@ test(
   },
 );
 
+for (
+  const [edit, rotation] of Object.entries({
+    raising: { interval: "30d", overlap: "1d" },
+    removing: undefined,
+  })
+) {
+  test(
+    `${edit} the overlap after it has ended does not delay the next rotation`,
+    { rotation: { interval: "30d", overlap: "1d" } },
+    async (rig, world) => {
+      rig.request("1");
+      const previous = await rig.rotated(MINUTE);
+      rig.edit({ rotation: { interval: "30d", overlap: "1m" } });
+      await world.waitFor(() => !rig.works(previous));
+      rig.edit({ rotation });
+      await world.run(MINUTE);
+      assertEquals(world.get("orders")!.status!.binding!.overlapEndTime, undefined);
+      rig.request("2");
+      await rig.rotated(MINUTE);
+    },
+  );
+}
+
 test("the overlap starts only when the new credentials are published", {
   rotation: { interval: "6h", overlap: "10s" },
 }, async (rig, world) => {
