@@ -8,7 +8,7 @@ import { NAME, SYSTEM } from "../support/installed.ts";
 import { startKube } from "../support/kube.ts";
 import { classManifest, Namespace, until } from "../support/namespace.ts";
 import { fastCloud, manifest } from "../support/operator.ts";
-import { startOperator } from "../support/operator_process.ts";
+import { httpProvider, startOperator } from "../../support/operator_process.ts";
 import { recoveryScenarios } from "./recovery.ts";
 import { client } from "./support.ts";
 
@@ -23,7 +23,7 @@ Deno.test("the finalizer policy", async (t) => {
   await succeeds(helm(["install", NAME, CHART, "-n", SYSTEM, "--create-namespace"], kube));
   // The operator runs without leader election, because it would lose its Lease while frozen.
   const kubeconfig = await accountKubeconfig(kube, SYSTEM, NAME);
-  const operator = stack.use(startOperator(kube, { cloudUrl, kubeconfig, args: ["--poll-interval=10s"] }));
+  const operator = stack.use(startOperator(kubeconfig, [...httpProvider(cloudUrl), "--poll-interval=10s"]));
   const ns = await Namespace.create(kube);
   const admin = client(kube);
   const allowed = { deletionPolicies: ["Delete"] };

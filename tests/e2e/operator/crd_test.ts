@@ -6,7 +6,7 @@ import { awaitCrdDeletion, installCrd, installLooseCrd, MINIMAL_SPEC } from "../
 import { startKube } from "../support/kube.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
 import { apply, conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
-import { logged, probe, startOperator } from "../support/operator_process.ts";
+import { httpProvider, logged, probe, startOperator } from "../../support/operator_process.ts";
 import { inOrder } from "../support/steps.ts";
 import { assertNoOrphans, serve, spawnOperator, terminate, waitForReadiness } from "./support.ts";
 
@@ -69,7 +69,7 @@ Deno.test("changes to the CRD", async (t) => {
   });
 
   await kube.killApiServer();
-  await using operator = startOperator(kube, { cloudUrl: server.url, args: ["--poll-interval=10s"] });
+  await using operator = startOperator(kube.kubeconfig, [...httpProvider(server.url), "--poll-interval=10s"]);
   await step("the operator waits for an API server that is down at startup", async () => {
     await waitForReadiness(operator, 503, "refused");
     await kube.startApiServer();

@@ -5,7 +5,7 @@ import { installCrd } from "../support/crd.ts";
 import { type Kube, startKube } from "../support/kube.ts";
 import { Namespace, until } from "../support/namespace.ts";
 import { conditionOf, fastCloud } from "../support/operator.ts";
-import { logged } from "../support/operator_process.ts";
+import { logged } from "../../support/operator_process.ts";
 import { assertOneDatabaseEach, serve, spawnOperator, terminate } from "./support.ts";
 
 /** Replaces one directory of the control plane with a copy of another, while the control plane is down. */

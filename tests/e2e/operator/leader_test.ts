@@ -7,7 +7,7 @@ import { installCrd } from "../support/crd.ts";
 import { sharedKube } from "../support/kube.ts";
 import { Namespace, until } from "../support/namespace.ts";
 import { fastCloud } from "../support/operator.ts";
-import { probe, waitForLog } from "../support/operator_process.ts";
+import { probe, waitForLog } from "../../support/operator_process.ts";
 import { inOrder } from "../support/steps.ts";
 import { assertOneDatabaseEach, serve, spawnOperator, terminate, waitForReadiness } from "./support.ts";
 

@@ -10,7 +10,7 @@ import { succeeds } from "../support/helm.ts";
 import { sharedKube } from "../support/kube.ts";
 import { Namespace, until } from "../support/namespace.ts";
 import { conditionOf, fastCloud, messageOf } from "../support/operator.ts";
-import { logged, probe } from "../support/operator_process.ts";
+import { logged, probe } from "../../support/operator_process.ts";
 import { concurrently } from "../support/steps.ts";
 import { assertNoOrphans, runOperator, serve, spawnOperator, waitForReadiness } from "./support.ts";
 

@@ -8,7 +8,7 @@ import { NAME, SYSTEM } from "../support/installed.ts";
 import { sharedKube } from "../support/kube.ts";
 import { classManifest, classReaches, Namespace, until } from "../support/namespace.ts";
 import { fastCloud, messageOf } from "../support/operator.ts";
-import { logged, probe, waitForLog } from "../support/operator_process.ts";
+import { logged, probe, waitForLog } from "../../support/operator_process.ts";
 import { concurrently, inOrder } from "../support/steps.ts";
 import { serve, spawnOperator, terminate, waitForReadiness } from "./support.ts";
 

@@ -7,7 +7,7 @@ import { installCrd } from "../support/crd.ts";
 import { sharedKube } from "../support/kube.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
 import { conditionOf, fastCloud, messageOf } from "../support/operator.ts";
-import { probe } from "../support/operator_process.ts";
+import { probe } from "../../support/operator_process.ts";
 import { freePorts } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
 import { runOperator, spawnOperator, terminate } from "./support.ts";

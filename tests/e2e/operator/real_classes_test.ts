@@ -5,7 +5,7 @@ import { assert, assertEquals, assertNotEquals, assertNotMatch } from "@std/asse
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { awsProtocol, FaultProxy } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
-import { Child } from "../../unit/cli/support.ts";
+import { startOperator } from "../../support/operator_process.ts";
 import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { emptyRds, KEYS, REGION } from "../rds/support.ts";
 import { installCrd } from "../support/crd.ts";
@@ -71,21 +71,8 @@ Deno.test("postgres and aws-rds classes work side by side", { ignore: !LONG }, a
     },
   ].map((spec) => classManifest(spec.provider, spec));
   await applyAll(kube, classes);
-  await using operator = new Child(
-    [
-      "start",
-      `--kubeconfig=${kube.kubeconfig}`,
-      "--listen=127.0.0.1:0",
-      "--poll-interval=10s",
-      "--call-timeout=20s",
-      "--log-level=debug",
-    ],
-    [
-      "--allow-env",
-      "--allow-read",
-      "--allow-net",
-    ],
-  );
+  const flags = ["--poll-interval=10s", "--call-timeout=20s", "--log-level=debug"];
+  await using operator = startOperator(kube.kubeconfig, flags);
 
   const secrets = [
     OPERATOR.password,

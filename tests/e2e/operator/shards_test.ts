@@ -9,7 +9,7 @@ import { connect } from "../kube/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { sharedKube } from "../support/kube.ts";
 import { Namespace, until } from "../support/namespace.ts";
-import { logged } from "../support/operator_process.ts";
+import { logged } from "../../support/operator_process.ts";
 import { ShardRig, SHARDS } from "../support/shards.ts";
 
 /** Number of resources per class before the test starts to create, edit and delete resources continuously. */

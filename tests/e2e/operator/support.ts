@@ -13,7 +13,7 @@ import { seededRandom } from "../../../src/util/random.ts";
 import type { Child } from "../../unit/cli/support.ts";
 import { connect } from "../kube/support.ts";
 import { type Namespace, until } from "../support/namespace.ts";
-import { probe, type StartArgs, startOperator } from "../support/operator_process.ts";
+import { httpProvider, type Launch, probe, startOperator } from "../../support/operator_process.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
 interface RunOptions extends Partial<OperatorDeps> {
@@ -66,9 +66,16 @@ export function serve(...args: Parameters<typeof serveCloud>) {
 }
 
 /** Starts an operator subprocess for one namespace, with the shortest allowed poll interval. */
-export function spawnOperator(ns: Namespace, cloudUrl: string, options: Partial<StartArgs> = {}): Child {
-  const args = ["--poll-interval=10s", ...options.args ?? []];
-  return startOperator(ns.kube, { cloudUrl, namespace: ns.name, ...options, args });
+export function spawnOperator(
+  ns: Namespace,
+  cloudUrl: string,
+  { kubeconfig = ns.kube.kubeconfig, args = [], ...launch }: Launch & {
+    kubeconfig?: string;
+    args?: string[];
+  } = {},
+): Child {
+  const flags = [...httpProvider(cloudUrl), `--namespace=${ns.name}`, "--poll-interval=10s", ...args];
+  return startOperator(kubeconfig, flags, launch);
 }
 
 /** Waits for `/readyz` to return `status` and include `text`, and asserts that `/healthz` succeeds. */

@@ -11,7 +11,7 @@ import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
 import { classManifest, Namespace, until } from "../support/namespace.ts";
 import { conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
-import { startOperator } from "../support/operator_process.ts";
+import { httpProvider, startOperator } from "../../support/operator_process.ts";
 import { concurrently } from "../support/steps.ts";
 import { serve } from "./support.ts";
 
@@ -84,7 +84,7 @@ Deno.test("tenant isolation", async (t) => {
       deletionPolicies: ["Retain"],
     },
   });
-  stack.use(startOperator(kube, { cloudUrl: stack.use(serve(defaultCloud)).url }));
+  stack.use(startOperator(kube.kubeconfig, httpProvider(stack.use(serve(defaultCloud)).url)));
   const [a, b] = await Promise.all([createTenant(kube, "team-a"), createTenant(kube, "team-b")]);
 
   async function retained(tenant: typeof a, name: string): Promise<string> {

@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { ANNOTATION, API_VERSION, CLASS_KIND } from "../../../src/api/constants.ts";
 import { secretTexts } from "../../../src/kube/secrets_port.ts";
 import { shellEnv } from "../../docs/run.ts";
-import { Child } from "../../unit/cli/support.ts";
+import { startOperator } from "../../support/operator_process.ts";
 import { newServer, OPERATOR, serveTls } from "../postgres/support.ts";
 import { makeCertificates } from "../support/certificates.ts";
 import { installCrd } from "../support/crd.ts";
@@ -35,8 +35,7 @@ Deno.test("kubectl edb", async (t) => {
     ...classOf("postgres", `${postgres.urlOf(OPERATOR)}?sslmode=verify-full`, postgres.dir),
     ...classOf("mysql", mariadb.url("sslmode=verify-full"), mariadb.dir),
   ]);
-  const flags = [`--kubeconfig=${kube.kubeconfig}`, "--listen=127.0.0.1:0"];
-  const operator = stack.use(new Child(["start", ...flags], ["--allow-env", "--allow-read", "--allow-net"]));
+  const operator = stack.use(startOperator(kube.kubeconfig));
 
   const env = { ...shellEnv(bin, dirname(kube.kubectlBin)), KUBECONFIG: await addTenants(kube, namespace) };
   const edb = (line: string, ...args: string[]) =>

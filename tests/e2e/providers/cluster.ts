@@ -14,7 +14,8 @@ import { equal } from "../../../src/util/equal.ts";
 import { waitFailed } from "../../support/conditions.ts";
 import { type Cut, FaultProxy } from "../../support/fault_proxy.ts";
 import { waitFor } from "../../support/provider_calls.ts";
-import { Child } from "../../unit/cli/support.ts";
+import { startOperator } from "../../support/operator_process.ts";
+import type { Child } from "../../unit/cli/support.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
 
 export const RESOURCES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
@@ -32,8 +33,8 @@ export class TestCluster {
   version = "16";
   /** Defaults for other spec fields. */
   spec: object = {};
-  /** Extra options for the operator process. */
-  launch: { flags?: string[]; permissions?: string[]; env?: Record<string, string> } = {};
+  /** The environment variables of the operator process. */
+  env: Record<string, string> = {};
   readonly #processes: Child[] = [];
 
   protected constructor(protected readonly served: ServedApi) {
@@ -77,29 +78,23 @@ export class TestCluster {
     return this.#processes.at(-1);
   }
 
-  /**
-   * Kills any running operator and starts a new one, by default with the container image's Deno permissions.
-   */
+  /** Kills any running operator and starts a new one, with the container image's Deno permissions. */
   async restart(): Promise<void> {
     await this.operator?.end();
-    const { flags = [], env = {} } = this.launch;
-    const permissions = this.launch.permissions ?? [
+    const permissions = [
       "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE",
       "--ignore-env",
       `--allow-read=${this.dir}`,
       "--allow-net=127.0.0.1",
     ];
-    const args = [
-      "start",
-      `--kubeconfig=${this.kubeconfig}`,
-      "--listen=127.0.0.1:0",
+    const flags = [
       "--poll-interval=10s",
       "--cache-ttl=1s",
       "--call-timeout=8s",
       "--missing-grace-period=1s",
       "--log-level=debug",
     ];
-    this.#processes.push(new Child([...args, ...flags], permissions, { env }));
+    this.#processes.push(startOperator(this.kubeconfig, flags, { permissions, env: this.env }));
   }
 
   /** Runs `trigger`, kills the operator when it sends a matching request, and starts a new operator. */

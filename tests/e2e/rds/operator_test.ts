@@ -69,7 +69,7 @@ async function webIdentity(server: RdsServer, region: string): Promise<void> {
   await using proxy = new FaultProxy(server.port, awsProtocol);
   await using cluster = await clusterIn(proxy.url, region);
   await Deno.writeTextFile(`${cluster.dir}/token`, `${token}\n`);
-  cluster.launch.env = {
+  cluster.env = {
     AWS_ROLE_ARN: "arn:aws:iam::123456789012:role/operator",
     AWS_WEB_IDENTITY_TOKEN_FILE: `${cluster.dir}/token`,
   };

@@ -1,5 +1,7 @@
 /** Runs the operator as a local process with the arguments, environment and permissions of its Deployment. */
-import { Child } from "../../unit/cli/support.ts";
+import { assertEquals } from "@std/assert";
+import { startOperator } from "../../support/operator_process.ts";
+import type { Child } from "../../unit/cli/support.ts";
 import { accountKubeconfig } from "./account.ts";
 import type { Kube } from "./kube.ts";
 import type { Manifest } from "./helm.ts";
@@ -47,5 +49,7 @@ export async function startDeployed(
   );
   const permissions = command.filter((flag) => /^--(allow|ignore)-/.test(flag))
     .map((flag) => flag.startsWith("--allow-read=") ? `${flag},${kube.dir}` : flag);
-  return new Child([...args, `--kubeconfig=${kubeconfig}`], permissions, { env });
+  const [subcommand, ...flags] = args;
+  assertEquals(subcommand, "start");
+  return startOperator(kubeconfig, flags, { permissions, env });
 }

@@ -2,7 +2,8 @@
 import { assertEquals } from "@std/assert";
 import type { SimulatedCloud, SimulatedCloudOptions } from "../../../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
-import { Child } from "../../unit/cli/support.ts";
+import { startOperator } from "../../support/operator_process.ts";
+import type { Child } from "../../unit/cli/support.ts";
 import { installCrd } from "./crd.ts";
 import type { Kube } from "./kube.ts";
 import { CLASSES, classManifest, classReaches, Namespace, request } from "./namespace.ts";
@@ -39,15 +40,13 @@ export class ShardRig implements AsyncDisposable {
    */
   start(pod: string, shard?: string): Child {
     const { kube, name } = this.ns;
-    const args = [
-      ...["start", `--kubeconfig=${kube.kubeconfig}`, "--listen=127.0.0.1:0", `--namespace=${name}`],
-      ...["--leader-elect", `--lease-namespace=${name}`],
+    const flags = [
+      ...[`--namespace=${name}`, "--leader-elect", `--lease-namespace=${name}`],
       ...shard === undefined
         ? []
         : [`--class-selector=shard=${shard}`, `--default-shard=${shard === SHARDS[0]}`],
     ];
-    const permissions = ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"];
-    return this.#stack.use(new Child(args, permissions, { env: { POD_NAME: pod } }));
+    return this.#stack.use(startOperator(kube.kubeconfig, flags, { env: { POD_NAME: pod } }));
   }
 
   /** Waits until all classes are ready. */

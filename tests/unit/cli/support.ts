@@ -117,6 +117,11 @@ export class Child {
     return this.#process.pid;
   }
 
+  /** False once the process has exited and all its output was read. */
+  get running(): boolean {
+    return !this.#ended;
+  }
+
   /** Sends a signal. */
   kill(signal: Deno.Signal): void {
     this.#process.kill(signal);

@@ -11,7 +11,8 @@ import { systemClock } from "../../../../src/util/clock.ts";
 import { seededRandom } from "../../../../src/util/random.ts";
 import { SimulatedCloud } from "../../../../src/providers/simulated/cloud.ts";
 import { createCloudHandler } from "../../../../src/providers/simulated/server.ts";
-import { Child } from "../../cli/support.ts";
+import { httpProvider, startOperator } from "../../../support/operator_process.ts";
+import type { Child } from "../../cli/support.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { LONG } from "../../../support/long.ts";
 import { PROVIDERS } from "../../../../src/providers/index.ts";
@@ -142,25 +143,15 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
       });
       await Deno.writeTextFile(`${dir}/kubeconfig`, served.kubeconfig());
       await Deno.writeTextFile(`${dir}/token`, `${TOKENS.flags}\n`);
-      child = new Child(
-        [
-          ...[
-            "start",
-            "--provider=http",
-            `--cloud-url=${defaultCloud.url}`,
-            `--cloud-token-file=${dir}/token`,
-          ],
-          ...[`--kubeconfig=${dir}/kubeconfig`, "--listen=127.0.0.1:0", "--poll-interval=10s"],
-          ...[`--log-format=${format}`, "--log-level=debug"],
-        ],
-        ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"],
-        {
-          env: {
-            ...{ OTEL_DENO: "true", OTEL_EXPORTER_OTLP_PROTOCOL: "http/json" },
-            ...{ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url, OTEL_BSP_SCHEDULE_DELAY: "200" },
-          },
+      child = startOperator(`${dir}/kubeconfig`, [
+        ...[...httpProvider(defaultCloud.url), `--cloud-token-file=${dir}/token`],
+        ...["--poll-interval=10s", `--log-format=${format}`, "--log-level=debug"],
+      ], {
+        env: {
+          ...{ OTEL_DENO: "true", OTEL_EXPORTER_OTLP_PROTOCOL: "http/json" },
+          ...{ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url, OTEL_BSP_SCHEDULE_DELAY: "200" },
         },
-      );
+      });
       const started = await child.line((line) => line.includes("OperatorStarted"));
       const url = /http:\/\/127\.0\.0\.1:\d+/.exec(started)![0];
       const outputs: Record<string, string> = {};
