@@ -7,15 +7,16 @@
 // @ts-types="@types/pg"
 import pg from "pg";
 import { delay } from "@std/async";
+import { dirname } from "node:path";
 import { ANNOTATION } from "../src/api/constants.ts";
 import { newServer, OPERATOR } from "../tests/e2e/postgres/support.ts";
 import { installCrd } from "../tests/e2e/support/crd.ts";
 import { startKube } from "../tests/e2e/support/kube.ts";
 import { Namespace } from "../tests/e2e/support/namespace.ts";
 import { startBackground, stopBackground } from "../tests/e2e/support/process.ts";
-import { usageOf } from "../tests/soak/process_usage.ts";
+import { usageOf } from "./process_usage.ts";
 import { eventually } from "../tests/support/eventually.ts";
-import { buildBundle, imageCommand } from "../tools/release/bundle.ts";
+import { startCommand } from "./operator.ts";
 import { applyDefaultClass } from "./postgres/default_class.ts";
 
 const LOCKED_DATABASES = 24;
@@ -31,18 +32,12 @@ await using stack = new AsyncDisposableStack();
 const kube = stack.use(await startKube());
 await installCrd(kube);
 const server = stack.use(await newServer(16));
-const dir = stack.adopt(await Deno.makeTempDir(), (dir) => Deno.remove(dir, { recursive: true }));
 await applyDefaultClass(kube, server.urlOf(OPERATOR));
-await buildBundle(`${dir}/app`);
-const image = imageCommand(`${dir}/app`, { read: [dir, kube.dir], net: ["127.0.0.1"] });
+const build = { checkout: dirname(import.meta.dirname!), unbundled: false };
+const command = await startCommand(build, kube.dir);
 stack.defer(() => stopBackground(kube.dir, "operator"));
-const pid = await startBackground({
-  name: "operator",
-  dir: kube.dir,
-  command: Deno.execPath(),
-  env: image.env,
-  args: [...image.args, "start", `--kubeconfig=${kube.kubeconfig}`, "--listen=127.0.0.1:0"],
-});
+const args = [...command.args, `--kubeconfig=${kube.kubeconfig}`];
+const pid = await startBackground({ ...command, name: "operator", dir: kube.dir, args });
 
 const [hostile, other] = [await Namespace.create(kube), await Namespace.create(kube)];
 await hostile.applyMany(LOCKED_DATABASES, SPEC);

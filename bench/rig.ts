@@ -10,7 +10,7 @@ import { installCrd } from "../tests/e2e/support/crd.ts";
 import { type Kube, startKube } from "../tests/e2e/support/kube.ts";
 import { fastCloud } from "../tests/e2e/support/operator.ts";
 import { startBackground, stopBackground } from "../tests/e2e/support/process.ts";
-import { usageOf } from "../tests/soak/process_usage.ts";
+import { usageOf } from "./process_usage.ts";
 import { denoFlags } from "../tests/unit/cli/support.ts";
 import { Progress } from "../tools/progress.ts";
 import { type Build, startCommand, V8_FLAGS } from "./operator.ts";

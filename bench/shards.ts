@@ -8,7 +8,7 @@
  */
 import { startKube } from "../tests/e2e/support/kube.ts";
 import { ShardRig, SHARDS } from "../tests/e2e/support/shards.ts";
-import { usageOf } from "../tests/soak/process_usage.ts";
+import { usageOf } from "./process_usage.ts";
 import { eventually } from "../tests/support/eventually.ts";
 import { printLine } from "../tools/output.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Flag parsing for the simulation and soak commands.
+ * Flag parsing for the simulation and workload commands.
  *
  * @module
  */

@@ -83,16 +83,19 @@ export async function startMysql(engine: Engine, extra: readonly string[] = []) 
     ...[`--ssl-cert=${dir}/server.crt`, `--ssl-key=${dir}/server.key`, "--bind-address=127.0.0.1,127.0.0.2"],
     ...["--skip-name-resolve", ...(engine === "mysql" ? ["--mysqlx=OFF"] : []), ...extra],
   ];
-  const pid = await startBackground({ name: engine, dir, command, args });
   /** Runs statements as the administrator. */
   const sql = async (text: string) => {
     using root = await connect({ socketPath, user: "root", multipleStatements: true });
     return await root.sql(text);
   };
-  const [row] = await waitFor(`${engine} to start`, async () => {
-    if (!await isRunning(pid)) throw new Error(await Deno.readTextFile(`${dir}/${engine}.log`));
-    return await sql("SELECT VERSION() AS version").catch(() => undefined);
-  });
+  const start = async () => {
+    const pid = await startBackground({ name: engine, dir, command, args });
+    return await waitFor(`${engine} to start`, async () => {
+      if (!await isRunning(pid)) throw new Error(await Deno.readTextFile(`${dir}/${engine}.log`));
+      return await sql("SELECT VERSION() AS version").catch(() => undefined);
+    });
+  };
+  const [row] = await start();
   await sql(await setupSql(engine));
   return {
     engine,
@@ -103,6 +106,11 @@ export async function startMysql(engine: Engine, extra: readonly string[] = []) 
     caFile: `${dir}/ca.crt`,
     url: (query = "", address = `127.0.0.1:${port}`) =>
       `mysql://edb_operator:${OPERATOR_PASSWORD}@${address}?${query}`,
+    /** Kills the server and starts it again on the same port. */
+    async crash() {
+      await stopBackground(dir, engine);
+      await start();
+    },
     async [Symbol.asyncDispose]() {
       await stopBackground(dir, engine);
       await Deno.remove(dir, { recursive: true });

@@ -47,7 +47,8 @@ function isCurrent({ metadata, status }: ExternalDatabase): boolean {
   return status?.observedGeneration === metadata.generation;
 }
 
-function isReady(resource: ExternalDatabase): boolean {
+/** Returns whether the current generation is Ready and Synced. */
+export function isReady(resource: ExternalDatabase): boolean {
   return isCurrent(resource) &&
     ["Ready", "Synced"].every((type) => conditionOf(resource, type) === "True/Available");
 }

@@ -1,0 +1,125 @@
+/**
+ * What tenants do, and what goes wrong meanwhile.
+ *
+ * Most actions return without waiting for the operator, so that the next one races with it. An action waits first
+ * only if its outcome would otherwise be ambiguous. Choices depend only on the seed and the model, never on timing.
+ *
+ * @module
+ */
+import { assert } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { request } from "../support/namespace.ts";
+import type { Replicas } from "./replicas.ts";
+import type { Server } from "./servers.ts";
+import { MAIN, NAME, type Tenant } from "./tenant.ts";
+
+/** Makes a seeded choice, and adds it to the step's description. */
+export type Pick = <const T>(choices: readonly T[]) => T;
+
+interface Action {
+  readonly from: readonly Tenant["state"][];
+  /** How likely the action is, relative to the others that are possible. */
+  readonly weight: number;
+  run(tenant: Tenant, pick: Pick): Promise<unknown>;
+}
+
+/** Requests a rotation. The interval outlasts the run, so that only requests start rotations. */
+async function rotate(tenant: Tenant, overlap?: string): Promise<void> {
+  await tenant.retire();
+  tenant.spec.rotation = overlap && { interval: "30d", overlap };
+  await tenant.apply();
+  await tenant.ns.annotate(NAME, ANNOTATION.rotatePassword, crypto.randomUUID());
+}
+
+/** The actions of a tenant, and the states in which each is possible. */
+export const ACTIONS = {
+  "create": {
+    from: ["absent"],
+    weight: 1,
+    run(tenant, pick) {
+      tenant.spec.databaseName = pick([undefined, `db_${tenant.ns.name}`]);
+      return tenant.apply();
+    },
+  },
+  "check": { from: ["live", "deleted"], weight: 3, run: (tenant) => tenant.check() },
+  "write a row": {
+    from: ["live"],
+    weight: 4,
+    run: (tenant, pick) =>
+      tenant.write(pick([...tenant.access].flatMap(([user, access]) => access === "ReadOnly" ? [] : user))),
+  },
+  "set a user's access": {
+    from: ["live"],
+    weight: 4,
+    async run(tenant, pick) {
+      const user = pick(["ann", "bob", "eve"]);
+      const levels = [undefined, "ReadOnly", "ReadWrite", "Owner"] as const;
+      const access = pick(levels.filter((level) => level !== tenant.users.get(user)));
+      // The operator need not notice an edit that the next one reverts.
+      await tenant.published();
+      await tenant.retire([user]);
+      if (access === undefined) tenant.users.delete(user);
+      else tenant.users.set(user, access);
+      await tenant.apply();
+    },
+  },
+  "rotate": { from: ["live"], weight: 3, run: (tenant, pick) => rotate(tenant, pick([undefined, "1s"])) },
+  "rotate, and use the old passwords during the overlap": {
+    from: ["live"],
+    weight: 1,
+    async run(tenant) {
+      // An overlap that outlasts the run would extend an earlier one, so a rotation without one comes first.
+      await rotate(tenant);
+      const before = await tenant.published();
+      await rotate(tenant, "1d");
+      await tenant.published();
+      for (const [user, old] of before) {
+        assert(await tenant.retry(() => tenant.logsIn(old)), `${user} was locked out during the overlap`);
+      }
+      await rotate(tenant, "1s");
+      await tenant.published();
+    },
+  },
+  "delete a Secret": {
+    from: ["live"],
+    weight: 2,
+    async run(tenant, pick) {
+      const user = pick([...tenant.access.keys()]);
+      await tenant.retry(async () => {
+        await tenant.retire([user]);
+        const path = `/api/v1/namespaces/${tenant.ns.name}/secrets/${NAME}-${user}`;
+        assert((await request(tenant.ns.kube, "DELETE", path)).status === 200, `${user} has no Secret`);
+      });
+    },
+  },
+  // The default recovery window outlasts the run, so an undo never races with a purge.
+  "delete": { from: ["live"], weight: 2, run: (tenant) => tenant.delete() },
+  "undo the deletion": { from: ["deleted"], weight: 3, run: (tenant) => tenant.apply() },
+  "delete, and let the window expire": {
+    from: ["live"],
+    weight: 1,
+    async run(tenant, pick) {
+      tenant.spec.recoveryWindow = pick(["0s", "1s", "3s"]);
+      // Until an undo is complete, the database keeps the window of the earlier deletion.
+      const { database } = (await tenant.published()).get(MAIN)!;
+      await tenant.apply();
+      await tenant.delete();
+      await tenant.purged(database);
+    },
+  },
+} satisfies Record<string, Action>;
+
+/** What a fault can act on. */
+export interface System {
+  readonly replicas: Replicas;
+  readonly postgres: Server;
+  readonly mariadb: Server;
+}
+
+/** A fault is repeated until it does not throw, for example until there is a leader. */
+export const FAULTS: Record<string, (system: System) => Promise<void>> = {
+  "kill the leader": ({ replicas }) => replicas.stopLeader("SIGKILL"),
+  "terminate the leader": ({ replicas }) => replicas.stopLeader("SIGTERM"),
+  "crash PostgreSQL": ({ postgres }) => postgres.crash(),
+  "crash MariaDB": ({ mariadb }) => mariadb.crash(),
+};

@@ -1,0 +1,207 @@
+/** A namespace with one resource, the model of what its owner may expect, and the checks of that model. @module */
+import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { secretTexts } from "../../../src/kube/secrets_port.ts";
+import type { Manifest } from "../support/helm.ts";
+import { isReady, type Namespace, request } from "../support/namespace.ts";
+import { retry } from "./retry.ts";
+import { ACCESS_DENIED, type Credentials, isAllowed, LOGIN_REFUSED, type Server } from "./servers.ts";
+
+/** The name of every tenant's resource. */
+export const NAME = "app";
+/** The main user. Like the others, it is named after the suffix of its Secret. */
+export const MAIN = "connection";
+
+/** What each access level must allow. Anything else must be denied. */
+const RIGHTS = {
+  ReadOnly: ["read"],
+  ReadWrite: ["read", "insert", "delete"],
+  Owner: ["read", "insert", "delete", "create"],
+};
+export type Access = keyof typeof RIGHTS;
+
+/** Statements that need a right but leave the rows as they are. */
+const PROBES = {
+  read: ["SELECT id FROM items WHERE id < 0"],
+  insert: ["INSERT INTO items SELECT id FROM items WHERE id < 0"],
+  delete: ["DELETE FROM items WHERE id < 0"],
+  create: ["CREATE TABLE IF NOT EXISTS probe (id INT)", "DROP TABLE probe"],
+};
+const CREATE_TABLE = "CREATE TABLE IF NOT EXISTS items (id INT PRIMARY KEY)";
+
+/** One tenant. Its methods wait through faults, and throw if the operator breaks a promise. */
+export class Tenant {
+  /** `deleted` means that the database is in a recovery window that outlasts the run. */
+  state: "absent" | "live" | "deleted" = "absent";
+  /** The spec, apart from `users`. */
+  spec: Manifest = {};
+  readonly users = new Map<string, Access>();
+  /** The server has acknowledged the rows with the IDs from 1 to this number. */
+  rows = 0;
+  /** All credentials that were seen in a Secret, by password. Those that left their Secret must fail. */
+  readonly #seen = new Map<string, Credentials>();
+  /** The passwords that must leave their Secret and never return. */
+  readonly #retired = new Set<string>();
+
+  constructor(readonly ns: Namespace, readonly server: Server, private readonly signal: AbortSignal) {}
+
+  /** The access of every user that must have a Secret. */
+  get access(): Map<string, Access> {
+    return new Map(this.state === "live" ? [[MAIN, "Owner"], ...this.users] : []);
+  }
+
+  /** Applies the resource as the model describes it. */
+  async apply(): Promise<void> {
+    const { engine, version } = this.server;
+    const users = [...this.users].map(([name, access]) => ({ name, access }));
+    await this.ns.apply(NAME, { className: engine, engine, version, users, ...this.spec });
+    this.state = "live";
+  }
+
+  /** Deletes the resource and waits until it is gone. */
+  async delete(): Promise<void> {
+    // A deletion that races with the finalizer write can leave an orphan, as docs/safety.md says.
+    await this.retry(async () => assert((await this.ns.get(NAME))?.metadata.finalizers, "no finalizer"));
+    await this.retire();
+    await this.ns.delete(NAME);
+    this.state = "deleted";
+    await this.retry(async () => assertEquals((await this.ns.get(NAME))?.metadata.finalizers, undefined));
+  }
+
+  /** Returns the content of every Secret in the namespace, by user. */
+  async secrets(): Promise<Map<string, Credentials>> {
+    const { body } = await request(this.ns.kube, "GET", `/api/v1/namespaces/${this.ns.name}/secrets`);
+    const secrets = new Map<string, Credentials>();
+    for (const { metadata, data } of body.items) {
+      const { username, password, database } = secretTexts(data);
+      const credentials = { username: username!, password: password!, database: database! };
+      secrets.set(metadata.name.replace(`${NAME}-`, ""), credentials);
+      // A pending password is not published yet, and has no username.
+      if (username !== undefined) this.#seen.set(credentials.password, credentials);
+    }
+    return secrets;
+  }
+
+  /** Notes that the next change must replace the published passwords of these users. */
+  async retire(users = [...this.access.keys()]): Promise<void> {
+    for (const [user, { password }] of await this.secrets()) {
+      if (users.includes(user)) this.#retired.add(password);
+    }
+  }
+
+  /** Inserts the next row. The insert is repeated until it is acknowledged, so that no row is in doubt. */
+  async write(user: string): Promise<void> {
+    const id = this.rows + 1;
+    if (id === 1) await this.#sql(MAIN, CREATE_TABLE);
+    await this.#sql(
+      user,
+      `INSERT INTO items SELECT ${id} WHERE NOT EXISTS (SELECT 1 FROM items WHERE id = ${id})`,
+    );
+    this.rows = id;
+  }
+
+  /** Waits until the operator has applied every change, and returns the Secrets. */
+  published(): Promise<Map<string, Credentials>> {
+    return this.retry(() => this.#published());
+  }
+
+  /** Waits until the operator has caught up, and checks Secrets, rows, rights and retired passwords. */
+  async check(): Promise<void> {
+    await this.published();
+    if (this.state === "live") {
+      await this.#sql(MAIN, CREATE_TABLE);
+      const ids = (await this.#sql(MAIN, "SELECT id FROM items ORDER BY id")).map(({ id }) => id);
+      assertEquals(ids, Array.from({ length: this.rows }, (_, i) => i + 1), "acknowledged rows");
+    }
+    await this.retry(async () => {
+      const secrets = await this.#published();
+      for (const [user, access] of this.access) {
+        assertEquals(await this.#rights(secrets.get(user)!), RIGHTS[access], `rights of ${user}`);
+      }
+      const current = [...secrets.values()].map(({ password }) => password);
+      for (const old of this.#seen.values()) {
+        if (current.includes(old.password)) continue;
+        assert(!await this.logsIn(old), `a retired password of ${old.username} still works`);
+      }
+    });
+  }
+
+  /** Waits until the database and its record are gone, and starts again with an empty model. */
+  async purged(database: string): Promise<void> {
+    await this.retry(async () => {
+      const left = (await this.server.objects()).filter((object) => object.endsWith(` ${database}`));
+      assertEquals(left, [], "left after the recovery window");
+    });
+    await this.check();
+    Object.assign(this, { state: "absent", spec: {}, rows: 0 });
+    for (const collection of [this.users, this.#seen, this.#retired]) collection.clear();
+  }
+
+  /** Returns whether the server accepts the password, even if it then denies access to the database. */
+  logsIn(credentials: Credentials): Promise<boolean> {
+    return isAllowed(LOGIN_REFUSED, () => isAllowed(ACCESS_DENIED, () => this.#run(credentials)));
+  }
+
+  retry<T>(attempt: () => T | Promise<T>): Promise<T> {
+    return retry(this.signal, attempt);
+  }
+
+  async #published(): Promise<Map<string, Credentials>> {
+    if (this.state === "live") {
+      const resource = (await this.ns.get(NAME))!;
+      assert(isReady(resource), "the resource is not Ready and Synced");
+      const rotation = resource.metadata.annotations?.[ANNOTATION.rotatePassword];
+      for (const binding of [resource.status?.binding, ...resource.status?.userBindings ?? []]) {
+        assertEquals(binding?.rotation, rotation, `rotation of ${binding?.name}`);
+      }
+    }
+    const secrets = await this.secrets();
+    assertEquals([...secrets.keys()].sort(), [...this.access.keys()].sort(), "Secrets");
+    for (const [user, { password }] of secrets) {
+      assert(!this.#retired.has(password), `the Secret of ${user} has a retired password`);
+    }
+    return secrets;
+  }
+
+  /** Lists what a login can do in its database, and which other databases it can open. */
+  async #rights(credentials: Credentials): Promise<string[]> {
+    const rights: string[] = [];
+    await using session = await this.server.connect(credentials);
+    for (const [right, statements] of Object.entries(PROBES)) {
+      const probe = async () => {
+        for (const statement of statements) await session.sql(statement);
+      };
+      if (await isAllowed(ACCESS_DENIED, probe)) rights.push(right);
+    }
+    const databases = (await this.server.objects()).flatMap((object) =>
+      /^database (.*)/.exec(object)?.[1] ?? []
+    );
+    for (
+      const database of [
+        "externaldatabase",
+        ...databases.filter((each) => each !== credentials.database),
+      ]
+    ) {
+      if (await isAllowed(ACCESS_DENIED, () => this.#run({ ...credentials, database }))) {
+        rights.push(
+          database,
+        );
+      }
+    }
+    return rights;
+  }
+
+  /** Runs a statement as an application would, reading its Secret again after each failure. */
+  #sql(user: string, statement: string): Promise<Record<string, unknown>[]> {
+    return this.retry(async () => {
+      const credentials = (await this.secrets()).get(user);
+      assert(credentials !== undefined, `${user} has no Secret`);
+      return await this.#run(credentials, statement);
+    });
+  }
+
+  async #run(credentials: Credentials, statement = "SELECT 1"): Promise<Record<string, unknown>[]> {
+    await using session = await this.server.connect(credentials);
+    return await session.sql(statement);
+  }
+}

@@ -1,0 +1,227 @@
+/**
+ * Runs random actions and faults against two operator replicas, a real API server, PostgreSQL and MariaDB.
+ *
+ * Each tenant, and the faults, have their own random sequence. A seed therefore repeats the steps of each, but not
+ * how they interleave.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { delay } from "@std/async";
+import { type Random, seededRandom } from "../../../src/util/random.ts";
+import { messageOf } from "../../../src/util/text.ts";
+import { installCrd } from "../support/crd.ts";
+import { applyAll } from "../support/helm.ts";
+import { type Kube, startKube } from "../support/kube.ts";
+import { CLASSES, classManifest, Namespace, request } from "../support/namespace.ts";
+import { ACTIONS, FAULTS, type Pick, type System } from "./actions.ts";
+import { Replicas } from "./replicas.ts";
+import { retry } from "./retry.ts";
+import { type Server, startMariadbServer, startPostgresServer } from "./servers.ts";
+import { MAIN, NAME, Tenant } from "./tenant.ts";
+
+const TENANTS = 6;
+/** The pauses before an action. Many actions follow at once, to race with the operator. */
+const PAUSES_MS = [0, 0, 0, 20, 100, 500, 1_500];
+const FAULT_PAUSES_MS = [500, 1_000, 2_000, 4_000];
+const REPORTED_STEPS = 60;
+
+type ActionName = keyof typeof ACTIONS;
+
+/** Options of {@linkcode runWorkload}. */
+export interface WorkloadOptions {
+  readonly seed: number;
+  /** How long to start rounds of faults. A round has each fault once, and the first always runs. */
+  readonly minutes: number;
+}
+
+/** Runs the workload and returns a summary. Throws an error with the seed and the steps if a check fails. */
+export async function runWorkload(options: WorkloadOptions): Promise<string> {
+  await using stack = new AsyncDisposableStack();
+  const [kube, postgres, mariadb] = await Promise.all([
+    startKube().then((kube) => stack.use(kube)),
+    startPostgresServer().then((server) => stack.use(server)),
+    startMariadbServer().then((server) => stack.use(server)),
+  ]);
+  await installCrd(kube);
+  return await new Workload(options, kube, { replicas: stack.use(new Replicas(kube)), postgres, mariadb })
+    .run();
+}
+
+function choose<T>(random: Random, choices: readonly T[]): T {
+  return choices[Math.floor(random.next() * choices.length)]!;
+}
+
+class Workload {
+  readonly #startedAt = performance.now();
+  readonly #stop = new AbortController();
+  readonly #servers: readonly Server[];
+  readonly #tenants: readonly Tenant[];
+  readonly #steps: { readonly actor: string; text: string }[] = [];
+  #faultsEnded = false;
+
+  constructor(readonly options: WorkloadOptions, readonly kube: Kube, readonly system: System) {
+    this.#servers = [system.postgres, system.mariadb];
+    this.#tenants = Array.from({ length: TENANTS }, (_, i) => {
+      const server = this.#servers[i % this.#servers.length]!;
+      return new Tenant(new Namespace(kube, `${server.engine}-${i}`), server, this.#stop.signal);
+    });
+  }
+
+  async run(): Promise<string> {
+    const seeds = seededRandom(this.options.seed);
+    const fork = () => seededRandom(seeds.next() * 2 ** 32);
+    await this.#install();
+    const supervising = this.#as("replicas", () => this.#supervise());
+    await Promise.all([
+      this.#as("faults", () => this.#injectFaults(fork())),
+      ...this.#tenants.map((tenant) => this.#as(tenant.ns.name, () => this.#act(tenant, fork()))),
+    ]);
+    await this.#as("settling", () => this.#settle(fork()));
+    const failure = this.#stop.signal.reason;
+    this.#stop.abort();
+    await supervising;
+    if (failure !== undefined) throw await this.#report(failure.actor, failure.error);
+    const faults = this.#stepsOf("faults");
+    return `Seed ${this.options.seed} passed: ${this.#steps.length - faults} actions and ${faults} faults`;
+  }
+
+  async #install(): Promise<void> {
+    await applyAll(this.kube, [
+      ...this.#tenants.map(({ ns }) => ({
+        apiVersion: "v1",
+        kind: "Namespace",
+        metadata: { name: ns.name },
+      })),
+      ...this.#servers.flatMap(({ engine, provider, url }) => {
+        const secret = { namespace: "default", name: engine };
+        return [
+          { apiVersion: "v1", kind: "Secret", metadata: secret, stringData: { servers: url } },
+          classManifest(engine, { provider, credentialsSecretRef: secret }),
+        ];
+      }),
+    ]);
+  }
+
+  async #supervise(): Promise<void> {
+    while (true) {
+      this.system.replicas.replenish();
+      await delay(500, { signal: this.#stop.signal });
+    }
+  }
+
+  async #act(tenant: Tenant, random: Random): Promise<void> {
+    while (!this.#faultsEnded) {
+      await delay(choose(random, PAUSES_MS), { signal: this.#stop.signal });
+      const possible = Object.entries(ACTIONS).flatMap(([name, { from, weight }]) =>
+        from.some((state) => state === tenant.state) ? Array<ActionName>(weight).fill(name as ActionName) : []
+      );
+      await this.#perform(tenant, choose(random, possible), random);
+    }
+  }
+
+  async #injectFaults(random: Random): Promise<void> {
+    const { signal } = this.#stop;
+    await this.#progress();
+    do {
+      const round = Object.keys(FAULTS);
+      while (round.length > 0) {
+        const name = round.splice(random.next() * round.length, 1)[0]!;
+        await delay(choose(random, FAULT_PAUSES_MS), { signal });
+        await retry(signal, () => FAULTS[name]!(this.system));
+        this.#record("faults", name);
+        // Some faults hit during the recovery from the previous one. Too many would hide a stuck operator.
+        if (random.next() < 0.5 || round.length === 0) await this.#progress();
+      }
+    } while (performance.now() - this.#startedAt < this.options.minutes * 60_000);
+    this.#faultsEnded = true;
+  }
+
+  /** Waits until every tenant has finished its current step and the next. A tenant that is stuck fails by its own deadline. */
+  async #progress(): Promise<void> {
+    const goals = this.#tenants.map(({ ns }) => [ns.name, this.#stepsOf(ns.name) + 2] as const);
+    while (goals.some(([actor, goal]) => this.#stepsOf(actor) < goal)) {
+      await delay(250, { signal: this.#stop.signal });
+    }
+  }
+
+  /** Brings back and checks every database, then deletes everything and checks that nothing is left. */
+  async #settle(random: Random): Promise<void> {
+    const forEachTenant = (work: (tenant: Tenant) => Promise<void>) =>
+      Promise.all(this.#tenants.map((tenant) => this.#as(tenant.ns.name, () => work(tenant))));
+    await forEachTenant(async (tenant) => {
+      if (tenant.state !== "live") {
+        await this.#perform(tenant, tenant.state === "absent" ? "create" : "undo the deletion", random);
+      }
+      await this.#perform(tenant, "check", random);
+    });
+    for (const server of this.#servers) {
+      const expected: string[] = [];
+      for (const tenant of this.#tenants.filter((tenant) => tenant.server === server)) {
+        const { database } = (await tenant.published()).get(MAIN)!;
+        expected.push(`database ${database}`, `record ${database}`);
+      }
+      // The roles of removed users stay until their database is purged.
+      const found = (await server.objects()).filter((object) => !object.startsWith("role "));
+      assertEquals(found.sort(), expected.sort(), `databases on ${server.engine}`);
+    }
+
+    await forEachTenant((tenant) => this.#perform(tenant, "delete, and let the window expire", random));
+    assert((await request(this.kube, "DELETE", CLASSES)).status === 200);
+    await retry(this.#stop.signal, async () => {
+      for (const server of this.#servers) {
+        assertEquals(await server.objects(), [], `left on ${server.engine}`);
+      }
+      assertEquals(
+        (await request(this.kube, "GET", CLASSES)).body.items,
+        [],
+        "classes that keep a finalizer",
+      );
+    });
+  }
+
+  async #perform(tenant: Tenant, name: ActionName, random: Random): Promise<void> {
+    const step = this.#record(tenant.ns.name, name);
+    const pick: Pick = (choices) => {
+      const choice = choose(random, choices);
+      step.text += ` [${JSON.stringify(choice) ?? "none"}]`;
+      return choice;
+    };
+    await ACTIONS[name].run(tenant, pick);
+  }
+
+  #record(actor: string, name: string) {
+    const step = { actor, text: `${new Date().toISOString()} ${actor}: ${name}` };
+    this.#steps.push(step);
+    return step;
+  }
+
+  #stepsOf(actor: string): number {
+    return this.#steps.filter((step) => step.actor === actor).length;
+  }
+
+  /** Does an actor's work, unless the run has stopped. The first failure stops the run, and is its reason. */
+  async #as(actor: string, work: () => Promise<void>): Promise<void> {
+    if (!this.#stop.signal.aborted) await work().catch((error) => this.#stop.abort({ actor, error }));
+  }
+
+  async #report(actor: string, cause: unknown): Promise<Error> {
+    const { seed, minutes } = this.options;
+    const dir = await Deno.makeTempDir({ prefix: `workload-${seed}-` });
+    await Deno.writeTextFile(`${dir}/steps.log`, this.#steps.map(({ text }) => `${text}\n`).join(""));
+    await Deno.writeTextFile(`${dir}/operators.log`, this.system.replicas.logs);
+    const tenant = this.#tenants.find(({ ns }) => ns.name === actor);
+    const conditions = (await tenant?.ns.get(NAME))?.status?.conditions ?? [];
+    const steps = this.#steps.filter((step) =>
+      tenant === undefined || [actor, "faults"].includes(step.actor)
+    );
+    const lines = [
+      `Seed ${seed} failed in ${actor}: ${messageOf(cause)}`,
+      ...conditions.map(({ type, status, reason, message }) => `${type}=${status}/${reason}: ${message}`),
+      ...steps.slice(-REPORTED_STEPS).map(({ text }) => text),
+      `All steps and the operators' logs are in ${dir}. To repeat the steps, run:`,
+      `deno task tool tests/e2e/workload/main.ts --seed ${seed} --minutes ${minutes}`,
+    ];
+    return new Error(lines.join("\n"), { cause });
+  }
+}
