@@ -16,7 +16,7 @@ import type { Metrics } from "../telemetry/metrics.ts";
 import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
-import { apiConfiguration, perCall, withKubeErrors } from "./client/request.ts";
+import { apiConfiguration, send } from "./client/request.ts";
 import { type EventRecord, type EventRecorder, KubeError } from "./port.ts";
 import type { Transport } from "./transport/transport.ts";
 
@@ -268,7 +268,7 @@ export function truncateNote(note: string): string {
 export function createEventsPort(transport: Transport): EventsPort {
   const api = new EventsV1Api(apiConfiguration(transport));
   return {
-    create(event, meta, signal) {
+    async create(event, meta, signal) {
       const { apiVersion, kind, metadata } = event.regarding;
       const { name, namespace, uid, resourceVersion } = metadata;
       const call = {
@@ -287,22 +287,19 @@ export function createEventsPort(transport: Transport): EventsPort {
         reportingController: REPORTING_CONTROLLER,
         reportingInstance: meta.reportingInstance,
       };
-      return withKubeErrors(transport, call, async () => {
-        await api.createNamespacedEvent(
-          { namespace: body.metadata.namespace, body, fieldManager: OPERATOR_NAME },
-          perCall(transport, call),
-        );
-      });
+      const request = { namespace: body.metadata.namespace, body, fieldManager: OPERATOR_NAME };
+      await send(transport, call, (via) => api.createNamespacedEvent(request, via));
     },
-    series(namespace, name, count, at, signal) {
+    async series(namespace, name, count, at, signal) {
       const call = { signal, verb: "patch", action: `Updating the Event ${namespace}/${name}` };
       const body = { series: { count, lastObservedTime: microTime(at) } };
-      return withKubeErrors(transport, call, async () => {
-        await api.patchNamespacedEvent(
-          { namespace: namespace || CLUSTER_EVENTS, name, body, fieldManager: OPERATOR_NAME },
-          perCall(transport, call, "application/merge-patch+json"),
-        );
-      });
+      const request = { namespace: namespace || CLUSTER_EVENTS, name, body, fieldManager: OPERATOR_NAME };
+      await send(
+        transport,
+        call,
+        (via) => api.patchNamespacedEvent(request, via),
+        "application/merge-patch+json",
+      );
     },
   };
 }

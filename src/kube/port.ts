@@ -169,3 +169,8 @@ export class KubeError extends Error {
   readonly reason: string | undefined;
   readonly retryAfterMs: number | undefined;
 }
+
+/** Returns `undefined` for a `notFound` error, and throws any other error. Pass it to `catch`. */
+export function ignoreNotFound(error: unknown): undefined {
+  if (!(error instanceof KubeError && error.kind === "notFound")) throw error;
+}

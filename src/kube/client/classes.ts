@@ -7,7 +7,7 @@ import { CoreV1Api, CustomObjectsApi } from "@kubernetes/client-node";
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { CLASS_KIND, CLASS_PLURAL, GROUP, OPERATOR_NAME, VERSION } from "../../api/constants.ts";
 import type { ClassesPort } from "../class_port.ts";
-import { apiConfiguration, JSON_PATCH, perCall, withKubeErrors } from "./request.ts";
+import { apiConfiguration, JSON_PATCH, send } from "./request.ts";
 import type { StoredSecret } from "../secrets_port.ts";
 import type { Call, Transport } from "../transport/transport.ts";
 import { source, toMetadata } from "./source.ts";
@@ -23,9 +23,12 @@ export function createClasses(transport: Transport): ClassesPort {
     (name, operations, { signal }) => {
       const call = { verb: "patch", action: `Patching ${part} of ${CLASS_KIND} ${name}`, signal };
       const body = { ...RESOURCE, name, body: operations, fieldManager: OPERATOR_NAME };
-      const send = async () =>
-        toClass(await objects[method](body, perCall(transport, call, JSON_PATCH)), call);
-      return withKubeErrors(transport, call, send);
+      return send(
+        transport,
+        call,
+        async (via) => toClass(await objects[method](body, via), call),
+        JSON_PATCH,
+      );
     };
   return {
     classes: source(transport, {

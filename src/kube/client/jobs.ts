@@ -6,9 +6,9 @@
 import { BatchV1Api, CoreV1Api, type V1Job, type V1Pod, type V1Secret } from "@kubernetes/client-node";
 import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
 import type { JobRequest, Jobs, JobState } from "../jobs_port.ts";
-import { KubeError, type RequestOptions } from "../port.ts";
+import { ignoreNotFound, KubeError, type RequestOptions } from "../port.ts";
 import type { Transport } from "../transport/transport.ts";
-import { apiConfiguration, perCall, withKubeErrors } from "./request.ts";
+import { apiConfiguration, send, type Via } from "./request.ts";
 
 /** The name of the ServiceAccount that the Helm chart creates, and of the application in labels. */
 const APPLICATION = "externaldatabase-copy";
@@ -22,32 +22,31 @@ export function createJobs(transport: Transport, namespace: string): Jobs {
   const core = new CoreV1Api(apiConfiguration(transport));
   const sender =
     (name: string, { signal }: RequestOptions) =>
-    <T>(verb: string, doing: string, work: (options: ReturnType<typeof perCall>) => Promise<T>) => {
-      const call = { verb, action: `${doing} the Job ${namespace}/${name}`, signal };
-      return withKubeErrors(transport, call, () => work(perCall(transport, call)));
+    <T>(verb: string, doing: string, work: (via: Via) => Promise<T>) => {
+      return send(transport, { verb, action: `${doing} the Job ${namespace}/${name}`, signal }, work);
     };
   return {
     async start(request, options) {
-      const send = sender(request.name, options);
+      const call = sender(request.name, options);
       const target = { namespace, fieldManager: OPERATOR_NAME };
-      const job = await send(
+      const job = await call(
         "create",
         "Creating",
         (via) => batch.createNamespacedJob({ ...target, body: jobFor(request) }, via),
       );
-      await send(
+      await call(
         "create",
         "Creating the Secret of",
         (via) => core.createNamespacedSecret({ ...target, body: secretFor(request, uidOf(job)) }, via),
       );
     },
     async get(name, options) {
-      const send = sender(name, options);
-      const job = await send("get", "Reading", (via) => batch.readNamespacedJob({ namespace, name }, via))
+      const call = sender(name, options);
+      const job = await call("get", "Reading", (via) => batch.readNamespacedJob({ namespace, name }, via))
         .catch(ignoreNotFound);
       if (job === undefined) return undefined;
       // Selecting by UID excludes the pod and the Events of an earlier Job with the same name.
-      const pods = await send("list", "Reading the pod of", (via) =>
+      const pods = await call("list", "Reading the pod of", (via) =>
         core.listNamespacedPod(
           { namespace, labelSelector: `batch.kubernetes.io/controller-uid=${uidOf(job)}` },
           via,
@@ -55,7 +54,7 @@ export function createJobs(transport: Transport, namespace: string): Jobs {
       const state = stateOf(job, pods.items[0]);
       if (state !== undefined) return state;
       // Only an Event tells why a quota or an admission controller refused the pod.
-      const events = await send("list", "Reading the Events of", (via) =>
+      const events = await call("list", "Reading the Events of", (via) =>
         core.listNamespacedEvent(
           { namespace, fieldSelector: `involvedObject.uid=${uidOf(job)},reason=FailedCreate` },
           via,
@@ -72,10 +71,6 @@ export function createJobs(transport: Transport, namespace: string): Jobs {
       ).catch(ignoreNotFound);
     },
   };
-}
-
-function ignoreNotFound(error: unknown): undefined {
-  if (!(error instanceof KubeError && error.kind === "notFound")) throw error;
 }
 
 function uidOf({ metadata }: V1Job): string {

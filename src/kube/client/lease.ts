@@ -6,8 +6,8 @@
 import { CoordinationV1Api, type V1Lease, V1MicroTime } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../../api/constants.ts";
 import type { ObjectKey } from "../../api/schema.ts";
-import { apiConfiguration, perCall, withKubeErrors } from "./request.ts";
-import { KubeError } from "../port.ts";
+import { apiConfiguration, send, type Via } from "./request.ts";
+import { ignoreNotFound } from "../port.ts";
 import type { Transport } from "../transport/transport.ts";
 
 /** Holds `cleanReleaseAt`. Every write replaces the annotations, so the next holder removes it. */
@@ -54,43 +54,25 @@ export interface LeasePort {
  */
 export function createLeasePort(transport: Transport, key: ObjectKey): LeasePort {
   const api = new CoordinationV1Api(apiConfiguration(transport));
-  const call = (verb: string, doing: string, signal: AbortSignal) => ({
-    verb,
-    action: `${doing} the Lease ${key.namespace}/${key.name}`,
-    signal,
-  });
+  const request = (
+    verb: string,
+    doing: string,
+    signal: AbortSignal,
+    work: (via: Via) => Promise<V1Lease>,
+  ) => {
+    const call = { verb, action: `${doing} the Lease ${key.namespace}/${key.name}`, signal };
+    return send(transport, call, (via) => work(via).then(toRecord));
+  };
   return {
-    async get(signal) {
-      const c = call("get", "Reading", signal);
-      try {
-        return await withKubeErrors(
-          transport,
-          c,
-          async () => toRecord(await api.readNamespacedLease(key, perCall(transport, c))),
-        );
-      } catch (error) {
-        if (error instanceof KubeError && error.kind === "notFound") return undefined;
-        throw error;
-      }
-    },
+    get: (signal) =>
+      request("get", "Reading", signal, (via) => api.readNamespacedLease(key, via)).catch(ignoreNotFound),
     create(write, signal) {
-      const c = call("create", "Creating", signal);
-      const body = toLease(key, write);
-      const request = { namespace: key.namespace, body, fieldManager: OPERATOR_NAME };
-      return withKubeErrors(
-        transport,
-        c,
-        async () => toRecord(await api.createNamespacedLease(request, perCall(transport, c))),
-      );
+      const lease = { namespace: key.namespace, body: toLease(key, write), fieldManager: OPERATOR_NAME };
+      return request("create", "Creating", signal, (via) => api.createNamespacedLease(lease, via));
     },
     update(resourceVersion, write, signal) {
-      const c = call("update", "Writing", signal);
-      const request = { ...key, body: toLease(key, write, resourceVersion), fieldManager: OPERATOR_NAME };
-      return withKubeErrors(
-        transport,
-        c,
-        async () => toRecord(await api.replaceNamespacedLease(request, perCall(transport, c))),
-      );
+      const lease = { ...key, body: toLease(key, write, resourceVersion), fieldManager: OPERATOR_NAME };
+      return request("update", "Writing", signal, (via) => api.replaceNamespacedLease(lease, via));
     },
   };
 }

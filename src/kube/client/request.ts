@@ -6,7 +6,6 @@
 import {
   type Configuration,
   createConfiguration,
-  type RequestContext,
   ServerConfiguration,
   wrapHttpLibrary,
 } from "@kubernetes/client-node";
@@ -16,10 +15,7 @@ import type { Call, Transport } from "../transport/transport.ts";
 /** Content type of a JSON patch. */
 export const JSON_PATCH = "application/json-patch+json";
 
-/**
- * Returns the configuration for a client-node API class. Every request must also pass {@linkcode perCall}
- * options.
- */
+/** Returns the configuration for a client-node API class. Every request must go through {@linkcode send}. */
 export function apiConfiguration(transport: Transport): Configuration {
   return createConfiguration({
     baseServer: new ServerConfiguration(transport.config.server, {}),
@@ -29,23 +25,27 @@ export function apiConfiguration(transport: Transport): Configuration {
   });
 }
 
-/** Returns the client-node options that send one call through the transport. */
-export function perCall(transport: Transport, call: Call, contentType?: string) {
-  const send = (context: RequestContext) => {
-    if (contentType) context.setHeaderParam("Content-Type", contentType);
-    return transport.send(context, call);
-  };
-  return { httpApi: wrapHttpLibrary({ send }) };
-}
+/** The client-node options that route one call through the transport. */
+export type Via = Pick<Configuration, "httpApi">;
 
-/** Runs a client-node call and converts any failure, except an abort, to a {@linkcode KubeError}. */
-export async function withKubeErrors<T>(
+/**
+ * Runs a client-node call, to which `work` must pass `via`. Converts any failure, except an abort, to a
+ * {@linkcode KubeError}.
+ */
+export async function send<T>(
   transport: Transport,
   call: Call,
-  work: () => Promise<T>,
+  work: (via: Via) => Promise<T>,
+  contentType?: string,
 ): Promise<T> {
+  const httpApi = wrapHttpLibrary({
+    send(context) {
+      if (contentType) context.setHeaderParam("Content-Type", contentType);
+      return transport.send(context, call);
+    },
+  });
   try {
-    return await work();
+    return await work({ httpApi });
   } catch (error) {
     if (call.signal.aborted && error === call.signal.reason) throw error;
     throw fromThrown(call.action, error, transport.clock.now());

@@ -4,7 +4,7 @@
  * @module
  */
 import { AuthenticationV1Api, AuthorizationV1Api } from "@kubernetes/client-node";
-import { apiConfiguration, perCall, withKubeErrors } from "./request.ts";
+import { apiConfiguration, send } from "./request.ts";
 import type { Transport } from "../transport/transport.ts";
 
 /** An authenticated user. */
@@ -36,8 +36,8 @@ export function createReviews(transport: Transport): Reviews {
     identify(token, signal) {
       const call = { verb: "create", action: "Reviewing a token", signal };
       const body = { apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token } };
-      return withKubeErrors(transport, call, async () => {
-        const { status } = await authentication.createTokenReview({ body }, perCall(transport, call));
+      return send(transport, call, async (via) => {
+        const { status } = await authentication.createTokenReview({ body }, via);
         const { authenticated, user } = status ?? {};
         if (authenticated !== true || !user?.username) return undefined;
         const { username, uid, groups = [], extra = {} } = user;
@@ -57,8 +57,8 @@ export function createReviews(transport: Transport): Reviews {
           ...(uid === undefined ? {} : { uid }),
         },
       };
-      return withKubeErrors(transport, call, async () => {
-        const { status } = await authorization.createSubjectAccessReview({ body }, perCall(transport, call));
+      return send(transport, call, async (via) => {
+        const { status } = await authorization.createSubjectAccessReview({ body }, via);
         return status?.allowed === true && status.denied !== true;
       });
     },

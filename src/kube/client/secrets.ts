@@ -7,8 +7,7 @@ import { CoreV1Api } from "@kubernetes/client-node";
 import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
 import type { ObjectKey } from "../../api/schema.ts";
 import { source, toMetadata } from "./source.ts";
-import { apiConfiguration, JSON_PATCH, perCall, withKubeErrors } from "./request.ts";
-import type { ListRequest, WatchRequest } from "../port.ts";
+import { apiConfiguration, JSON_PATCH, send } from "./request.ts";
 import type { Secrets, StoredSecret } from "../secrets_port.ts";
 import type { Call, Transport } from "../transport/transport.ts";
 
@@ -32,57 +31,42 @@ export function createSecrets(transport: Transport): Secrets {
           : core.listNamespacedSecret({ ...page, namespace, labelSelector: SELECTOR }, options),
     });
   const everywhere = within(undefined);
-  const send = <T>(
+  const callOf = (
     verb: string,
     doing: string,
     { namespace, name }: ObjectKey,
     signal: AbortSignal,
-    work: (call: Call) => Promise<T>,
-  ): Promise<T> => {
-    const call = { verb, action: `${doing} the Secret ${namespace}/${name}`, signal };
-    return withKubeErrors(transport, call, () => work(call));
-  };
+  ): Call => ({
+    verb,
+    action: `${doing} the Secret ${namespace}/${name}`,
+    signal,
+  });
   return {
     get: (key, options) => everywhere.get({ namespace: key.namespace, name: key.name }, options),
-    list: (request: ListRequest) => within(request.namespace).list(request),
-    watch: (request: WatchRequest) => within(request.namespace).watch(request),
-    create: ({ metadata, type, data }, { signal }) =>
-      send("create", "Creating", metadata, signal, async (call) => {
-        const body = {
-          apiVersion: "v1",
-          kind: "Secret",
-          metadata: {
-            ...metadata,
-            ownerReferences: metadata.ownerReferences?.map(({ controller, ...owner }) => ({
-              ...owner,
-              ...(controller === undefined ? {} : { controller }),
-            })),
-          },
-          type,
-          data,
-        };
-        const request = { namespace: metadata.namespace, body, fieldManager: OPERATOR_NAME };
-        return toSecret(
-          await core.createNamespacedSecret(request as never, perCall(transport, call)),
-          call,
-        );
-      }),
-    patch: ({ namespace, name }, operations, { signal }) =>
-      send("patch", "Patching", { namespace, name }, signal, async (call) =>
-        toSecret(
-          await core.patchNamespacedSecret(
-            { namespace, name, body: operations, fieldManager: OPERATOR_NAME },
-            perCall(transport, call, JSON_PATCH),
-          ),
-          call,
-        )),
-    delete: ({ namespace, name }, uid, { signal }) =>
-      send("delete", "Deleting", { namespace, name }, signal, async (call) => {
-        await core.deleteNamespacedSecret(
-          { namespace, name, body: { preconditions: { uid } } },
-          perCall(transport, call),
-        );
-      }),
+    list: (request) => within(request.namespace).list(request),
+    watch: (request) => within(request.namespace).watch(request),
+    async create({ metadata, type, data }, { signal }) {
+      const call = callOf("create", "Creating", metadata, signal);
+      const body = { apiVersion: "v1", kind: "Secret", metadata, type, data };
+      const request = { namespace: metadata.namespace, body, fieldManager: OPERATOR_NAME };
+      return toSecret(
+        await send(transport, call, (via) => core.createNamespacedSecret(request as never, via)),
+        call,
+      );
+    },
+    async patch({ namespace, name }, operations, { signal }) {
+      const call = callOf("patch", "Patching", { namespace, name }, signal);
+      const request = { namespace, name, body: operations, fieldManager: OPERATOR_NAME };
+      return toSecret(
+        await send(transport, call, (via) => core.patchNamespacedSecret(request, via), JSON_PATCH),
+        call,
+      );
+    },
+    async delete({ namespace, name }, uid, { signal }) {
+      const call = callOf("delete", "Deleting", { namespace, name }, signal);
+      const request = { namespace, name, body: { preconditions: { uid } } };
+      await send(transport, call, (via) => core.deleteNamespacedSecret(request, via));
+    },
   };
 }
 

@@ -15,9 +15,7 @@ import {
 } from "../port.ts";
 import { lines } from "../transport/watch_stream.ts";
 import type { Call, Transport } from "../transport/transport.ts";
-import { perCall, withKubeErrors } from "./request.ts";
-
-type PerCall = ReturnType<typeof perCall>;
+import { send, type Via } from "./request.ts";
 
 /** Describes how to read one kind of object. */
 interface SourceOptions<T> {
@@ -27,10 +25,10 @@ interface SourceOptions<T> {
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly decode: (value: unknown, call: Call) => T;
-  readonly get: (key: ObjectKey, options: PerCall) => Promise<unknown>;
+  readonly get: (key: ObjectKey, via: Via) => Promise<unknown>;
   readonly list: (
     page: { limit?: number; _continue?: string; fieldSelector?: string },
-    options: PerCall,
+    via: Via,
   ) => Promise<unknown>;
 }
 
@@ -40,11 +38,7 @@ export function source<T extends Watched>(transport: Transport, kind: SourceOpti
   return {
     async get(key, { signal }) {
       const call = { verb: "get", action: `Reading ${description} ${key.name}`, signal };
-      return await withKubeErrors(
-        transport,
-        call,
-        async () => decode(await kind.get(key, perCall(transport, call)), call),
-      );
+      return decode(await send(transport, call, (via) => kind.get(key, via)), call);
     },
     async list({ limit, continueToken, fieldSelector, signal }: ListRequest) {
       const call = { verb: "list", action: `Listing ${description}`, signal };
@@ -53,11 +47,7 @@ export function source<T extends Watched>(transport: Transport, kind: SourceOpti
         ...(fieldSelector === undefined ? {} : { fieldSelector }),
         ...(continueToken ? { _continue: continueToken } : {}),
       };
-      return await withKubeErrors(
-        transport,
-        call,
-        async () => toPage(await kind.list(page, perCall(transport, call)), call, decode),
-      );
+      return await send(transport, call, async (via) => toPage(await kind.list(page, via), call, decode));
     },
     async *watch({ resourceVersion, timeoutSeconds, signal, onOpen }) {
       const call = { verb: "watch", action: `Watching ${description}`, signal };

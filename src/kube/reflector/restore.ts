@@ -16,7 +16,7 @@ import { equal } from "../../util/equal.ts";
 import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
-import { KubeError, type Source, type Watched } from "../port.ts";
+import { ignoreNotFound, KubeError, type Source, type Watched } from "../port.ts";
 
 /** A quorum read confirmed that etcd was restored from a backup. */
 export class ClusterRestoredError extends Error {
@@ -157,13 +157,8 @@ export async function reread<T extends Watched>(
   signal: AbortSignal,
 ): Promise<T | undefined> {
   const { namespace, name, uid } = cached.metadata;
-  try {
-    const object = await cluster.get({ namespace, name }, { signal });
-    return object.metadata.uid === uid ? object : undefined;
-  } catch (error) {
-    if (error instanceof KubeError && error.kind === "notFound") return undefined;
-    throw error;
-  }
+  const object = await cluster.get({ namespace, name }, { signal }).catch(ignoreNotFound);
+  return object?.metadata.uid === uid ? object : undefined;
 }
 
 function isHeld({ metadata }: Watched): boolean {
