@@ -11,13 +11,13 @@ import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Jobs } from "../kube/jobs_port.ts";
 import type { Cluster, EventRecorder } from "../kube/port.ts";
-import type { ReflectorOptions } from "../kube/reflector/reflector.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 import type { DatabaseProvider } from "../providers/provider.ts";
 import type { ClassesDeps } from "./classes/registry.ts";
 import type { ShardDeps } from "./shards/shard.ts";
 import type { History } from "../actor/history/history.ts";
 import type { RunnerEnv, Transition } from "../actor/runner.ts";
+import type { ReflectorTuning } from "../kube/reflector/options.ts";
 
 /** The operator's dependencies and settings. Times are in milliseconds. */
 export interface OperatorDeps {
@@ -64,5 +64,5 @@ export interface OperatorDeps {
   readonly inspect?: RunnerEnv["inspect"];
   /** Records each actor's transitions and calls. @default no history */
   readonly history?: History | undefined;
-  readonly reflector?: Partial<ReflectorOptions>;
+  readonly reflector?: ReflectorTuning;
 }

@@ -8,7 +8,6 @@
  */
 import { systemEntropy } from "../util/passwords.ts";
 import { aborted } from "../util/wait.ts";
-import type { ReflectorTimes } from "../kube/reflector/options.ts";
 import type { Cluster } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
 import { RestoreGuard } from "../kube/reflector/restore.ts";
@@ -211,7 +210,7 @@ export class Operator {
       ...(deps.hibernateAfterMs === undefined ? {} : { hibernateAfterMs: deps.hibernateAfterMs }),
     });
     this.secretInformer = new SecretInformer({
-      ...reflectorTimes(deps.reflector),
+      ...deps.reflector,
       secrets: deps.secrets,
       restores,
       clock,
@@ -490,22 +489,6 @@ function inspectors(
     first(inspection);
     second(inspection);
   };
-}
-
-/** Extracts the reflector options that do not depend on the kind of object. */
-function reflectorTimes(options: OperatorDeps["reflector"] = {}): Partial<ReflectorTimes> {
-  const {
-    cluster: _c,
-    handler: _h,
-    latest: _u,
-    description: _w,
-    log: _l,
-    metrics: _m,
-    clock: _k,
-    random: _r,
-    ...times
-  } = options;
-  return times;
 }
 
 function sum<T>(items: Iterable<T>, of: (item: T) => number): number {

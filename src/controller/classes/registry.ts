@@ -21,7 +21,7 @@ import { messageOf, quote } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
 import { KubeError } from "../../kube/port.ts";
-import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector.ts";
+import { Reflector } from "../../kube/reflector/reflector.ts";
 import type { ClassRequest } from "../../providers/definition.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
 import type { ClassView } from "../../statechart/view.ts";
@@ -40,6 +40,7 @@ import {
   UNRESOLVED_CLASS,
 } from "../../statechart/model/class.ts";
 import { isNew } from "../../statechart/model/resource.ts";
+import type { ReflectorOptions } from "../../kube/reflector/options.ts";
 
 /** The dependencies that class support needs. */
 export interface ClassesDeps {

@@ -17,13 +17,14 @@ import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
-import { Reflector, type ReflectorOptions } from "../../kube/reflector/reflector.ts";
+import { Reflector } from "../../kube/reflector/reflector.ts";
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/definition.ts";
 import { type DatabaseProvider, noCredentials, ProviderError } from "../../providers/provider.ts";
 import type { ClassState } from "./status.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
 import { PROVIDERS } from "../../providers/index.ts";
+import type { ReflectorOptions } from "../../kube/reflector/options.ts";
 
 const NO_RECOVERY = "The provider has no recovery window, so a deletion cannot be undone. " +
   "Remove recoveryWindow from the class, and protect data with defaults.deletionPolicy.";

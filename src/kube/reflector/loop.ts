@@ -23,6 +23,12 @@ import { ReflectorScope } from "./scope.ts";
  * backs off instead of reconnecting continuously.
  */
 const SHORT_WATCH_MS = 1_000;
+/** Initial backoff in milliseconds. This matches client-go. */
+const BACKOFF_BASE_MS = 800;
+/** The backoff resets after this many milliseconds without a failure. */
+const HEALTHY_MS = 120_000;
+/** Interval between periodic relists, in milliseconds. */
+const RELIST_MS = 1_800_000;
 /** Shared abort reason, which avoids creating an error for every closed watch. */
 const CLOSED = new Error("The watch was closed");
 
@@ -77,7 +83,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       // List again periodically to detect that etcd was restored from a backup. A watch can miss this: once
       // new writes raise the restored cluster's resourceVersion past the last one seen, the watch resumes
       // normally.
-      if (this.#listRequested || this.lastAttempt - this.#listedAt >= this.#o.times.relistMs) this.#relist();
+      if (this.#listRequested || this.lastAttempt - this.#listedAt >= RELIST_MS) this.#relist();
       const from = this.#resourceVersion;
       try {
         if (from === undefined) this.#resourceVersion = await this.#list(signal);
@@ -121,7 +127,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     this.#expiredLists = 0;
     this.#listedAt = clock.monotonic();
     this.#ready();
-    this.#o.onListed();
+    this.#o.handler.onListed?.(namespace);
     this.#o.log.log("info", `Listed ${this.#o.description}`, {
       code: "Listed",
       namespace: namespace ?? "*",
@@ -132,7 +138,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   }
 
   async #watch(from: string, signal: AbortSignal): Promise<void> {
-    const { cluster, clock, namespace, times, metrics } = this.#o;
+    const { cluster, clock, namespace, watchTimeoutSeconds, metrics } = this.#o;
     const own = new AbortController();
     const onAbort = () => own.abort(signal.reason);
     signal.addEventListener("abort", onAbort, { once: true });
@@ -145,7 +151,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     const events = cluster.watch({
       namespace,
       resourceVersion: from,
-      timeoutSeconds: times.watchTimeoutSeconds,
+      timeoutSeconds: watchTimeoutSeconds,
       signal: own.signal,
       onOpen: () => {
         this.#contact();
@@ -185,17 +191,17 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     // If the watch delivered something new, reconnect at once, however short it was. The API server closes
     // watches that fall behind during a burst of events.
     if (this.#resourceVersion !== from) return;
-    if (clock.monotonic() - openedAt < Math.min(SHORT_WATCH_MS, times.watchTimeoutSeconds * 500)) {
+    if (clock.monotonic() - openedAt < Math.min(SHORT_WATCH_MS, watchTimeoutSeconds * 500)) {
       throw new KubeError("unavailable", "The API server closed the watch immediately");
     }
   }
 
   /** Returns the next event. Rejects if the watch is silent for too long. */
   #next(events: AsyncIterator<WatchEvent<T>>, own: AbortController): Promise<IteratorResult<WatchEvent<T>>> {
-    const { clock, times } = this.#o;
-    const whole = times.watchTimeoutSeconds * 1_000 + times.idleMarginMs;
+    const { clock, watchTimeoutSeconds, idleMarginMs, bookmarkLimitMs } = this.#o;
+    const whole = watchTimeoutSeconds * 1_000 + idleMarginMs;
     const limit = Math.min(
-      this.#bookmarksSeen ? Math.min(times.bookmarkLimitMs, whole) : whole,
+      this.#bookmarksSeen ? Math.min(bookmarkLimitMs, whole) : whole,
       MAX_TIMER_MS,
     );
     return new Promise((resolve, reject) => {
@@ -247,7 +253,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   #contact(): void {
     const now = this.lastContact = this.#o.clock.monotonic();
     this.#healthySince ??= now;
-    if (now - this.#healthySince >= this.#o.times.healthyMs) this.#failures = 0;
+    if (now - this.#healthySince >= HEALTHY_MS) this.#failures = 0;
   }
 
   #ready(): void {
@@ -259,14 +265,14 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   }
 
   async #backOff(error: unknown, listing: boolean, signal: AbortSignal): Promise<void> {
-    const { clock, log, metrics, namespace, random, times } = this.#o;
+    const { clock, log, metrics, namespace, random, backoffCapMs } = this.#o;
     const kind = error instanceof KubeError
       ? error.kind
       : error instanceof SilentWatchError
       ? "silent"
       : "error";
     const healthy = this.#healthySince !== undefined &&
-      clock.monotonic() - this.#healthySince >= times.healthyMs;
+      clock.monotonic() - this.#healthySince >= HEALTHY_MS;
     if (healthy) this.#failures = 0;
     this.#healthySince = undefined;
     this.reason = reasonOf(error, namespace);
@@ -281,15 +287,11 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
       this.synced = false;
       this.#o.onReadiness();
     }
-    let wait = backoffMs(
-      { baseMs: times.backoffBaseMs, capMs: times.backoffCapMs },
-      this.#failures++,
-      random,
-    );
+    let wait = backoffMs({ baseMs: BACKOFF_BASE_MS, capMs: backoffCapMs }, this.#failures++, random);
     // Relist immediately after the first expired watch, and back off if it happens again.
     if (kind === "expired" && !listing && this.#failures === 1) wait = 0;
     if (error instanceof KubeError && error.retryAfterMs !== undefined) {
-      wait = Math.max(wait, error.retryAfterMs + random.next() * times.backoffBaseMs);
+      wait = Math.max(wait, error.retryAfterMs + random.next() * BACKOFF_BASE_MS);
     }
     if (!listing) metrics.watchRestart(kind);
     if (kind === "notFound") this.#reportMissingCrd();

@@ -14,45 +14,66 @@ import { KubeError, type KubeErrorKind, type Source, type Watched } from "../por
 import type { RestoreGuard } from "./restore.ts";
 import type { ReflectorStore } from "./store.ts";
 
-/** Timing settings of a reflector. */
-export interface ReflectorTimes {
-  /** The server ends a watch after this many seconds. @default 290 */
-  readonly watchTimeoutSeconds: number;
-  /** A watch is considered dead after being silent for its timeout plus this margin. @default 5_000 */
-  readonly idleMarginMs: number;
-  /** If the server sends bookmarks, a watch is considered dead after this much silence. @default 150_000 */
-  readonly bookmarkLimitMs: number;
-  /** Initial backoff. @default 800 */
-  readonly backoffBaseMs: number;
-  /** Maximum backoff. @default 30_000 */
-  readonly backoffCapMs: number;
-  /** The backoff resets after this long without a failure. @default 120_000 */
-  readonly healthyMs: number;
-  /** Interval between periodic relists. @default 1_800_000 */
-  readonly relistMs: number;
+/** The default settings of a reflector. */
+export const DEFAULT_TUNING = {
+  /** Objects per list page. */
+  pageSize: 500,
+  /** The server ends a watch after this many seconds. Some proxies close connections after 300 s. */
+  watchTimeoutSeconds: 290,
+  /** A watch is considered dead after being silent for its timeout plus this margin. */
+  idleMarginMs: 5_000,
+  /** If the server sends bookmarks, normally every minute, a watch is considered dead after this much silence. */
+  bookmarkLimitMs: 150_000,
+  /** Maximum backoff. This matches client-go. */
+  backoffCapMs: 30_000,
+};
+
+/** Overrides of {@linkcode DEFAULT_TUNING}. */
+export type ReflectorTuning = Partial<typeof DEFAULT_TUNING>;
+
+/** Receives changes from a reflector. Errors that it throws are logged and ignored. */
+export interface ReflectorHandler<T = ExternalDatabase> {
+  /** Called when an object is added or updated. */
+  onUpsert(object: T): void;
+  /** Called with the last known state of a deleted object. */
+  onGone(lastKnown: T): void;
+  /**
+   * Called when all namespaces have been listed, and again after recovering from a missing CRD or permission.
+   */
+  onSynced(): void;
+  /** Called after each complete list of one namespace, or of all namespaces if `namespace` is undefined. */
+  onListed?(namespace: string | undefined): void;
 }
 
-/**
- * The options of one list-and-watch loop. See `ReflectorOptions` and `ReflectorHandler` for their meaning.
- */
-export interface LoopOptions<T extends Watched = ExternalDatabase> {
+/** Options for a `Reflector`. */
+export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends ReflectorTuning {
   readonly cluster: Source<T>;
-  readonly description: string;
+  /** Names the watched objects in logs. @default "ExternalDatabases" */
+  readonly description?: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
+  /** Namespaces to watch. @default all */
+  readonly namespaces?: readonly string[] | undefined;
+  readonly handler: ReflectorHandler<T>;
+  /**
+   * Returns the handler's own copy of an object, if it has one. That copy can be newer than the reflector's,
+   * because the handler receives the responses to its writes before the watch delivers them.
+   */
+  readonly latest?: (uid: string) => T | undefined;
+  /** Decides whether a response that contradicts the cache is stale, or etcd was restored. */
+  readonly restores: RestoreGuard;
+}
+
+/** The options of one list-and-watch loop. Its handler never throws. */
+export type LoopOptions<T extends Watched> = ReflectorOptions<T> & Required<ReflectorTuning> & {
+  readonly description: string;
   readonly store: ReflectorStore<T>;
   readonly namespace: string | undefined;
-  readonly pageSize: number;
-  readonly times: ReflectorTimes;
-  readonly latest: ((uid: string) => T | undefined) | undefined;
-  readonly restores: RestoreGuard;
-  onUpsert(object: T): void;
-  onGone(object: T): void;
-  onListed(): void;
-  onReadiness(): void;
-}
+  /** Called when the loop's `synced` changes. */
+  readonly onReadiness: () => void;
+};
 
 /** A watch was silent for so long that its connection is probably dead. */
 export class SilentWatchError extends Error {

@@ -7,101 +7,44 @@
  * @module
  */
 import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
-import type { Clock } from "../../util/clock.ts";
-import type { Logger } from "../../telemetry/log.ts";
-import type { Metrics } from "../../telemetry/metrics.ts";
-import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
-import type { Source, Watched } from "../port.ts";
+import type { Watched } from "../port.ts";
 import { ReflectorLoop } from "./loop.ts";
-import type { ReflectorTimes } from "./options.ts";
-import type { RestoreGuard } from "./restore.ts";
+import { DEFAULT_TUNING, type ReflectorHandler, type ReflectorOptions } from "./options.ts";
 import { ReflectorStore } from "./store.ts";
-
-/** Receives changes from a reflector. Errors that it throws are logged and ignored. */
-export interface ReflectorHandler<T = ExternalDatabase> {
-  /** Called when an object is added or updated. */
-  onUpsert(object: T): void;
-  /** Called with the last known state of a deleted object. */
-  onGone(lastKnown: T): void;
-  /**
-   * Called when all namespaces have been listed, and again after recovering from a missing CRD or permission.
-   */
-  onSynced(): void;
-  /** Called after each complete list of one namespace, or of all namespaces if `namespace` is undefined. */
-  onListed?(namespace: string | undefined): void;
-}
-
-/** Options for a {@linkcode Reflector}. */
-export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends Partial<ReflectorTimes> {
-  readonly cluster: Source<T>;
-  /** Names the watched objects in logs. @default "ExternalDatabases" */
-  readonly description?: string;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly metrics: Metrics;
-  /** Namespaces to watch. @default all */
-  readonly namespaces?: readonly string[] | undefined;
-  readonly handler: ReflectorHandler<T>;
-  /**
-   * Returns the handler's own copy of an object, if it has one. That copy can be newer than the reflector's,
-   * because the handler receives the responses to its writes before the watch delivers them.
-   */
-  readonly latest?: (uid: string) => T | undefined;
-  /** Decides whether a response that contradicts the cache is stale, or etcd was restored. */
-  readonly restores: RestoreGuard;
-  /** Objects per list page. @default 500 */
-  readonly pageSize?: number;
-}
 
 /** Runs one list-and-watch loop per namespace, or a single loop for the whole cluster. */
 export class Reflector<T extends Watched = ExternalDatabase> {
   readonly #store = new ReflectorStore<T>();
   readonly #loops: readonly ReflectorLoop<T>[];
-  readonly #options: ReflectorOptions<T>;
+  readonly #handler: ReflectorHandler<T>;
   #synced = false;
 
   constructor(options: ReflectorOptions<T>) {
-    this.#options = options;
-    const { handler, log } = options;
-    const notify = (description: string, callback: () => void) => {
+    const { handler, log, description = "ExternalDatabases" } = options;
+    const guarded = <A>(what: string, callback: (argument: A) => void) => (argument: A) => {
       try {
-        callback();
+        callback(argument);
       } catch (error) {
-        log.log("error", `Failed to handle ${description}`, {
-          code: "HandlerFailed",
-          error: messageOf(error),
-        });
+        log.log("error", `Failed to handle ${what}`, { code: "HandlerFailed", error: messageOf(error) });
       }
+    };
+    this.#handler = {
+      onUpsert: guarded("a changed object", (object) => handler.onUpsert(object)),
+      onGone: guarded("a deleted object", (object) => handler.onGone(object)),
+      onListed: guarded("a completed list", (namespace) => handler.onListed?.(namespace)),
+      onSynced: guarded<void>("a cache sync", () => handler.onSynced()),
     };
     const scopes = options.namespaces?.length ? [...new Set(options.namespaces)] : [undefined];
     this.#loops = scopes.map((namespace) =>
       new ReflectorLoop({
-        cluster: options.cluster,
-        description: options.description ?? "ExternalDatabases",
-        clock: options.clock,
-        random: options.random,
-        log,
-        metrics: options.metrics,
+        ...DEFAULT_TUNING,
+        ...options,
+        description,
         store: this.#store,
         namespace,
-        pageSize: options.pageSize ?? 500,
-        times: {
-          watchTimeoutSeconds: options.watchTimeoutSeconds ?? 290, // some proxies close connections after 300 s
-          idleMarginMs: options.idleMarginMs ?? 5_000,
-          bookmarkLimitMs: options.bookmarkLimitMs ?? 150_000, // API servers send a bookmark every minute
-          backoffBaseMs: options.backoffBaseMs ?? 800, // the backoff defaults match client-go
-          backoffCapMs: options.backoffCapMs ?? 30_000,
-          healthyMs: options.healthyMs ?? 120_000,
-          relistMs: options.relistMs ?? 1_800_000,
-        },
-        latest: options.latest,
-        restores: options.restores,
-        onUpsert: (object) => notify("a changed object", () => handler.onUpsert(object)),
-        onGone: (object) => notify("a deleted object", () => handler.onGone(object)),
-        onListed: () => notify("a completed list", () => handler.onListed?.(namespace)),
-        onReadiness: () => this.#readiness(notify),
+        handler: this.#handler,
+        onReadiness: () => this.#readiness(),
       })
     );
   }
@@ -154,8 +97,7 @@ export class Reflector<T extends Watched = ExternalDatabase> {
 
   /** The reason that the reflector is not ready, if any. */
   get reason(): string | undefined {
-    for (const loop of this.#loops) if (loop.reason !== undefined) return loop.reason;
-    return this.#synced ? undefined : "waiting for the initial list";
+    return this.failure ?? (this.#synced ? undefined : "waiting for the initial list");
   }
 
   /** The reason that the last request failed, if it did. */
@@ -188,10 +130,10 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     return this.#store.objects();
   }
 
-  #readiness(notify: (description: string, callback: () => void) => void): void {
+  #readiness(): void {
     const synced = this.#loops.every((loop) => loop.synced);
     if (synced === this.#synced) return;
     this.#synced = synced;
-    if (synced) notify("a cache sync", () => this.#options.handler.onSynced());
+    if (synced) this.#handler.onSynced();
   }
 }

@@ -31,12 +31,12 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
 
   /** Removes a deleted object and notifies the handler. */
   gone(last: T): void {
-    if (this.#o.store.delete(last)) this.#o.onGone(last);
+    if (this.#o.store.delete(last)) this.#o.handler.onGone(last);
   }
 
   /** Call before requesting a list, which must then be at least as new as everything that is known now. */
   beginList(): ReflectorList<T> {
-    const { cluster, restores, store, namespace, latest, onUpsert } = this.#o;
+    const { cluster, restores, store, namespace, latest, handler } = this.#o;
     const unlisted = new Map<string, T>();
     for (const { metadata } of store.objects()) {
       if (namespace !== undefined && metadata.namespace !== namespace) continue;
@@ -62,7 +62,9 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
         if (deleted !== undefined && !await restores.verifyDeleted(cluster, object, deleted)) return;
         if (!this.#upsert(object)) waiting.push(object);
         // The object exists, but the handler no longer has a copy of it. Deliver it again.
-        else if (known !== undefined && latest !== undefined && latest(uid) === undefined) onUpsert(object);
+        else if (known !== undefined && latest !== undefined && latest(uid) === undefined) {
+          handler.onUpsert(object);
+        }
       },
       end: () => {
         for (const known of unlisted.values()) this.gone(known);
@@ -79,8 +81,8 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
   #upsert(object: T): boolean {
     const change = this.#o.store.put(object);
     if (change.kind !== "upsert") return change.kind === "same";
-    if (change.replaced) this.#o.onGone(change.replaced); // the name was reused
-    this.#o.onUpsert(object);
+    if (change.replaced) this.#o.handler.onGone(change.replaced); // the name was reused
+    this.#o.handler.onUpsert(object);
     return true;
   }
 

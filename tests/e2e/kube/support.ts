@@ -9,8 +9,9 @@ import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { createCluster } from "../../../src/kube/client/cluster.ts";
 import { loadClusterConfig } from "../../../src/kube/config/load.ts";
 import { type Cluster, KubeError } from "../../../src/kube/port.ts";
-import { Reflector, type ReflectorOptions } from "../../../src/kube/reflector/reflector.ts";
+import { Reflector } from "../../../src/kube/reflector/reflector.ts";
 import { Transport, type TransportOptions } from "../../../src/kube/transport/transport.ts";
+import type { ReflectorOptions } from "../../../src/kube/reflector/options.ts";
 
 /** A signal that never aborts. */
 export const never = new AbortController().signal;

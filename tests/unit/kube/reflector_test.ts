@@ -1,10 +1,11 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { CRD_NAME, FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { Reflector, type ReflectorOptions } from "../../../src/kube/reflector/reflector.ts";
+import { Reflector } from "../../../src/kube/reflector/reflector.ts";
 import { isRolledBack, RestoreGuard } from "../../../src/kube/reflector/restore.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { recordingLogger, resource, ScriptedClient, stall, status, type WatchStream } from "./support.ts";
+import type { ReflectorOptions } from "../../../src/kube/reflector/options.ts";
 
 const reset = () => Promise.reject(new TypeError("connection reset"));
 const query = (request: Request, name: string) => new URL(request.url).searchParams.get(name);
