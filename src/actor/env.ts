@@ -78,8 +78,7 @@ export interface OperationEnv extends AccountEnv {
   readonly readNamespace: Cluster["namespace"];
   /** The cached state of the CRD. Databases are never deleted while the CRD is terminating. */
   readonly crd: CrdStateCache;
-  /** The Secret client, if the operator has access to Secrets. */
-  readonly secrets: Secrets | undefined;
+  readonly secrets: Secrets;
   /** The Job client, if the operator has a namespace for copies. */
   readonly jobs?: Jobs | undefined;
   /**

@@ -26,8 +26,7 @@ export interface OperatorDeps {
   readonly missingGraceMs?: number | undefined;
   /** The provider of the shorthand class, which is named after it. The operator never closes it. */
   readonly provider?: DatabaseProvider | undefined;
-  /** The Secrets client. Without it, resources that request a connection Secret report an error. */
-  readonly secrets?: Secrets | undefined;
+  readonly secrets: Secrets;
   /** Runs the Jobs that copy PostgreSQL databases. Without it, resources that request a copy report an error. */
   readonly jobs?: Jobs | undefined;
   /** Source of random bytes for passwords. @default the platform's cryptographic source */

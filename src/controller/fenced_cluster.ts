@@ -29,11 +29,8 @@ export function fencedCluster(cluster: Cluster, fence: (() => void) | undefined)
 }
 
 /** Wraps a Secrets client like {@linkcode fencedCluster}. */
-export function fencedSecrets(
-  secrets: Secrets | undefined,
-  fence: (() => void) | undefined,
-): Secrets | undefined {
-  if (secrets === undefined || fence === undefined) return secrets;
+export function fencedSecrets(secrets: Secrets, fence: (() => void) | undefined): Secrets {
+  if (fence === undefined) return secrets;
   return {
     get: (key, options) => secrets.get(key, options),
     list: (request) => secrets.list(request),

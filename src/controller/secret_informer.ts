@@ -31,8 +31,7 @@ interface Summary extends Watched {
 /** Options for a {@linkcode SecretInformer}. */
 export interface SecretInformerOptions
   extends Omit<ReflectorOptions<Summary>, "cluster" | "handler" | "latest" | "description"> {
-  /** If undefined, the informer does nothing. */
-  readonly secrets: Secrets | undefined;
+  readonly secrets: Secrets;
   /** Returns whether to cache the Secrets of the resource with this UID. @default all are cached */
   readonly wants?: ((owner: string) => boolean) | undefined;
   /** Called when a Secret of a resource changes. */
@@ -47,14 +46,13 @@ export class SecretInformer {
   readonly #secrets = new Map<string, Map<string, ObservedSecret>>();
   /** Maps each Secret's UID to the UID of the resource that owns it. */
   readonly #owners = new Map<string, string>();
-  readonly #reflector: Reflector<Summary> | undefined;
+  readonly #reflector: Reflector<Summary>;
   readonly #wants: (owner: string) => boolean;
   readonly #enabled = Promise.withResolvers<void>();
 
   constructor(options: SecretInformerOptions) {
     const { secrets, onChange, onListed, wants = () => true, ...rest } = options;
     this.#wants = wants;
-    if (secrets === undefined) return;
     this.#reflector = new Reflector<Summary>({
       ...rest,
       cluster: summaries(secrets),
@@ -87,12 +85,12 @@ export class SecretInformer {
 
   /** Whether the Secrets have been listed. */
   get listed(): boolean {
-    return this.#reflector?.synced ?? false;
+    return this.#reflector.synced;
   }
 
   /** Whether a list of the Secrets is pending or in progress. */
   get listing(): boolean {
-    return this.#reflector?.listing ?? false;
+    return this.#reflector.listing;
   }
 
   /**
@@ -100,10 +98,10 @@ export class SecretInformer {
    * that it now accepts.
    */
   refilter(): void {
-    for (const { metadata: { namespace, uid }, spec: { owner } } of this.#reflector?.values() ?? []) {
+    for (const { metadata: { namespace, uid }, spec: { owner } } of this.#reflector.values()) {
       if (owner !== undefined && !this.#wants(owner)) this.#drop({ namespace, uid: owner }, uid);
     }
-    this.#reflector?.relist();
+    this.#reflector.relist();
   }
 
   /** Returns the cached Secrets of a resource. */
@@ -119,12 +117,12 @@ export class SecretInformer {
   /** Waits for {@linkcode enable}, then watches until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     await Promise.race([this.#enabled.promise, aborted(signal)]);
-    if (!signal.aborted) await this.#reflector?.run(signal);
+    if (!signal.aborted) await this.#reflector.run(signal);
   }
 
   #drop(owner: SecretOwner, uid: string): void {
     this.#forget(owner, uid);
-    this.#reflector?.forget(uid);
+    this.#reflector.forget(uid);
   }
 
   #forget(owner: SecretOwner, uid: string): void {

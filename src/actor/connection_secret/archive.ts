@@ -123,7 +123,7 @@ export async function releaseSecrets(
   const view = env.view(uid);
   const mayHaveSecret = hasBinding(object) || needsSecret(ctx) ||
     view.secrets?.length;
-  if (env.secrets === undefined || !mayHaveSecret) return;
+  if (!mayHaveSecret) return;
   const client = new SecretClient(env, namespace, signal);
   const id = object.status?.providerId;
   try {

@@ -13,9 +13,6 @@ export class SecretClient {
   readonly #secrets: Secrets;
 
   constructor(env: OperationEnv, private readonly namespace: string, private readonly signal: AbortSignal) {
-    if (env.secrets === undefined) {
-      throw new OperationError("kubernetes", "The operator has no access to Secrets");
-    }
     this.#secrets = env.secrets;
   }
 

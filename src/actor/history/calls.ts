@@ -115,8 +115,8 @@ export function recordedCluster(cluster: Cluster, calls: CallRecorder | undefine
 }
 
 /** Wraps a Secret client to record its calls. Only the Secret's name is stored. */
-export function recordedSecrets(secrets?: Secrets, calls?: CallRecorder): Secrets | undefined {
-  if (secrets === undefined || calls === undefined) return secrets;
+export function recordedSecrets(secrets: Secrets, calls: CallRecorder | undefined): Secrets {
+  if (calls === undefined) return secrets;
   return {
     get: (key, options) =>
       calls.kubernetes("getSecret", [key.name], options.signal, secrets.get(key, options)),

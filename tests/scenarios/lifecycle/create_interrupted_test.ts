@@ -321,6 +321,7 @@ Deno.test("a standby starts its consistency window when it becomes the leader", 
     const standby = createOperator({
       classes: NO_CLASS_CRD,
       cluster,
+      secrets: world.secrets.port,
       provider: createSimulatedProvider(cloud, { clock }),
       recorder: { record: () => {} },
       clock,

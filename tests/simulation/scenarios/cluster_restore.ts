@@ -45,6 +45,7 @@ class OldCluster {
     const operator = createOperator({
       classes: NO_CLASS_CRD,
       cluster,
+      secrets: kube.secretsPort("old"),
       clusterId: OLD,
       provider: createSimulatedProvider(sim.cloud, { clock, caller: OUTSIDER }),
       recorder: { record: () => {} },

@@ -65,7 +65,7 @@ export interface ProcessOptions {
   /** Set it to 0 to share monotonic time with the world. By default, that time starts with the process. */
   readonly clockOrigin?: number;
   readonly skewMs?: number | undefined;
-  readonly deps: ProcessDeps & Pick<OperatorDeps, "cluster" | "random">;
+  readonly deps: ProcessDeps & Pick<OperatorDeps, "cluster" | "secrets" | "random">;
   /** Replaces `createOperator`, so that a test can plant a bug. */
   readonly makeOperator?: ((deps: OperatorDeps) => Operator) | undefined;
   /** Wraps the provider, so that a test can inject faults. */
@@ -152,7 +152,7 @@ export class SimulatedProcess {
         fence,
         ...deps,
         cluster: this.view.cluster(deps.cluster, gate),
-        secrets: deps.secrets && gatedSecrets(deps.secrets, gate),
+        secrets: gatedSecrets(deps.secrets, gate),
         jobs: deps.jobs && gatedJobs(deps.jobs, gate),
         provider: "provider" in deps && !deps.provider
           ? undefined
