@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { LRUCache } from "lru-cache";
 import type { Cluster } from "../kube/port.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Logger } from "../telemetry/log.ts";
@@ -19,7 +20,6 @@ import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
 import { LoginChecker } from "./login_checker.ts";
 import { ReconcileQueue } from "./reconcile_queue.ts";
-import { Tombstones } from "./tombstones.ts";
 import type { History } from "../actor/history/history.ts";
 import { WorkQueue } from "./work_queue.ts";
 import type { ListResult } from "../account/poller.ts";
@@ -66,6 +66,8 @@ export interface SupervisorOptions extends
 const SWEEP_MS = 5_000;
 /** Interval between checks for busy actors during shutdown, in milliseconds. */
 const DRAIN_STEP_MS = 20;
+/** Maximum number of deleted resources to remember. */
+const MAX_TOMBSTONES = 10_000;
 
 /** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
 export class Supervisor {
@@ -75,10 +77,14 @@ export class Supervisor {
   readonly #env: RunnerEnv;
   readonly #drifts: DriftMetrics;
   readonly #logins: LoginChecker;
-  readonly #tombstones = new Tombstones();
+  /**
+   * The UIDs of deleted resources. Kubernetes never reuses a UID, so a resource that returns is not new, and
+   * may already have a database.
+   */
+  readonly #tombstones = new LRUCache<string, true>({ max: MAX_TOMBSTONES });
   readonly #verifier: TombstoneVerifier;
   /** Resources whose finalizer this operator removed. */
-  readonly #finalized = new Tombstones();
+  readonly #finalized = new LRUCache<string, true>({ max: MAX_TOMBSTONES });
   /** Aborts the supervisor's own requests at shutdown. */
   readonly #stopped = new AbortController();
 
@@ -339,7 +345,7 @@ export class Supervisor {
     this.#runners.delete(uid);
     // The actor's last operation may have reported its database to the circuit breaker as missing.
     this.#o.clearMissing(uid);
-    this.#tombstones.add(uid);
+    this.#tombstones.set(uid, true);
     this.#o.history?.retire(uid);
     this.#o.onRemoved(uid);
   }
@@ -356,7 +362,7 @@ export class Supervisor {
     // A lagging watch can deliver a resource again after it was finalized. Its database is not orphaned in
     // that case.
     const redelivered = this.#finalized.delete(metadata.uid);
-    if (removal || redelivered) this.#finalized.add(metadata.uid);
+    if (removal || redelivered) this.#finalized.set(metadata.uid, true);
     if (forced && !redelivered) {
       this.#o.log.log(
         "error",

@@ -3,7 +3,6 @@ import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { provision } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
-import { Tombstones } from "../../../src/controller/tombstones.ts";
 
 Deno.test("reconciling a label change counts as a cache hit", () =>
   inWorld({}, async (world) => {
@@ -186,16 +185,3 @@ Deno.test("a relist detects a resource that was force-deleted during tombstone v
       world.describe(),
     );
   }));
-
-Deno.test("tombstones keep the 10,000 most recent UIDs", () => {
-  const tombstones = new Tombstones();
-  for (let n = 0; n < 10_002; n++) tombstones.add(`u${n}`);
-  assertEquals(["u0", "u1", "u2", "u10001", "u10001", "new"].map((uid) => tombstones.delete(uid)), [
-    false,
-    false,
-    true,
-    true,
-    false,
-    false,
-  ]);
-});
