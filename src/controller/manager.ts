@@ -7,7 +7,7 @@
  * @module
  */
 import { systemEntropy } from "../util/passwords.ts";
-import { aborted } from "../util/wait.ts";
+import { aborted, sleep } from "../util/wait.ts";
 import type { Cluster } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
 import { RestoreGuard } from "../kube/reflector/restore.ts";
@@ -24,7 +24,6 @@ import {
 import { CrdStateCache } from "../kube/crd_state_cache.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { fencedCluster, fencedJobs, fencedSecrets } from "./fenced_cluster.ts";
-import { ClusterIdentity } from "./cluster_identity.ts";
 import { ClassRegistry } from "./classes/registry.ts";
 import type { OperatorDeps } from "./deps.ts";
 import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
@@ -41,10 +40,13 @@ import type { ActorRunner } from "../actor/runner.ts";
 import { attemptTime, awaitsAttempt, COPY_DEADLINE_MS, hasOpenAttempt } from "../statechart/model/copy.ts";
 import { OperationError } from "../statechart/stores/backoff.ts";
 import type { AccountEnv, ClassAccount, OperationEnv } from "../actor/env.ts";
+import { backoffMs } from "../util/backoff.ts";
+import { messageOf } from "../util/text.ts";
 
 export type { OperatorDeps } from "./deps.ts";
 
 const MINUTES = 60_000;
+const CLUSTER_ID_RETRY = { baseMs: 500, capMs: 30_000 };
 const MISSING_GRACE_MS = parseDuration(DEFAULT_MISSING_GRACE);
 
 /** Reconciles ExternalDatabase resources. */
@@ -60,13 +62,15 @@ export class Operator {
   readonly shard: Shard | undefined;
   readonly #deps: OperatorDeps;
   readonly #stop = new AbortController();
-  readonly #identity: ClusterIdentity;
   readonly #restores: RestoreGuard;
   /**
    * When this process became the leader. For a while after that, a database that the previous leader
    * requested may not be visible at the provider yet.
    */
   #leaderSince: number;
+  #clusterId: string | undefined;
+  /** The error message, if the cluster ID could not be read. */
+  identityError: string | undefined;
   #cleanHandover = false;
   /** The end of the latest consistency window that started with an unknown outcome. Outlives a deleted class. */
   #unknownUntil = -Infinity;
@@ -84,7 +88,6 @@ export class Operator {
       restores.check();
     };
     const cluster = fencedCluster(recordedCluster(deps.cluster, history?.calls), writeFence);
-    this.#identity = new ClusterIdentity({ ...deps, given: deps.clusterId });
     this.#leaderSince = clock.monotonic();
     const settings: AccountSettings = {
       periodMs: deps.pollIntervalMs ?? parseDuration(DEFAULT_POLL_INTERVAL),
@@ -280,14 +283,10 @@ export class Operator {
       this.#deps.clock.monotonic() >= this.#unknownUntil;
   }
 
-  /** The cluster ID that databases are tagged with. */
+  /** The cluster ID that databases are tagged with. Throws if it has not been read yet. */
   get clusterId(): string {
-    return this.#identity.id;
-  }
-
-  /** The error message, if the cluster ID could not be read. */
-  get identityError(): string | undefined {
-    return this.#identity.error;
+    if (this.#clusterId === undefined) throw new Error("The cluster ID has not been read yet");
+    return this.#clusterId;
   }
 
   /** Returns the provider account that holds, or will hold, the resource's database. */
@@ -425,7 +424,7 @@ export class Operator {
     // Another shard may have served a class, and the leader election Lease says nothing about its requests.
     this.#cleanHandover = cleanHandover && this.shard === undefined;
     const running = AbortSignal.any([signal, this.#stop.signal]);
-    if (!(await this.#identity.read(running))) return;
+    if (!(await this.#readClusterId(running))) return;
     const parts = [
       ...(this.shorthand && (this.#deps.shard?.isDefault ?? true) ? [this.shorthand.run(running)] : []),
       this.reflector.run(running),
@@ -436,6 +435,25 @@ export class Operator {
     ];
     this.#background = Promise.allSettled(parts);
     await Promise.race([this.#restores.confirmed, Promise.all(parts), aborted(running)]);
+  }
+
+  /** Retries until it succeeds. Returns false if the signal aborts first. */
+  async #readClusterId(signal: AbortSignal): Promise<boolean> {
+    const { cluster, clock, random, log, clusterId } = this.#deps;
+    this.#clusterId = clusterId;
+    for (let attempt = 0; this.#clusterId === undefined; attempt++) {
+      try {
+        this.#clusterId = await cluster.clusterId({ signal });
+        this.identityError = undefined;
+      } catch (cause) {
+        if (signal.aborted) return false;
+        const error = this.identityError = messageOf(cause);
+        log.log("warn", "Failed to read the cluster ID", { code: "ClusterIdentityFailed", error });
+        await sleep(clock, backoffMs(CLUSTER_ID_RETRY, attempt, random), signal).catch(() => {});
+        if (signal.aborted) return false;
+      }
+    }
+    return true;
   }
 
   /** Stops accepting work, waits up to `graceMs` for mutations in flight, then stops all components. */
