@@ -13,11 +13,11 @@ import type { Jobs } from "../kube/jobs_port.ts";
 import type { Cluster, EventRecorder } from "../kube/port.ts";
 import type { Secrets } from "../kube/secrets_port.ts";
 import type { DatabaseProvider } from "../providers/provider.ts";
-import type { ClassesDeps } from "./classes/registry.ts";
 import type { ShardDeps } from "./shards/shard.ts";
 import type { History } from "../actor/history/history.ts";
 import type { RunnerEnv, Transition } from "../actor/runner.ts";
 import type { ReflectorTuning } from "../kube/reflector/options.ts";
+import type { ClassesDeps } from "./classes/runtime.ts";
 
 /** The operator's dependencies and settings. Times are in milliseconds. */
 export interface OperatorDeps {

@@ -23,7 +23,6 @@ import { createSecrets } from "../../kube/client/secrets.ts";
 import { createEventRecorder, createEventsPort } from "../../kube/events.ts";
 import { createLeasePort } from "../../kube/client/lease.ts";
 import { Transport } from "../../kube/transport/transport.ts";
-import type { ClassesDeps } from "../../controller/classes/registry.ts";
 import { logFirstError } from "../../actor/history/failure.ts";
 import { History } from "../../actor/history/history.ts";
 import { createOperator, type Operator } from "../../controller/manager.ts";
@@ -40,6 +39,7 @@ import type { HttpOptions } from "../flags/http.ts";
 import { listenOn } from "./listen.ts";
 import { secureHttp } from "./secure_http.ts";
 import { checkLiveness, checkReadiness } from "./probes.ts";
+import type { ClassesDeps } from "../../controller/classes/runtime.ts";
 
 /** Options of {@linkcode hostOperator}. */
 export interface HostOptions {

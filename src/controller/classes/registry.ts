@@ -13,26 +13,21 @@ import type { ClassBounds, ClassSpec, ExternalDatabaseClass } from "../../api/cl
 import { CLASS_CRD_NAME, IS_DEFAULT_CLASS } from "../../api/constants.ts";
 import type { ExternalDatabase, ObjectMeta } from "../../api/schema.ts";
 import { backoffMs } from "../../util/backoff.ts";
-import { type Clock, rfc3339 } from "../../util/clock.ts";
-import type { Logger } from "../../telemetry/log.ts";
-import type { Metrics } from "../../telemetry/metrics.ts";
-import { jitter, type Random } from "../../util/random.ts";
+import { rfc3339 } from "../../util/clock.ts";
+import { jitter } from "../../util/random.ts";
 import { messageOf, quote } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
-import type { ClassesPort } from "../../kube/class_port.ts";
 import { KubeError } from "../../kube/port.ts";
 import { Reflector } from "../../kube/reflector/reflector.ts";
-import type { ClassRequest } from "../../providers/definition.ts";
-import type { DatabaseProvider } from "../../providers/provider.ts";
 import type { ClassView } from "../../statechart/view.ts";
 import { fenced } from "../fenced_cluster.ts";
 import type { Shard } from "../shards/shard.ts";
 import { ClassFinalizer, type ClassUsers } from "./finalizer.ts";
-import { accountState, ClassRuntime, type ClassRuntimeOptions } from "./runtime.ts";
+import { accountState, ClassRuntime, type SharedClassOptions } from "./runtime.ts";
 import { type ClassState, classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts";
 import { StatusBackoff } from "./status_backoff.ts";
 import { PollTrigger } from "../../account/poll_trigger.ts";
-import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
+import type { ProviderAccount } from "../../account/account.ts";
 import {
   classNameOf,
   isClassUnrecorded,
@@ -40,32 +35,13 @@ import {
   UNRESOLVED_CLASS,
 } from "../../statechart/model/class.ts";
 import { isNew } from "../../statechart/model/resource.ts";
-import type { ReflectorOptions } from "../../kube/reflector/options.ts";
-
-/** The dependencies that class support needs. */
-export interface ClassesDeps {
-  readonly port: ClassesPort;
-  /** Creates the provider for a class. Throws an error that names the invalid field. */
-  readonly createProvider: (request: ClassRequest, name: string) => DatabaseProvider;
-  /** Default namespace of credentials Secrets. */
-  readonly ownNamespace: string;
-}
 
 /** Options for a {@linkcode ClassRegistry}. */
-export interface ClassRegistryOptions {
-  readonly classes: ClassesDeps;
+export interface ClassRegistryOptions extends SharedClassOptions {
   /** If set, this process serves only the classes whose Lease the shard holds. */
   readonly shard: Shard | undefined;
   /** The provider account of the shorthand class, if there is one. */
   readonly shorthand: ProviderAccount | undefined;
-  readonly createAccount: (name: string, provider: DatabaseProvider) => ProviderAccount;
-  readonly settings: AccountSettings;
-  readonly callTimeoutMs: number;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly metrics: Metrics;
-  readonly reflector: Pick<ReflectorOptions, "watchTimeoutSeconds" | "idleMarginMs" | "restores">;
   /** Throws if this process must not write now, for example because it is not the leader. */
   readonly fence: () => void;
   /** Returns the resources that use the provider account. */
@@ -292,33 +268,21 @@ export class ClassRegistry {
   #runtimeOf(name: string): ClassRuntime {
     const runtime = this.#runtimes.get(name);
     if (runtime !== undefined) return runtime;
-    const { classes, settings, callTimeoutMs, clock, random, log, metrics } = this.#o;
-    const options: ClassRuntimeOptions = {
+    const created = new ClassRuntime({
+      ...this.#o,
       name,
       refusal: this.#isShorthand(name)
         ? `the name is taken by the operator's flag --provider ${name}; use another name, or remove the flag`
         : undefined,
-      createAccount: (provider) => this.#o.createAccount(name, provider),
-      createProvider: classes.createProvider,
-      port: classes.port,
-      ownNamespace: classes.ownNamespace,
-      settings,
-      callTimeoutMs,
-      clock,
-      random,
-      log,
-      metrics,
-      reflector: this.#o.reflector,
       onChange: () => this.#changed(name),
-    };
-    const created = new ClassRuntime(options);
+    });
     this.#runtimes.set(name, created);
     const finalizer = new ClassFinalizer({
       ...this.#o.users,
       watched: () => created.object,
       resources: () => this.#o.resourcesOf(created.account),
       patch: (operations, signal) =>
-        fenced(() => this.#fence(name), () => classes.port.patch(name, operations, { signal })),
+        fenced(() => this.#fence(name), () => this.#o.classes.port.patch(name, operations, { signal })),
     });
     this.#finalizers.set(created, finalizer);
     if (this.#signal !== undefined) created.start(this.#signal);

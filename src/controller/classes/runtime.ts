@@ -24,30 +24,39 @@ import { type DatabaseProvider, noCredentials, ProviderError } from "../../provi
 import type { ClassState } from "./status.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
 import { PROVIDERS } from "../../providers/index.ts";
-import type { ReflectorOptions } from "../../kube/reflector/options.ts";
+import { type ReflectorOptions, type ReflectorTuning } from "../../kube/reflector/options.ts";
 
 const NO_RECOVERY = "The provider has no recovery window, so a deletion cannot be undone. " +
   "Remove recoveryWindow from the class, and protect data with defaults.deletionPolicy.";
 
-/** Options for a {@linkcode ClassRuntime}. */
-export interface ClassRuntimeOptions {
-  readonly name: string;
-  /** If set, the class is invalid for this reason, whatever its spec. */
-  readonly refusal?: string | undefined;
-  readonly createAccount: (provider: DatabaseProvider) => ProviderAccount;
-  /** Creates the provider. Throws an error that names the invalid field. */
+/** The dependencies that class support needs. */
+export interface ClassesDeps {
+  readonly port: ClassesPort;
+  /** Creates the provider for a class. Throws an error that names the invalid field. */
   readonly createProvider: (request: ClassRequest, name: string) => DatabaseProvider;
-  readonly port: Pick<ClassesPort, "secret">;
-  /** Default namespace of the credentials Secret. */
+  /** Default namespace of credentials Secrets. */
   readonly ownNamespace: string;
-  /** Defaults for the settings that the class omits. */
+}
+
+/** The dependencies that all classes share. */
+export interface SharedClassOptions {
+  readonly classes: ClassesDeps;
+  readonly createAccount: (name: string, provider: DatabaseProvider) => ProviderAccount;
+  /** Defaults for the settings that a class omits. */
   readonly settings: AccountSettings;
   readonly callTimeoutMs: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  readonly reflector: Pick<ReflectorOptions, "watchTimeoutSeconds" | "idleMarginMs" | "restores">;
+  readonly reflector: ReflectorTuning & Pick<ReflectorOptions, "restores">;
+}
+
+/** Options for a {@linkcode ClassRuntime}. */
+export interface ClassRuntimeOptions extends SharedClassOptions {
+  readonly name: string;
+  /** If set, the class is invalid for this reason, whatever its spec. */
+  readonly refusal?: string | undefined;
   /** Called when the class's resources need to be reconciled. */
   readonly onChange: () => void;
 }
@@ -86,7 +95,7 @@ export class ClassRuntime {
   constructor(options: ClassRuntimeOptions) {
     this.#o = options;
     this.name = options.name;
-    this.account = options.createAccount(absentProvider(options.name));
+    this.account = options.createAccount(options.name, absentProvider(options.name));
   }
 
   /** The class object, or `undefined` if it does not exist. */
@@ -216,9 +225,9 @@ export class ClassRuntime {
   }
 
   #replaceProvider(spec: ClassSpec): void {
-    const { createProvider, log } = this.#o;
+    const { classes, log } = this.#o;
     try {
-      const provider = createProvider({
+      const provider = classes.createProvider({
         provider: spec.provider,
         parameters: spec.parameters ?? {},
         credentials: spec.credentialsSecretRef && (() => this.#credentials()),
@@ -278,7 +287,7 @@ export class ClassRuntime {
     this.#secret?.abort.abort(new Error("The class refers to a different Secret"));
     this.#secret = undefined;
     if (ref === undefined) return;
-    const { port, clock, random, log, metrics, ownNamespace, reflector } = this.#o;
+    const { classes: { port, ownNamespace }, clock, random, log, metrics, reflector } = this.#o;
     const key = { namespace: ref.namespace ?? ownNamespace, name: ref.name };
     const apply = (data: StoredSecret["data"] | undefined) => {
       if (equal(watch.data, data)) return;

@@ -9,7 +9,6 @@ import { IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
 import { keyText, type ObjectKey } from "../../../src/api/schema.ts";
 import { type Clock, rfc3339 } from "../../../src/util/clock.ts";
 import { sleep } from "../../../src/util/wait.ts";
-import type { ClassesDeps } from "../../../src/controller/classes/registry.ts";
 import type { ClassesPort } from "../../../src/kube/class_port.ts";
 import { KubeError, type Source } from "../../../src/kube/port.ts";
 import type { StoredSecret } from "../../../src/kube/secrets_port.ts";
@@ -18,6 +17,7 @@ import { FakeKube } from "./api.ts";
 import { ObjectStore } from "./object_store.ts";
 import { apply, withoutEmpty } from "./patch.ts";
 import { KubeStore } from "./store.ts";
+import type { ClassesDeps } from "../../../src/controller/classes/runtime.ts";
 
 const LATENCY_MS = 5;
 

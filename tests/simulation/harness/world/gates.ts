@@ -1,6 +1,5 @@
 /** Routes every call of a simulated process through a gate, which can crash or freeze the process. @module */
 import { TAG } from "../../../../src/api/constants.ts";
-import type { ClassesDeps } from "../../../../src/controller/classes/registry.ts";
 import type { LeasePort } from "../../../../src/kube/client/lease.ts";
 import type { Jobs } from "../../../../src/kube/jobs_port.ts";
 import type {
@@ -12,6 +11,7 @@ import type {
 } from "../../../../src/kube/port.ts";
 import type { Secrets } from "../../../../src/kube/secrets_port.ts";
 import type { CallOptions, Copier, DatabaseProvider } from "../../../../src/providers/provider.ts";
+import type { ClassesDeps } from "../../../../src/controller/classes/runtime.ts";
 
 /** A mutating cloud call. */
 export interface Mutation {
