@@ -19,13 +19,31 @@ import type { RunnerEnv, Transition } from "../actor/runner.ts";
 import type { ReflectorTuning } from "../kube/reflector/options.ts";
 import type { ClassesDeps } from "./classes/runtime.ts";
 
-/** The operator's dependencies and settings. Times are in milliseconds. */
-export interface OperatorDeps {
-  readonly cluster: Cluster;
-  /** How long a database must be missing before the operator treats it as lost. @default 300_000 */
-  readonly missingGraceMs?: number | undefined;
+/** The settings that a command chooses. Times are in milliseconds. */
+export interface OperatorSettings {
   /** The provider of the shorthand class, which is named after it. The operator never closes it. */
   readonly provider?: DatabaseProvider | undefined;
+  /** Namespaces to watch. @default all */
+  readonly namespaces?: readonly string[] | undefined;
+  /** Interval between polls, each of which lists all databases in a provider account. @default 300_000 */
+  readonly pollIntervalMs?: number;
+  /** How long an actor can reuse its last read of a database. @default 300_000 */
+  readonly cacheTtlMs?: number;
+  /** How long a database must be missing before the operator treats it as lost. @default 300_000 */
+  readonly missingGraceMs?: number | undefined;
+  /** Maximum number of concurrent provider calls. @default 64 */
+  readonly concurrency?: number;
+  /** Maximum provider calls per second, or 0 for no limit. @default 0 */
+  readonly ratePerSecond?: number;
+  /** Timeout of one provider call. @default 30_000 */
+  readonly callTimeoutMs?: number;
+  /** The cluster ID. @default the UID of the kube-system namespace */
+  readonly clusterId?: string | undefined;
+}
+
+/** The operator's dependencies and settings. Times are in milliseconds. */
+export interface OperatorDeps extends OperatorSettings {
+  readonly cluster: Cluster;
   readonly secrets: Secrets;
   /** Runs the Jobs that copy PostgreSQL databases. Without it, resources that request a copy report an error. */
   readonly jobs?: Jobs | undefined;
@@ -41,20 +59,6 @@ export interface OperatorDeps {
   readonly metrics: Metrics;
   /** Traces reconciles, operations and calls. @default no tracing */
   readonly tracing?: Tracing | undefined;
-  /** Namespaces to watch. @default all */
-  readonly namespaces?: readonly string[] | undefined;
-  /** Interval between polls, each of which lists all databases in a provider account. @default 300_000 */
-  readonly pollIntervalMs?: number;
-  /** How long an actor can reuse its last read of a database. @default 300_000 */
-  readonly cacheTtlMs?: number;
-  /** Maximum number of concurrent provider calls. @default 64 */
-  readonly concurrency?: number;
-  /** Maximum provider calls per second, or 0 for no limit. @default 0 */
-  readonly ratePerSecond?: number;
-  /** Timeout of one provider call. @default 30_000 */
-  readonly callTimeoutMs?: number;
-  /** The cluster ID. @default the UID of the kube-system namespace */
-  readonly clusterId?: string | undefined;
   /** Throws if this process is not the leader. */
   readonly fence?: (() => void) | undefined;
   /** Idle time after which an actor is stopped until something changes. @default 5_000 */

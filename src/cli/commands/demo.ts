@@ -104,12 +104,9 @@ async function serveDemo(
     },
     identity: `demo_${crypto.randomUUID()}`,
     listen: options.listen,
-    namespaces: [],
     pollIntervalMs: options.pollIntervalMs,
     cacheTtlMs: options.pollIntervalMs,
     missingGraceMs: 3_000,
-    concurrency: 64,
-    rate: 0,
     callTimeoutMs: CALL_TIMEOUT_MS,
   }, {
     ...environment,

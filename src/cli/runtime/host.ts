@@ -29,7 +29,6 @@ import { createOperator, type Operator } from "../../controller/manager.ts";
 import { LeaderRunner } from "../../controller/leader_runner.ts";
 import { leaseName, type ShardDeps } from "../../controller/shards/shard.ts";
 import { parseLabelSelector } from "../../api/label_selector.ts";
-import type { DatabaseProvider } from "../../providers/provider.ts";
 import { serveOperator } from "../../dashboard/server/http.ts";
 import { startLoopMonitor } from "../../telemetry/event_loop.ts";
 import { createMetrics } from "../../telemetry/prometheus.ts";
@@ -40,12 +39,11 @@ import { listenOn } from "./listen.ts";
 import { secureHttp } from "./secure_http.ts";
 import { checkLiveness, checkReadiness } from "./probes.ts";
 import type { ClassesDeps } from "../../controller/classes/runtime.ts";
+import type { OperatorSettings } from "../../controller/deps.ts";
 
 /** Options of {@linkcode hostOperator}. */
-export interface HostOptions {
+export interface HostOptions extends Omit<OperatorSettings, "ratePerSecond"> {
   readonly config: ClusterConfig;
-  /** The provider of the shorthand class. It must hold nothing that needs closing. */
-  readonly provider?: DatabaseProvider | undefined;
   readonly classes: Omit<ClassesDeps, "port">;
   /** A unique name for this process, used as the Lease holder and in Events. */
   readonly identity: string;
@@ -56,15 +54,9 @@ export interface HostOptions {
   readonly httpAuth?: HttpOptions["httpAuth"];
   /** The certificate and key files. Without them, the server uses plain HTTP. */
   readonly tls?: HttpOptions["tls"];
-  readonly namespaces: readonly string[];
-  readonly pollIntervalMs: number;
-  readonly cacheTtlMs: number;
-  /** How long a database must be missing before the operator treats it as deleted, in milliseconds. */
-  readonly missingGraceMs?: number;
-  readonly concurrency: number;
-  readonly rate: number;
+  /** Maximum provider calls per second. @default no limit */
+  readonly rate?: number;
   readonly callTimeoutMs: number;
-  readonly clusterId?: string | undefined;
   /** The namespace of the Jobs that copy databases. Without it, no Job is run. */
   readonly copyNamespace?: string | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
@@ -142,10 +134,10 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   const leader = new LeaderRunner({
     operator: (fence) =>
       createOperator({
+        ...options,
         cluster: createCluster(transport),
         secrets: createSecrets(transport),
         jobs: options.copyNamespace === undefined ? undefined : createJobs(transport, options.copyNamespace),
-        provider,
         classes: { ...options.classes, port: createClasses(transport) },
         shard,
         recorder,
@@ -154,14 +146,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         log,
         metrics,
         tracing,
-        namespaces: options.namespaces,
-        pollIntervalMs: options.pollIntervalMs,
-        cacheTtlMs: options.cacheTtlMs,
-        missingGraceMs: options.missingGraceMs,
-        concurrency: options.concurrency,
-        ratePerSecond: options.rate,
-        callTimeoutMs: options.callTimeoutMs,
-        clusterId: options.clusterId,
+        ratePerSecond: options.rate ?? 0,
         fence,
         history,
       }),
