@@ -216,12 +216,6 @@ export class SimulatedCloud {
     return this.#timeline.jobs().filter((j) => j.kind === "call" && mutates(apiVerb(j.call.verb))).length;
   }
 
-  /** Returns the monotonic time of the next scheduled job, if any. */
-  nextAt(): number | undefined {
-    this.advance();
-    return this.#timeline.next();
-  }
-
   /** Returns the databases of one simulated cloud account, or of all accounts, in creation order. */
   databases(account?: string): CloudRecord[] {
     this.advance();

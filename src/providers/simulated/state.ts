@@ -7,7 +7,7 @@ import { z } from "zod";
 import type { Clock } from "../../util/clock.ts";
 import type { CloudModel } from "./model.ts";
 import { type CloudSettings, parseSettings } from "./settings.ts";
-import type { Job, NewJob, Timeline } from "./timeline.ts";
+import type { Job, Timeline } from "./timeline.ts";
 import type { TokenRecord } from "./tokens.ts";
 import type { CloudRecord, SnapshotRecord } from "./types.ts";
 
@@ -32,7 +32,6 @@ export function dumpState(
   timeline: Timeline,
   clock: Clock,
 ): string {
-  const jobs = [...timeline.jobs()].sort((a, b) => a.at - b.at || a.order - b.order);
   return JSON.stringify({
     format: FORMAT,
     savedAt: clock.now(),
@@ -42,7 +41,7 @@ export function dumpState(
     records: [...model.store.all()],
     tokens: model.tokens.all(),
     snapshots: model.snapshots,
-    jobs: jobs.filter((j) => j.kind !== "call" || j.call.verb !== "list"),
+    jobs: timeline.jobs().filter((j) => j.kind !== "call" || j.call.verb !== "list"),
   });
 }
 
@@ -71,8 +70,7 @@ export function loadState(text: string, model: CloudModel, timeline: Timeline, c
   }
   model.snapshots.push(...state.snapshots as unknown as SnapshotRecord[]);
   for (const job of state.jobs as unknown as Job[]) {
-    const { order: _order, ...rest } = job;
-    const moved = { ...rest, at: job.at + shift } as NewJob;
+    const moved = { ...job, at: job.at + shift };
     // The call log is not saved, so a call that was still queued has no log entry. -1 matches no entry.
     timeline.push(moved.kind === "call" ? { ...moved, entry: -1 } : moved);
   }

@@ -6,9 +6,9 @@
  */
 import type { SimulatedCall } from "./recovery.ts";
 
-/** A job that is due at monotonic time `at`. `order` breaks ties. */
+/** A job that is due at monotonic time `at`. */
 export type Job =
-  & { readonly at: number; readonly order: number }
+  & { readonly at: number }
   & (
     | {
       readonly kind: "call";
@@ -21,68 +21,23 @@ export type Job =
     | { readonly kind: "autogrow" | "minorUpgrade"; readonly id: string }
   );
 
-/** A {@linkcode Job} that has not been queued yet. */
-export type NewJob = Job extends infer J ? J extends Job ? Omit<J, "order"> : never : never;
-
-function before(a: Job, b: Job): boolean {
-  return a.at < b.at || (a.at === b.at && a.order < b.order);
-}
-
-/** A binary heap of jobs, earliest first. */
+/** A queue of jobs. Jobs that are due at the same time run in the order in which they were queued. */
 export class Timeline {
-  #heap: Job[] = [];
-  #order = 0;
-
-  /** The number of queued jobs. */
-  get size(): number {
-    return this.#heap.length;
-  }
+  /** The next job is last, because most new jobs are calls, which are due soon. */
+  readonly #jobs: Job[] = [];
 
   /** Queues a job. */
-  push(job: NewJob): void {
-    const heap = this.#heap;
-    const item = { ...job, order: this.#order++ } as Job;
-    let i = heap.push(item) - 1;
-    while (i > 0) {
-      const parent = (i - 1) >> 1;
-      if (before(heap[parent]!, item)) break;
-      heap[i] = heap[parent]!;
-      i = parent;
-    }
-    heap[i] = item;
+  push(job: Job): void {
+    this.#jobs.splice(this.#jobs.findLastIndex(({ at }) => at > job.at) + 1, 0, job);
   }
 
   /** Takes the earliest job that is due at `now`. */
   popDue(now: number): Job | undefined {
-    const heap = this.#heap;
-    const first = heap[0];
-    if (first === undefined || first.at > now) return undefined;
-    const last = heap.pop()!;
-    if (heap.length > 0) this.#sink(last);
-    return first;
+    return (this.#jobs.at(-1)?.at ?? Infinity) <= now ? this.#jobs.pop() : undefined;
   }
 
-  #sink(item: Job): void {
-    const heap = this.#heap;
-    let i = 0;
-    for (;;) {
-      let child = 2 * i + 1;
-      if (child >= heap.length) break;
-      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++;
-      if (before(item, heap[child]!)) break;
-      heap[i] = heap[child]!;
-      i = child;
-    }
-    heap[i] = item;
-  }
-
-  /** Returns the queued jobs, unsorted. */
-  jobs(): readonly Job[] {
-    return this.#heap;
-  }
-
-  /** Returns the time at which the next job is due, or `undefined` if the queue is empty. */
-  next(): number | undefined {
-    return this.#heap[0]?.at;
+  /** Returns the queued jobs, earliest first. */
+  jobs(): Job[] {
+    return this.#jobs.toReversed();
   }
 }
