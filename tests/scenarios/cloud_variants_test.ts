@@ -8,6 +8,7 @@ import { createHttpProvider } from "../../src/providers/http/provider.ts";
 import { CloudProxy, type Json, type Quirks } from "../support/cloud_proxy.ts";
 import { databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../support/fleet.ts";
 import { inWorld, type World } from "../support/world.ts";
+import { loginWorks } from "../support/cloud_queries.ts";
 
 /** Runs `body` with a `start` function whose operators reach the cloud through a proxy with `quirks`. */
 function withQuirks(
@@ -547,7 +548,7 @@ function overrideInfo(proxy: CloudProxy, respond?: () => Response | undefined): 
 function passwords(world: World, names: readonly string[]): string[] {
   return names.map((name) => {
     const password = world.secrets.read(`${name}-connection`)?.["password"];
-    assert(password !== undefined && world.cloud.loginWorks(databaseOf(world, name).id, password), name);
+    assert(password !== undefined && loginWorks(world.cloud, databaseOf(world, name).id, password), name);
     return password;
   });
 }

@@ -4,6 +4,7 @@ import { ANNOTATION, TAG } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { sleep } from "../../src/util/wait.ts";
 import { inWorld } from "../support/world.ts";
+import { loginWorks } from "../support/cloud_queries.ts";
 
 const MINUTE = 60_000;
 
@@ -473,7 +474,7 @@ Deno.test("An adopter sets no password while the previous owner's password chang
     await world.until("adopted", isReady, 5 * MINUTE);
     await world.run(MINUTE);
     const password = world.secrets.read("taken-connection")?.password ?? "";
-    assert(cloud.loginWorks(id, password), "the password in the Secret does not work");
+    assert(loginWorks(cloud, id, password), "the password in the Secret does not work");
   }));
 
 for (const named of [true, false]) {

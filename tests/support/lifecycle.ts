@@ -8,6 +8,7 @@ import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { CloudSettings } from "../../src/providers/simulated/settings.ts";
 import { LONG } from "./long.ts";
 import { inWorld, type World } from "./world.ts";
+import { presentByUid } from "./cloud_queries.ts";
 
 /** The tags by which the operator finds all of its databases when it polls the cloud. */
 export const OPERATOR_TAGS = { [TAG.cluster]: "cluster-1", [TAG.managedBy]: "externaldatabase-operator" };
@@ -55,7 +56,7 @@ export function guardFinalizers(world: World): { assertKept(): void } {
     const before = world.cluster.read(key.namespace, key.name);
     const after = await patch(key, operations, options);
     if (removes && before !== undefined && !after.metadata.finalizers?.includes(FINALIZER)) {
-      for (const d of world.cloud.presentByUid().get(before.metadata.uid) ?? []) {
+      for (const d of presentByUid(world.cloud).get(before.metadata.uid) ?? []) {
         // Skip databases of another cluster. A cloned cluster has the same resource UIDs.
         if ((d.tags[TAG.cluster] ?? OPERATOR_TAGS[TAG.cluster]) !== OPERATOR_TAGS[TAG.cluster]) continue;
         violations.push(`${key.name}: ${d.id} is ${d.state}`);

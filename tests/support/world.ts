@@ -30,6 +30,7 @@ import { FakeKube } from "./kube/api.ts";
 import { FakeClasses } from "./kube/classes.ts";
 import { KubeStore } from "./kube/store.ts";
 import { createTestCluster } from "./kube/test_cluster.ts";
+import { liveByUid } from "./cloud_queries.ts";
 
 export type { ConditionType, ProcessDeps };
 
@@ -282,7 +283,7 @@ export class World implements Observed {
   /** Asserts that there are no duplicate or orphaned databases. */
   assertSafe(): void {
     const uids = new Set(this.cluster.all().map((o) => o.metadata.uid));
-    for (const [uid, live] of this.cloud.liveByUid()) {
+    for (const [uid, live] of liveByUid(this.cloud)) {
       assert(live.length <= 1, `${live.length} live databases for UID ${uid}`);
       assert(uids.has(uid), `orphaned database with UID ${uid}`);
     }

@@ -22,7 +22,7 @@ import { type CloudSettings, parseSettings } from "./settings.ts";
 import { dumpState, loadState } from "./state.ts";
 import { view } from "./store.ts";
 import { Timeline } from "./timeline.ts";
-import { acceptsPassword, applyPendingPassword, type CloudRecord } from "./types.ts";
+import { applyPendingPassword, type CloudRecord } from "./types.ts";
 
 /** How long a stalled call hangs before its connection is dropped. */
 const STALL_MS = 600_000;
@@ -228,40 +228,10 @@ export class SimulatedCloud {
     return this.#model.store.get(id);
   }
 
-  /**
-   * Groups databases by their resource's UID, omitting those being deleted. Tests use it to find duplicates.
-   */
-  liveByUid(): Map<string, CloudRecord[]> {
-    return this.#byUid((r) => r.state !== "Deleting");
-  }
-
-  /** Groups all databases by their resource's UID. Tests use it to find databases that were left behind. */
-  presentByUid(): Map<string, CloudRecord[]> {
-    return this.#byUid(() => true);
-  }
-
-  #byUid(keep: (record: CloudRecord) => boolean): Map<string, CloudRecord[]> {
-    const result = new Map<string, CloudRecord[]>();
-    for (const record of this.databases()) {
-      const uid = record.tags[TAG.uid];
-      if (uid === undefined || !keep(record)) continue;
-      const list = result.get(uid);
-      if (list === undefined) result.set(uid, [record]);
-      else list.push(record);
-    }
-    return result;
-  }
-
   /** Returns the snapshots taken when databases were deleted, oldest first. */
   snapshots() {
     this.advance();
     return [...this.#model.snapshots];
-  }
-
-  /** Returns true if the database exists and would accept this master password. */
-  loginWorks(id: string, password: string): boolean {
-    const record = this.get(id);
-    return record !== undefined && acceptsPassword(record, password);
   }
 
   /** Simulates a manual change in the cloud console. It applies immediately, without validation. */

@@ -81,9 +81,6 @@ const schema = z.strictObject({
 /** Settings that can be changed at run time, also with `PATCH /admin/settings`. */
 export type CloudSettings = z.infer<typeof schema>;
 
-/** The default settings: no faults, idempotent creates, and new databases appear in lists within a second. */
-export const DEFAULT_SETTINGS: Readonly<CloudSettings> = schema.parse({});
-
 /** Validates settings and fills in the defaults. Throws an error that names each invalid setting. */
 export function parseSettings(settings: unknown): CloudSettings {
   const { data, error } = schema.safeParse(settings);

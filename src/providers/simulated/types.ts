@@ -85,8 +85,3 @@ export function applyPendingPassword(record: CloudRecord): void {
   record.login = { username: record.login?.username ?? MASTER_USERNAME, password: record.nextPassword };
   delete record.nextPassword;
 }
-
-/** Returns true if the database has an endpoint and the password matches. */
-export function acceptsPassword(record: CloudRecord, password: string): boolean {
-  return record.endpoint !== undefined && record.login?.password === passwordDigest(password);
-}

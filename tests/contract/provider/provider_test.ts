@@ -12,6 +12,7 @@ import { seededRandom } from "../../../src/util/random.ts";
 import { CloudProxy, type Quirks } from "../../support/cloud_proxy.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { providerContract } from "./suite.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 /**
  * Builds a provider for the simulated cloud. The provider must call `sent` whenever it sends a mutation.
@@ -50,7 +51,7 @@ function onSimulatedCloud(name: string, connect: Connect): void {
         cloud.configure({ latencyMs: 1_000 });
       },
       onSend: (fn) => sent = fn,
-      logsIn: ({ id }, password) => cloud.loginWorks(id.slice(id.lastIndexOf("db-")), password),
+      logsIn: ({ id }, password) => loginWorks(cloud, id.slice(id.lastIndexOf("db-")), password),
       snapshots: () => cloud.snapshots().map(({ name }) => name),
       failSnapshot: () => cloud.faults.refuse("delete", API_ERRORS.snapshotFailed),
       mutations: () => cloud.ledger.mutatingCalls().length,

@@ -16,6 +16,7 @@ import { apply, conditionOf, fastCloud, manifest, messageOf } from "../support/o
 import { installPlugin } from "../support/plugin.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 const MIGRATION = parseManifests(codeBlocks(await read("docs/how-to/run-migrations.md"))[0]!.text)[0]!;
 
@@ -149,7 +150,7 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
     assertEquals(JSON.parse(grants), adoption, "the guide leaves exactly the other team's grant");
     const { uid } = (await get(to, "orders")).metadata;
     assertEquals(cloud.databases().map(({ id, tags }) => [id, tags["db.my.domain/uid"]]), [[id, uid]]);
-    assert(await passwordIn(to) === password && cloud.loginWorks(id, password), "the password is unchanged");
+    assert(await passwordIn(to) === password && loginWorks(cloud, id, password), "the password is unchanged");
   }
 
   await step("the example classes and the migration Job are valid", async () => {

@@ -10,6 +10,7 @@ import { Namespace } from "../support/namespace.ts";
 import { fastCloud } from "../support/operator.ts";
 import { concurrently } from "../support/steps.ts";
 import { assertOneDatabaseEach, serve, spawnOperator } from "./support.ts";
+import { liveByUid } from "../../support/cloud_queries.ts";
 
 const COUNT = LONG ? 200 : 16;
 const KILLS_PER_PHASE = LONG ? 7 : 1;
@@ -52,7 +53,7 @@ async function runWithKills(clientTokens: boolean, readLagMs: number): Promise<v
   }
   await ns.kubectl("delete edb --all --wait=false");
   await runPhase(() => ns.allGone());
-  assertEquals(cloud.liveByUid().size, 0);
+  assertEquals(liveByUid(cloud).size, 0);
 }
 
 Deno.test("killing the operator neither duplicates nor leaks a database", (t) =>

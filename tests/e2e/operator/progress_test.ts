@@ -11,6 +11,7 @@ import { probe } from "../support/operator_process.ts";
 import { freePorts } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
 import { runOperator, spawnOperator, terminate } from "./support.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 const kube = await sharedKube();
 await installCrd(kube);
@@ -38,7 +39,7 @@ Deno.test("drift, a deleted Secret and a rotation are handled within seconds of 
   for (const name of ["db-0", "db-1"]) {
     await until(`${name} has a new password`, async () => {
       const current = await password(name);
-      return current !== before && cloud.loginWorks(id(name), current);
+      return current !== before && loginWorks(cloud, id(name), current);
     }, 15_000);
   }
 });

@@ -8,6 +8,7 @@ import { Namespace, until } from "../support/namespace.ts";
 import { fastCloud } from "../support/operator.ts";
 import { inOrder } from "../support/steps.ts";
 import { runOperator } from "./support.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 const kube = await sharedKube();
 await installCrd(kube);
@@ -26,7 +27,7 @@ Deno.test("the lifecycle of a connection Secret", async (t) => {
   async function assertNewWorkingPassword(): Promise<void> {
     await ns.ready("orders");
     const password = await currentPassword();
-    assert(cloud.loginWorks(id, password));
+    assert(loginWorks(cloud, id, password));
     assert(!passwords.includes(password));
     passwords.push(password);
   }
@@ -47,7 +48,7 @@ Deno.test("the lifecycle of a connection Secret", async (t) => {
 
   await step("a deleted Secret is rebuilt with a new password", async () => {
     await ns.kubectl(`delete secret ${SECRET}`);
-    await until("the Secret is rebuilt", async () => cloud.loginWorks(id, await currentPassword()));
+    await until("the Secret is rebuilt", async () => loginWorks(cloud, id, await currentPassword()));
     await assertNewWorkingPassword();
   });
 

@@ -15,6 +15,7 @@ import { connect } from "../kube/support.ts";
 import { type Namespace, until } from "../support/namespace.ts";
 import { probe, type StartArgs, startOperator } from "../support/operator_process.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
+import { liveByUid } from "../../support/cloud_queries.ts";
 
 interface RunOptions extends Partial<OperatorDeps> {
   /** Intercepts requests to the API server. */
@@ -88,7 +89,7 @@ export async function terminate(operator: Child): Promise<void> {
 
 /** Asserts that `count` resources have one database each, and that no other database was ever created. */
 export function assertOneDatabaseEach(cloud: SimulatedCloud, count: number): void {
-  assertEquals([...cloud.liveByUid().values()].map(({ length }) => length), Array(count).fill(1));
+  assertEquals([...liveByUid(cloud).values()].map(({ length }) => length), Array(count).fill(1));
   assertEquals(cloud.ledger.createEffects().length, count);
 }
 

@@ -25,6 +25,7 @@ import {
   updates,
 } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 const NAME = "orders-connection";
 
@@ -42,7 +43,7 @@ async function provisionWithSecret(
 /** Returns whether the database accepts the password in the Secret. */
 function logsIn(world: World, name = NAME): boolean {
   const { password } = world.secrets.read(name) ?? {};
-  return password !== undefined && world.cloud.loginWorks(databaseOf(world, "orders").id, password);
+  return password !== undefined && loginWorks(world.cloud, databaseOf(world, "orders").id, password);
 }
 
 Deno.test("the Secret has all Service Binding keys and needs no provider call besides the create", () =>
@@ -317,7 +318,7 @@ Deno.test("each value of the rotation annotation rotates the password once", () 
     await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1", 10_000);
     await world.available("orders");
     assertNotEquals(world.secrets.read(NAME)?.["password"], before);
-    assert(logsIn(world) && !world.cloud.loginWorks(databaseOf(world, "orders").id, before));
+    assert(logsIn(world) && !loginWorks(world.cloud, databaseOf(world, "orders").id, before));
     assertEquals(world.events.filter((e) => e.reason === "PasswordRotated").length, 1);
     await assertQuiet(world, 5 * POLL_INTERVAL);
     assertEquals(updates(world).length, 1);
@@ -611,7 +612,7 @@ Deno.test("an immutable Secret blocks password rotation until it is deleted", ()
     const writes = world.cluster.writes.length - before;
     assert(writes <= 8, `${writes} status writes in half an hour`);
     assertEquals(world.effects().length, effects, "a password must be stored before it is sent");
-    assertEquals(world.cloud.loginWorks(databaseOf(world, "orders").id, password), true);
+    assertEquals(loginWorks(world.cloud, databaseOf(world, "orders").id, password), true);
 
     const { uid } = world.secrets.store.get(KEY).metadata;
     world.secrets.store.delete(KEY, uid, "user");
@@ -619,7 +620,7 @@ Deno.test("an immutable Secret blocks password rotation until it is deleted", ()
     await world.available("orders");
     const rotated = world.secrets.read(KEY.name)?.password ?? "";
     assertNotEquals(rotated, password);
-    assertEquals(world.cloud.loginWorks(databaseOf(world, "orders").id, rotated), true);
+    assertEquals(loginWorks(world.cloud, databaseOf(world, "orders").id, rotated), true);
   }));
 
 Deno.test("renaming the Secret resolves a conflict with an immutable Secret", () =>
@@ -631,6 +632,6 @@ Deno.test("renaming the Secret resolves a conflict with an immutable Secret", ()
     await world.waitFor(() => world.secrets.read("login") !== undefined, MINUTE);
     await world.available("orders");
     const password = world.secrets.read("login")?.password ?? "";
-    assertEquals(world.cloud.loginWorks(databaseOf(world, "orders").id, password), true);
+    assertEquals(loginWorks(world.cloud, databaseOf(world, "orders").id, password), true);
     await world.waitFor(() => world.secrets.store.find(KEY) === undefined, MINUTE);
   }));

@@ -10,6 +10,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { pendingSecretName } from "../../../src/statechart/model/users.ts";
 import { MINUTE, updates } from "../../support/fleet.ts";
 import { inWorld, type Process, type World } from "../../support/world.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 interface Original {
   readonly id: string;
@@ -52,7 +53,7 @@ test("a refused rotation leaves the old password published", async (world, { id,
   rotate(world);
   await world.run(5 * MINUTE);
   assertEquals(published(world), password);
-  assert(world.cloud.loginWorks(id, password));
+  assert(loginWorks(world.cloud, id, password));
 });
 
 test(
@@ -66,7 +67,7 @@ test(
     world.start();
     await world.waitFor(() => published(world) === pending, 15_000);
     await world.run(3 * MINUTE);
-    assert(world.cloud.loginWorks(id, pending));
+    assert(loginWorks(world.cloud, id, pending));
     assertEquals(allPasswords(world), [pending]);
   },
 );
@@ -132,7 +133,7 @@ test(
     await restartWithLag(world, process);
     world.secrets.store.delete(KEY, undefined, "user");
     await remove(world);
-    assert(world.cloud.loginWorks(id, password));
+    assert(loginWorks(world.cloud, id, password));
     assertEquals(allPasswords(world), []);
   },
 );
@@ -173,7 +174,7 @@ for (const name of ["orders", "renamed"]) {
     await remove(world);
     await create(world, name, name === "orders" ? { ifExists: "Adopt" } : { providerId: id });
     assertEquals(published(world, world.get(name)!.status!.binding!.name), password);
-    assert(world.cloud.loginWorks(id, password));
+    assert(loginWorks(world.cloud, id, password));
   });
 }
 
@@ -181,7 +182,7 @@ test("an adopter issues a new password if no Secret was kept", async (world, { i
   await remove(world);
   world.secrets.store.delete(KEY, undefined, "user");
   await create(world, "orders", { providerId: id });
-  assert(world.cloud.loginWorks(id, published(world)!));
+  assert(loginWorks(world.cloud, id, published(world)!));
 });
 
 test("deleting a resource that never got a database leaves the kept Secret", async (world, { password }) => {
@@ -199,7 +200,7 @@ for (const spec of [{ engine: "postgres" }, { engine: "mysql", version: "8.0" }]
       await remove(world);
       const id = await create(world, "orders", { ...spec, ifExists: "Create" });
       assertNotEquals(published(world), password);
-      assert(world.cloud.loginWorks(id, published(world)!));
+      assert(loginWorks(world.cloud, id, published(world)!));
       await remove(world);
       assertEquals(allPasswords(world), [password]);
     },
@@ -212,8 +213,8 @@ test("repointing archives the password, and repointing back restores it", async 
     world.cluster.edit("default", "orders", { providerId });
     await world.run(MINUTE);
     await world.available("orders");
-    assert(world.cloud.loginWorks(providerId, published(world)!));
-    assert(allPasswords(world).includes(password) && world.cloud.loginWorks(id, password));
+    assert(loginWorks(world.cloud, providerId, published(world)!));
+    assert(allPasswords(world).includes(password) && loginWorks(world.cloud, id, password));
   }
   assertEquals(allPasswords(world).length, 3);
 });
@@ -236,6 +237,6 @@ test(
     await world.run(1_000);
     rotate(world);
     await world.waitFor(() => published(world) !== password, 15_000);
-    assert(world.cloud.loginWorks(id, published(world)!));
+    assert(loginWorks(world.cloud, id, published(world)!));
   },
 );

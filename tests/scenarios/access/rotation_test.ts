@@ -12,6 +12,7 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 import { HOUR, MAIN, READER, REPORTS, ROTATION, test } from "./logins_rig.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 test(
   "logins alternate on time, with no writes in between, while the actor hibernates",
@@ -208,7 +209,10 @@ Deno.test("a provider with one login rotates it in place", () =>
     await world.run(2 * MINUTE);
     const second = world.secrets.read(MAIN)!;
     assertEquals(second.username, first.username);
-    assertEquals([first, second].map(({ password }) => world.cloud.loginWorks(id, password!)), [false, true]);
+    assertEquals([first, second].map(({ password }) => loginWorks(world.cloud, id, password!)), [
+      false,
+      true,
+    ]);
     await assertQuiet(world, 58 * MINUTE);
   }));
 

@@ -19,6 +19,7 @@ import { assertQuiet, databaseOf, message, MINUTE } from "../../support/fleet.ts
 import { FakeClasses } from "../../support/kube/classes.ts";
 import { withFields } from "../../support/overlay.ts";
 import { inWorld, type World } from "../../support/world.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 const FROM_SOURCE = { restoreFrom: { database: { name: "source", namespace: "default" } } };
 
@@ -67,7 +68,7 @@ Deno.test("a copy shows its progress, gets its Secret when complete, and then ne
     assertEquals(world.secrets.read("copy-connection"), undefined);
     await world.available("copy");
     assert(
-      world.cloud.loginWorks(databaseOf(world, "copy").id, world.secrets.read("copy-connection")!.password!),
+      loginWorks(world.cloud, databaseOf(world, "copy").id, world.secrets.read("copy-connection")!.password!),
     );
     assertEquals([copies.started, copies.leftovers()], [1, []]);
     assertEquals(world.events.filter(({ type }) => type === "Warning"), []);

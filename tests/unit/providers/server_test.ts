@@ -11,6 +11,7 @@ import { systemClock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { CALL, classOf, createRequest, waitFor } from "../../support/provider_calls.ts";
 import { tempDirectory } from "../cli/support.ts";
+import { liveByUid } from "../../support/cloud_queries.ts";
 
 async function withServer(
   body: (base: string, cloud: SimulatedCloud) => Promise<void>,
@@ -172,7 +173,7 @@ Deno.test("a call is applied even if its client disconnects", async () => {
     await waitFor("the request", () => cloud.ledger.calls().length > 0);
     abort.abort();
     assertEquals(await outcome, "unknown");
-    await waitFor("the database", () => cloud.liveByUid().get("u"));
+    await waitFor("the database", () => liveByUid(cloud).get("u"));
   });
 });
 

@@ -9,6 +9,7 @@ import type { Clock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { CALL } from "../../support/provider_calls.ts";
+import { liveByUid } from "../../support/cloud_queries.ts";
 
 function setUp(settings: Partial<CloudSettings> = {}, seed = 1) {
   const clock = new ManualClock();
@@ -84,7 +85,7 @@ Deno.test("a token expires, but not before effectBoundMs", async () => {
   assertEquals((await create("u1")).id, first.id);
   await clock.advance(11_000);
   assert((await create("u1")).id !== first.id);
-  assertEquals(cloud.liveByUid().get("u1")?.length, 2);
+  assertEquals(liveByUid(cloud).get("u1")?.length, 2);
 });
 
 Deno.test("a cloud without tokens makes a new database for each create", async () => {
@@ -339,7 +340,7 @@ Deno.test("databases, tokens and pending calls survive a restart", async () => {
   const provider = createSimulatedProvider(next, { clock });
   await clock.advance(7_000);
   assertEquals(next.get(first.id)?.state, "Available");
-  assertEquals(next.liveByUid().get("u2")?.length, 1);
+  assertEquals(liveByUid(next).get("u2")?.length, 1);
   const body = { name: "orders", engine: "postgres", version: "14.2", sizeGb: 20 };
   const again = provider.create({ ...body, tags: { [TAG.uid]: "u1" }, clientToken: "u1-1" }, CALL);
   assertEquals((await clock.resolve(again)).id, first.id);

@@ -10,6 +10,7 @@ import { guardFinalizers } from "../../support/lifecycle.ts";
 import { nameOf, STATES } from "./graph.ts";
 import { type Recipe, RECIPES } from "./restart_recipes.ts";
 import { RestartWorld } from "./restart_world.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 
 const CASES = Object.entries(RECIPES).flatMap(([top, recipes]) =>
   Object.entries(recipes).flatMap(([states, recipe]) =>
@@ -63,7 +64,7 @@ async function assertConverges(world: RestartWorld, { creates = 1, retains = 0 }
   const recorded = cluster.all().map(({ metadata, spec }) => {
     const { id, sizeGb } = databaseOf(world, metadata.name);
     assertEquals(sizeGb, spec.sizeGb);
-    if (spec.connectionSecretRef) assert(cloud.loginWorks(id, world.secrets.read("orders")!["password"]!));
+    if (spec.connectionSecretRef) assert(loginWorks(cloud, id, world.secrets.read("orders")!["password"]!));
     return id;
   });
   const others = cloud.databases().filter(({ id }) => !recorded.includes(id));

@@ -26,6 +26,7 @@ import { requestsSecret, secretProblem } from "./secrets.ts";
 import { policiesOf } from "../../../../src/statechart/model/policies.ts";
 import { isObserveOnly } from "../../../../src/statechart/model/spec.ts";
 import { secretName } from "../../../../src/statechart/model/users.ts";
+import { presentByUid } from "../../../support/cloud_queries.ts";
 
 /** Lists the ways in which the system has not converged. */
 export function convergenceProblems(world: PlannedWorld, safety: SafetyOracle): string[] {
@@ -222,7 +223,7 @@ function deletionProblem(world: PlannedWorld, object: ExternalDatabase): string 
   const { status } = object;
   const synced = condition(object, "Synced");
   // Deletion protection or a lack of snapshot support may block the deletion, but only if a database exists.
-  const mine = world.cloud.presentByUid().get(object.metadata.uid) ?? [];
+  const mine = presentByUid(world.cloud).get(object.metadata.uid) ?? [];
   const exists = recorded !== undefined || mine.some((d) => d.account === ACCOUNT);
   const held = exists && object.spec.deletionProtection === true && synced.endsWith("/DeletionProtected");
   if (held) return undefined;

@@ -18,6 +18,7 @@ import { RecoveryOracle } from "./recovery.ts";
 import { SecretOracle } from "./secrets.ts";
 import { policiesOf } from "../../../../src/statechart/model/policies.ts";
 import { isObserveOnly } from "../../../../src/statechart/model/spec.ts";
+import { liveByUid, presentByUid } from "../../../support/cloud_queries.ts";
 
 export class SafetyOracle {
   readonly #writers = new Map<string, string>();
@@ -171,7 +172,7 @@ export class SafetyOracle {
     const now = this.world.clock.monotonic();
     this.#createdAt.set(effect.id, now);
     if (this.ledger.isAccountSwitched) this.ledger.taint(uid, "account");
-    const live = (cloud.liveByUid().get(uid) ?? []).filter((d) =>
+    const live = (liveByUid(cloud).get(uid) ?? []).filter((d) =>
       d.account === effect.account && this.#counts(d, uid)
     );
     const exemptions: Taint[] = ["looksNew", "restored"];
@@ -275,7 +276,7 @@ export class SafetyOracle {
     else if (!observed) {
       known.add(id);
       if (lost === undefined && id === after.spec.providerId && this.world.copies.has(id)) {
-        for (const other of cloud.presentByUid().get(uid) ?? []) this.ledger.disowned.add(other.id);
+        for (const other of presentByUid(cloud).get(uid) ?? []) this.ledger.disowned.add(other.id);
       }
       this.ledger.disowned.delete(id);
       this.#lastRecorded.set(uid, id);
@@ -304,7 +305,7 @@ export class SafetyOracle {
     if (deletionTimestamp === undefined) {
       return this.fail("S4", `${by} removed the finalizer of ${name}, which is not being deleted`);
     }
-    const present = clouds.flatMap((cloud) => cloud.presentByUid().get(uid) ?? []).filter((d) =>
+    const present = clouds.flatMap((cloud) => presentByUid(cloud).get(uid) ?? []).filter((d) =>
       d.id === before.status?.providerId ||
       !this.ledger.disowned.has(d.id) && this.#counts(d, uid)
     );

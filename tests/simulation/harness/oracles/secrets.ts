@@ -21,6 +21,7 @@ import type { Observed } from "./observed.ts";
 import { isAdopted } from "../../../../src/statechart/model/policies.ts";
 import { isObserveOnly } from "../../../../src/statechart/model/spec.ts";
 import { secretName } from "../../../../src/statechart/model/users.ts";
+import { loginWorks } from "../../../support/cloud_queries.ts";
 
 /** Returns whether a resource should have a connection Secret. */
 export function requestsSecret(world: Observed, object: ExternalDatabase): boolean {
@@ -53,7 +54,7 @@ export function secretProblem(world: Observed, object: ExternalDatabase): string
   for (const [key, value] of Object.entries(wanted)) {
     if (actual[key] !== value) return `the Secret ${name} has the wrong ${key}`;
   }
-  return world.cloudOf(record.id).loginWorks(record.id, held.password)
+  return loginWorks(world.cloudOf(record.id), record.id, held.password)
     ? undefined
     : `the password in the Secret ${name} does not work`;
 }

@@ -1,9 +1,5 @@
 /** A pin fixes a setting of the simulated cloud that would otherwise be chosen at random. @module */
-import {
-  type CloudSettings,
-  DEFAULT_SETTINGS,
-  parseSettings,
-} from "../../../../src/providers/simulated/settings.ts";
+import { type CloudSettings, parseSettings } from "../../../../src/providers/simulated/settings.ts";
 import type { Plan } from "./plan.ts";
 
 export type Pins = Partial<CloudSettings>;
@@ -14,7 +10,7 @@ export type Pins = Partial<CloudSettings>;
  */
 export function pinned(plan: Plan, pins: Pins): Plan {
   if (Object.keys(pins).length === 0) return plan;
-  const cloud = { ...DEFAULT_SETTINGS, ...plan.cloud, ...pins };
+  const cloud = { ...parseSettings({}), ...plan.cloud, ...pins };
   return {
     ...plan,
     cloud: {

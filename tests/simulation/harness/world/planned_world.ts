@@ -1,7 +1,7 @@
 /** A world that follows a plan: it injects seeded faults and restarts the processes that exit. @module */
 import type { Operator, OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { DatabaseProvider } from "../../../../src/providers/provider.ts";
-import { DEFAULT_SETTINGS } from "../../../../src/providers/simulated/settings.ts";
+import { parseSettings } from "../../../../src/providers/simulated/settings.ts";
 import { sleep } from "../../../../src/util/wait.ts";
 import { SimulatedCopies } from "../../../support/copies.ts";
 import { FakeClasses } from "../../../support/kube/classes.ts";
@@ -55,7 +55,7 @@ export class PlannedWorld extends World {
     const kube = new SimulatedKube(new KubeStore(clock), clock, new Rng(plan.seed, "kube"));
     kube.faults = { ...plan.kube };
     const { fail, coverage } = observer;
-    const cloud = { random: new Rng(plan.seed, "cloud"), jitter: DEFAULT_SETTINGS.jitter, ...plan.cloud };
+    const cloud = { random: new Rng(plan.seed, "cloud"), jitter: parseSettings({}).jitter, ...plan.cloud };
     super(cloud, { clock, kube, plan, fail, coverage });
     this.#lease = plan.lease ?? plan.replicas === 2 ? new SimulatedLease() : undefined;
     this.#classes = plan.adoption === "class" ? new FakeClasses(clock) : undefined;
