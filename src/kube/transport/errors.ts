@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { STATUS_CODES } from "node:http";
 import { ApiException } from "@kubernetes/client-node";
 import { DeadlineError } from "../../util/wait.ts";
 import { KubeError, type KubeErrorKind } from "../port.ts";
@@ -98,37 +99,27 @@ function provesAbsence({ objectUrl, body }: FailedResponse, status: Status | und
   return notFound && path.includes(`/${status.details?.kind}/${status.details?.name}/`);
 }
 
+const KINDS: Readonly<Record<number, KubeErrorKind>> = {
+  401: "unauthorized",
+  403: "forbidden",
+  404: "notFound",
+  408: "timeout",
+  409: "conflict",
+  413: "tooLarge",
+  422: "invalid",
+  429: "throttled",
+  502: "unavailable",
+  503: "unavailable",
+  504: "timeout",
+};
+
 function kindOf(status: number, reason: string | undefined): KubeErrorKind {
   if (reason === "Expired" || reason === "Gone" || status === 410) return "expired";
-  switch (status) {
-    case 400:
-      return "badRequest";
-    case 401:
-      return "unauthorized";
-    case 403:
-      return "forbidden";
-    case 404:
-      return "notFound";
-    case 408:
-    case 504:
-      return "timeout";
-    case 409:
-      return "conflict";
-    case 413:
-      return "tooLarge";
-    case 422:
-      return "invalid";
-    case 429:
-      return "throttled";
-    case 502:
-    case 503:
-      return "unavailable";
-  }
-  return status >= 500 ? "server" : "badRequest";
+  return KINDS[status] ?? (status >= 500 ? "server" : "badRequest");
 }
 
 function describe(response: FailedResponse, status: Status | undefined): string {
-  const code = `${response.status}${names[response.status] ? ` ${names[response.status]}` : ""}`;
+  const code = `${response.status} ${STATUS_CODES[response.status] ?? ""}`.trimEnd();
   const message = text(status?.message);
   if (message !== undefined) return oneLine(withCauses(message, status));
   const body = response.body.trim();
@@ -206,19 +197,3 @@ function text(value: unknown): string | undefined {
 function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
-
-const names: Readonly<Record<number, string>> = {
-  400: "Bad Request",
-  401: "Unauthorized",
-  403: "Forbidden",
-  404: "Not Found",
-  409: "Conflict",
-  410: "Gone",
-  413: "Request Entity Too Large",
-  422: "Unprocessable Entity",
-  429: "Too Many Requests",
-  500: "Internal Server Error",
-  502: "Bad Gateway",
-  503: "Service Unavailable",
-  504: "Gateway Timeout",
-};
