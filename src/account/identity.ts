@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { abortable } from "@std/async";
 import { backoffMs } from "../util/backoff.ts";
 import type { Clock } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
@@ -145,7 +146,8 @@ export class AccountIdentity {
    */
   async confirmSince(since: number, signal: AbortSignal): Promise<void> {
     while (this.#infoAt < since && !signal.aborted) {
-      if (!(await unlessAborted(this.#sharedRefresh(this.#running ?? signal), signal))) return;
+      const refreshed = this.#sharedRefresh(this.#running ?? signal); // reports a failure as false
+      if (!(await abortable(refreshed, signal).catch(() => false))) return;
     }
   }
 
@@ -262,13 +264,4 @@ export class AccountIdentity {
       return false;
     }
   }
-}
-
-/** Resolves with the promise's result, or with false as soon as the signal aborts. */
-function unlessAborted(response: Promise<boolean>, signal: AbortSignal): Promise<boolean> {
-  return new Promise((resolve) => {
-    const onAbort = () => resolve(false);
-    signal.addEventListener("abort", onAbort, { once: true });
-    response.then(resolve).finally(() => signal.removeEventListener("abort", onAbort));
-  });
 }

@@ -270,20 +270,8 @@ export class Poller {
     this.#listDurationMs = clock.monotonic() - start;
     const servers = outage !== undefined || completed.size > 0 ? completed : undefined;
     this.#o.sink.onInventory?.(all, allUnreadable, sentAt, { servers, outage });
-    return { sentAt, pages, byId, byUid: groupByUid(byId), unreadable, unidentified, servers, outage };
+    const owned = byId.values().filter(({ database }) => database.tags[TAG.uid] !== undefined);
+    const byUid = Map.groupBy(owned, ({ database }) => database.tags[TAG.uid]!);
+    return { sentAt, pages, byId, byUid, unreadable, unidentified, servers, outage };
   }
-}
-
-function groupByUid(
-  byId: ReadonlyMap<string, ListedDatabase>,
-): ReadonlyMap<string, readonly ListedDatabase[]> {
-  const byUid = new Map<string, ListedDatabase[]>();
-  for (const listed of byId.values()) {
-    const uid = listed.database.tags[TAG.uid];
-    if (uid === undefined) continue;
-    const known = byUid.get(uid);
-    if (known === undefined) byUid.set(uid, [listed]);
-    else known.push(listed);
-  }
-  return byUid;
 }

@@ -274,7 +274,7 @@ export class Operator {
    * when this is zero.
    */
   get mutationsInFlight(): number {
-    return sum(this.accounts(), (account) => account.client.mutationsInFlight);
+    return [...this.accounts()].reduce((sum, { client }) => sum + client.mutationsInFlight, 0);
   }
 
   /** Whether the operator has drained, and no request that it sent or inherited can still take effect. */
@@ -507,12 +507,6 @@ function inspectors(
     first(inspection);
     second(inspection);
   };
-}
-
-function sum<T>(items: Iterable<T>, of: (item: T) => number): number {
-  let total = 0;
-  for (const item of items) total += of(item);
-  return total;
 }
 
 /** Creates an operator. Nothing runs until {@linkcode Operator.run} is called. */

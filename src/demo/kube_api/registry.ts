@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Clock } from "../../util/clock.ts";
+import { type Clock, rfc3339 } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
 import type { Random } from "../../util/random.ts";
 import { ApiError, badRequest, conflict, invalid, notFound } from "./errors.ts";
@@ -79,7 +79,7 @@ export class Registry {
       name,
       uid: [8, 4, 4, 4, 12].map((length) => this.#randomHex(length)).join("-"),
       generation: resource.custom ? 1 : undefined,
-      creationTimestamp: this.#timestamp(),
+      creationTimestamp: rfc3339(this.clock.now()),
       deletionTimestamp: undefined,
     };
     if (resource.hasStatus) delete object.status;
@@ -132,7 +132,12 @@ export class Registry {
     if (options.propagationPolicy === "Orphan") finalizers.push(GC_FINALIZERS.orphan);
     if (resource === NAMESPACES || resource === CRDS) finalizers.push(GC_FINALIZERS.contents);
     const generation = old.metadata.generation && old.metadata.generation + 1;
-    const metadata = { ...old.metadata, finalizers, generation, deletionTimestamp: this.#timestamp() };
+    const metadata = {
+      ...old.metadata,
+      finalizers,
+      generation,
+      deletionTimestamp: rfc3339(this.clock.now()),
+    };
     const status = resource === NAMESPACES ? { phase: "Terminating" } : old.status;
     return this.#commit(resource, old, { ...old, metadata, status });
   }
@@ -160,10 +165,6 @@ export class Registry {
         "create not allowed while custom resource definition is terminating",
       );
     }
-  }
-
-  #timestamp(): string {
-    return new Date(this.clock.now()).toISOString().replace(/\.\d+/, "");
   }
 
   #randomHex(length: number): string {
