@@ -45,15 +45,8 @@ export async function readKeyPair(files: KeyPairFiles): Promise<KeyPair> {
 
 /** Reads and parses both files. Returns undefined if the key does not match the certificate. */
 async function readOnce({ certFile, keyFile }: KeyPairFiles): Promise<KeyPair | undefined> {
-  // If both reads fail, throw the certificate's error, not whichever came first. The message then stays the
-  // same on each retry and is logged only once.
-  const [cert, key] = (await Promise.allSettled([
-    readFile("--tls-cert-file", certFile),
-    readFile("--tls-key-file", keyFile),
-  ])).map((read) => {
-    if (read.status === "rejected") throw read.reason;
-    return read.value;
-  }) as [string, string];
+  const cert = await readFile("--tls-cert-file", certFile);
+  const key = await readFile("--tls-key-file", keyFile);
   const certificate = parseOrThrow(
     () => new X509Certificate(cert),
     `--tls-cert-file "${certFile}" does not contain a PEM certificate`,
