@@ -4,7 +4,7 @@
  * @module
  */
 import type { ListenAddress } from "../../util/address.ts";
-import type { Flag, FlagValues } from "./flag.ts";
+import type { Flag } from "./flag.ts";
 import { durationBetween, integerBetween, listenAddress } from "./values.ts";
 
 /** Options of the `cloud` command. */
@@ -33,6 +33,7 @@ export const CLOUD_FLAGS: readonly Flag[] = [
   },
   {
     name: "provision-time",
+    key: "provisionMs",
     value: "duration",
     parse: durationBetween("0s", "24h"),
     description: "time to create a database (default: 5s, or the setting in --state)",
@@ -59,15 +60,3 @@ export const CLOUD_FLAGS: readonly Flag[] = [
     description: "serve the /admin/ API for settings, request logs, fault injection and manual changes",
   },
 ];
-
-/** Turns the values of {@linkcode CLOUD_FLAGS} into options. */
-export function toCloudOptions(values: FlagValues): CloudOptions {
-  return {
-    listen: values["listen"] as ListenAddress,
-    provisionMs: values["provision-time"] as number | undefined,
-    seed: values["seed"] as number | undefined,
-    state: values["state"] as string | undefined,
-    tokenFile: values["token-file"] as string | undefined,
-    admin: values["admin"] as boolean,
-  };
-}

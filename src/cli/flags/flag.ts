@@ -6,12 +6,14 @@
  */
 import type { Command } from "commander";
 import { InvalidArgumentError, Option } from "commander";
-import { messageOf } from "../../util/text.ts";
+import { messageOf, sentence } from "../../util/text.ts";
 
 /** One flag of a command. */
 export interface Flag {
   /** Long name in kebab case, without dashes: `poll-interval`. Its variable is `EDB_POLL_INTERVAL`. */
   readonly name: string;
+  /** The field of the command's options that gets the value. @default the name in camel case */
+  readonly key?: string;
   /** The name that `--help` shows for the flag's value, such as `duration`. Boolean flags omit it. */
   readonly value?: string;
   /** One line for `--help`. */
@@ -25,9 +27,6 @@ export interface Flag {
   readonly parse?: (text: string) => unknown;
 }
 
-/** Parsed values, keyed by flag name. */
-export type FlagValues = Readonly<Record<string, unknown>>;
-
 /** The environment variable of a flag: `poll-interval` → `EDB_POLL_INTERVAL`. */
 export function envName(name: string): string {
   return `EDB_${name.toUpperCase().replaceAll("-", "_")}`;
@@ -40,11 +39,10 @@ export function addFlags(command: Command, flags: readonly Flag[]): void {
   }
 }
 
-/** The values of `flags` after `command` was parsed. */
-export function readFlags(command: Command, flags: readonly Flag[]): FlagValues {
-  const values: Record<string, unknown> = {};
-  for (const flag of flags) values[flag.name] = command.getOptionValue(camel(flag.name));
-  return values;
+/** Returns the values of `flags` after `command` was parsed. `T` must have a field for the key of each flag. */
+export function readFlags<T>(command: Command, flags: readonly Flag[]): T {
+  const entries = flags.map(({ name, key = camel(name) }) => [key, command.getOptionValue(camel(name))]);
+  return Object.fromEntries(entries) as T;
 }
 
 function toOptions(flag: Flag): Option[] {
@@ -92,10 +90,6 @@ function checked(flag: Flag): (text: string) => unknown {
       throw new InvalidArgumentError(sentence(messageOf(error)));
     }
   };
-}
-
-function sentence(text: string): string {
-  return /[.!?]$/.test(text) ? text : `${text}.`;
 }
 
 function camel(name: string): string {

@@ -5,7 +5,7 @@
  */
 import type { ListenAddress } from "../../util/address.ts";
 import type { KeyPairFiles } from "../../dashboard/server/certificate.ts";
-import type { Flag, FlagValues } from "./flag.ts";
+import type { Flag } from "./flag.ts";
 import { listenAddress } from "./values.ts";
 
 /** Options of the operator's HTTP server. */
@@ -55,19 +55,10 @@ export const HTTP_FLAGS: readonly Flag[] = [
   },
 ];
 
-/** Converts flag values to options. Throws if only one of the two TLS files is set. */
-export function toHttpOptions(values: FlagValues): HttpOptions {
-  const certFile = values["tls-cert-file"] as string | undefined;
-  const keyFile = values["tls-key-file"] as string | undefined;
-  const missing = certFile === undefined ? "tls-cert-file" : "tls-key-file";
-  if ((certFile === undefined) !== (keyFile === undefined)) {
-    const given = missing === "tls-cert-file" ? "tls-key-file" : "tls-cert-file";
-    throw new Error(`--${given} requires --${missing}`);
-  }
-  return {
-    listen: values["listen"] as ListenAddress,
-    dashboard: values["dashboard"] === true,
-    httpAuth: values["http-auth"] as HttpOptions["httpAuth"],
-    tls: certFile === undefined || keyFile === undefined ? undefined : { certFile, keyFile },
-  };
+/** Combines `--tls-cert-file` and `--tls-key-file`. Throws if only one of them is set. */
+export function toKeyPairFiles(certFile?: string, keyFile?: string): KeyPairFiles | undefined {
+  if (certFile !== undefined && keyFile !== undefined) return { certFile, keyFile };
+  if (certFile !== undefined) throw new Error("--tls-cert-file requires --tls-key-file");
+  if (keyFile !== undefined) throw new Error("--tls-key-file requires --tls-cert-file");
+  return undefined;
 }

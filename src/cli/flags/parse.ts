@@ -6,12 +6,12 @@
 import { Command, CommanderError } from "commander";
 import { messageOf } from "../../util/text.ts";
 import { maskUrls } from "../../telemetry/mask.ts";
-import { CLOUD_FLAGS, type CloudOptions, toCloudOptions } from "./cloud.ts";
-import type { Flag, FlagValues } from "./flag.ts";
+import { CLOUD_FLAGS, type CloudOptions } from "./cloud.ts";
+import type { Flag } from "./flag.ts";
 import { addFlags, readFlags } from "./flag.ts";
-import type { DemoOptions, StartOptions } from "./start.ts";
-import { DEMO_FLAGS, START_FLAGS, toDemoOptions, toStartOptions } from "./start.ts";
-import { STATECHART_FLAGS, type StatechartOptions, toStatechartOptions } from "./statechart.ts";
+import { type DemoOptions, type StartFlags, type StartOptions } from "./start.ts";
+import { DEMO_FLAGS, START_FLAGS, toStartOptions } from "./start.ts";
+import { STATECHART_FLAGS, type StatechartOptions } from "./statechart.ts";
 
 /** The exit code for an invalid command line. */
 export const EXIT_USAGE = 2;
@@ -80,17 +80,18 @@ export async function parseCommandLine(
     })
     .showHelpAfterError("Run with --help to see the commands and flags.");
 
-  const define = (
-    name: string,
+  const define = <F>(
+    name: Invocation["command"],
     description: string,
     flags: readonly Flag[],
-    toInvocation: (values: FlagValues) => Invocation,
+    convert?: (values: F) => object,
   ) => {
     const command = program.command(name).description(description).helpOption("-h, --help", "print this help")
       .showHelpAfterError(`Run ${name} --help to see the flags.`)
       .action(() => {
         try {
-          result = toInvocation(readFlags(command, flags));
+          const values = readFlags<F>(command, flags);
+          result = { command: name, options: convert?.(values) ?? values } as Invocation;
         } catch (error) {
           command.error(`error: ${messageOf(error)}`);
         }
@@ -99,28 +100,16 @@ export async function parseCommandLine(
     return command;
   };
 
-  define("start", "run the operator against a cluster", START_FLAGS, (values) => ({
-    command: "start",
-    options: toStartOptions(values, options.inPod),
-  }));
-  define(
-    "demo",
-    "run the operator locally with an embedded Kubernetes API and sample databases",
-    DEMO_FLAGS,
-    (values) => ({
-      command: "demo",
-      options: toDemoOptions(values),
-    }),
-  ).addHelpText("after", DEMO_TOOLS_HELP);
-
-  define("cloud", "serve a mock cloud API for --provider http", CLOUD_FLAGS, (values) => ({
-    command: "cloud",
-    options: toCloudOptions(values),
-  }));
-  define("statechart", "print the operator's statechart", STATECHART_FLAGS, (values) => ({
-    command: "statechart",
-    options: toStatechartOptions(values),
-  }));
+  define<StartFlags>(
+    "start",
+    "run the operator against a cluster",
+    START_FLAGS,
+    (values) => toStartOptions(values, options.inPod),
+  );
+  define("demo", "run the operator locally with an embedded Kubernetes API and sample databases", DEMO_FLAGS)
+    .addHelpText("after", DEMO_TOOLS_HELP);
+  define("cloud", "serve a mock cloud API for --provider http", CLOUD_FLAGS);
+  define("statechart", "print the operator's statechart", STATECHART_FLAGS);
 
   try {
     await program.parseAsync([...args], { from: "user" });

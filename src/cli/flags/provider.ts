@@ -8,10 +8,17 @@ import { createHttpProvider } from "../../providers/http/provider.ts";
 import { readTokenFile } from "../../providers/http/token.ts";
 import { createProvider, PROVIDERS } from "../../providers/index.ts";
 import type { DatabaseProvider } from "../../providers/provider.ts";
-import { envName, type Flag, type FlagValues } from "./flag.ts";
+import { envName, type Flag } from "./flag.ts";
 import { httpUrl } from "./values.ts";
 
 /** The values of {@linkcode PROVIDER_FLAGS}. */
+export interface ProviderFlags {
+  readonly provider: ProviderSelection["provider"];
+  readonly cloudUrl: string | undefined;
+  readonly cloudTokenFile: string | undefined;
+}
+
+/** The provider of the shorthand class, and its settings. */
 export type ProviderSelection =
   | { readonly provider: "none" | "simulated" }
   | { readonly provider: "http"; readonly url: string; readonly tokenFile: string | undefined };
@@ -51,17 +58,16 @@ function providerName(text: string): string {
 }
 
 /** Throws if `--cloud-url` is missing, or if a flag of the `http` provider is set for another. */
-export function toProviderSelection(values: FlagValues): ProviderSelection {
-  const provider = values["provider"] as ProviderSelection["provider"];
+export function toProviderSelection(flags: ProviderFlags): ProviderSelection {
+  const { provider, cloudUrl: url, cloudTokenFile: tokenFile } = flags;
   if (provider === "http") {
-    const url = values["cloud-url"] as string | undefined;
     if (url === undefined) {
       throw new Error(`--provider http requires --cloud-url (or ${envName("cloud-url")})`);
     }
-    return { provider, url, tokenFile: values["cloud-token-file"] as string | undefined };
+    return { provider, url, tokenFile };
   }
-  const stray = ["cloud-url", "cloud-token-file"].find((name) => values[name] !== undefined);
-  if (stray !== undefined) throw new Error(`--${stray} requires --provider http`);
+  if (url !== undefined) throw new Error("--cloud-url requires --provider http");
+  if (tokenFile !== undefined) throw new Error("--cloud-token-file requires --provider http");
   return { provider };
 }
 

@@ -6,9 +6,14 @@
 import type { ListenAddress } from "../../util/address.ts";
 import type { LogLevel } from "../../telemetry/log.ts";
 import { DEFAULT_MISSING_GRACE, DEFAULT_POLL_INTERVAL } from "../../statechart/view.ts";
-import type { Flag, FlagValues } from "./flag.ts";
-import { HTTP_FLAGS, type HttpOptions, LISTEN_FLAG, toHttpOptions } from "./http.ts";
-import { PROVIDER_FLAGS, type ProviderSelection, toProviderSelection } from "./provider.ts";
+import type { Flag } from "./flag.ts";
+import { HTTP_FLAGS, type HttpOptions, LISTEN_FLAG, toKeyPairFiles } from "./http.ts";
+import {
+  PROVIDER_FLAGS,
+  type ProviderFlags,
+  type ProviderSelection,
+  toProviderSelection,
+} from "./provider.ts";
 import {
   clusterIdentity,
   dnsLabel,
@@ -111,6 +116,7 @@ export const START_FLAGS: readonly Flag[] = [
   },
   {
     name: "poll-interval",
+    key: "pollIntervalMs",
     value: "duration",
     default: DEFAULT_POLL_INTERVAL,
     parse: durationBetween("10s", "24h"),
@@ -118,6 +124,7 @@ export const START_FLAGS: readonly Flag[] = [
   },
   {
     name: "cache-ttl",
+    key: "cacheTtlMs",
     value: "duration",
     default: "5m",
     parse: durationBetween("1s", "24h"),
@@ -125,6 +132,7 @@ export const START_FLAGS: readonly Flag[] = [
   },
   {
     name: "missing-grace-period",
+    key: "missingGraceMs",
     value: "duration",
     default: DEFAULT_MISSING_GRACE,
     parse: durationBetween("0s", "168h"),
@@ -146,6 +154,7 @@ export const START_FLAGS: readonly Flag[] = [
   },
   {
     name: "call-timeout",
+    key: "callTimeoutMs",
     value: "duration",
     default: "30s",
     parse: durationBetween("1s", "10m"),
@@ -208,6 +217,7 @@ export const DEMO_FLAGS: readonly Flag[] = [
   },
   {
     name: "provisioning",
+    key: "provisioningMs",
     value: "duration",
     default: "3s",
     parse: durationBetween("0s", "10m"),
@@ -215,6 +225,7 @@ export const DEMO_FLAGS: readonly Flag[] = [
   },
   {
     name: "poll-interval",
+    key: "pollIntervalMs",
     value: "duration",
     default: "10s",
     parse: durationBetween("10s", "24h"),
@@ -233,58 +244,29 @@ export const DEMO_FLAGS: readonly Flag[] = [
   }),
 ];
 
+/** The values of {@linkcode START_FLAGS}. */
+export type StartFlags =
+  & ProviderFlags
+  & Omit<StartOptions, "shorthand" | "tls" | "namespaces" | "leaderElect" | "defaultShard">
+  & {
+    readonly tlsCertFile?: string;
+    readonly tlsKeyFile?: string;
+    readonly namespace?: readonly string[];
+    readonly leaderElect?: boolean;
+    readonly defaultShard?: boolean;
+  };
+
 /** Converts flag values to the options of `start`. Throws if flags conflict. */
-export function toStartOptions(values: FlagValues, inPod: boolean): StartOptions {
-  const shorthand = toProviderSelection(values);
-  const classSelector = values["class-selector"] as string | undefined;
-  const isShard = classSelector !== undefined;
-  const defaultShard = values["default-shard"] === true;
-  const leaderElect = (values["leader-elect"] as boolean | undefined) ?? (inPod || isShard);
-  if (!leaderElect && values["lease-namespace"] !== undefined) {
+export function toStartOptions(flags: StartFlags, inPod: boolean): StartOptions {
+  const { provider, cloudUrl, cloudTokenFile, tlsCertFile, tlsKeyFile, namespace, ...rest } = flags;
+  const shorthand = toProviderSelection({ provider, cloudUrl, cloudTokenFile });
+  const isShard = flags.classSelector !== undefined;
+  const { defaultShard = false, leaderElect = inPod || isShard } = flags;
+  if (!leaderElect && flags.leaseNamespace !== undefined) {
     throw new Error("--lease-namespace requires --leader-elect");
   }
   if (isShard && !leaderElect) throw new Error("--class-selector requires --leader-elect");
   if (defaultShard && !isShard) throw new Error("--default-shard requires --class-selector");
-  return {
-    shorthand,
-    kubeconfig: values["kubeconfig"] as string | undefined,
-    context: values["context"] as string | undefined,
-    namespaces: [...new Set((values["namespace"] ?? []) as string[])],
-    operatorNamespace: values["operator-namespace"] as string | undefined,
-    copyNamespace: values["copy-namespace"] as string | undefined,
-    pollIntervalMs: values["poll-interval"] as number,
-    cacheTtlMs: values["cache-ttl"] as number,
-    missingGraceMs: values["missing-grace-period"] as number,
-    concurrency: values["concurrency"] as number,
-    rate: values["rate"] as number,
-    ...toHttpOptions(values),
-    leaderElect,
-    leaseNamespace: values["lease-namespace"] as string | undefined,
-    leaseName: values["lease-name"] as string,
-    classSelector,
-    defaultShard,
-    clusterId: values["cluster-id"] as string | undefined,
-    callTimeoutMs: values["call-timeout"] as number,
-    ...logOptions(values),
-  };
-}
-
-/** Converts flag values to the options of `demo`. */
-export function toDemoOptions(values: FlagValues): DemoOptions {
-  return {
-    listen: values["listen"] as ListenAddress,
-    apiListen: values["api-listen"] as ListenAddress,
-    provisioningMs: values["provisioning"] as number,
-    cloud: values["cloud"] as DemoOptions["cloud"],
-    pollIntervalMs: values["poll-interval"] as number,
-    samples: values["samples"] as number,
-    ...logOptions(values),
-  };
-}
-
-function logOptions(values: FlagValues): LogOptions {
-  return {
-    logFormat: values["log-format"] as LogOptions["logFormat"],
-    logLevel: values["log-level"] as LogLevel,
-  };
+  const tls = toKeyPairFiles(tlsCertFile, tlsKeyFile);
+  return { ...rest, shorthand, namespaces: [...new Set(namespace)], tls, leaderElect, defaultShard };
 }

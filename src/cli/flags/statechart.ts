@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Flag, FlagValues } from "./flag.ts";
+import type { Flag } from "./flag.ts";
 
 /** Parsed options of the `statechart` command. */
 export interface StatechartOptions {
@@ -27,11 +27,3 @@ export const STATECHART_FLAGS: readonly Flag[] = [
     description: "open one state, such as Deleting, Drifted.missing or connectionSecret",
   },
 ];
-
-/** Converts flag values to options. */
-export function toStatechartOptions(values: FlagValues): StatechartOptions {
-  return {
-    format: values["format"] as StatechartOptions["format"],
-    state: values["state"] as string | undefined,
-  };
-}
