@@ -5,9 +5,10 @@
  * @module
  */
 import type { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
-import { createCloudFetch, createCloudHandler } from "../../src/providers/simulated/server.ts";
+import { createCloudHandler } from "../../src/providers/simulated/server.ts";
 import type { CloudSettings } from "../../src/providers/simulated/settings.ts";
 import type { Clock } from "../../src/util/clock.ts";
+import { createCloudFetch } from "./cloud_fetch.ts";
 
 /** A JSON object. */
 export type Json = Record<string, unknown>;

@@ -12,10 +12,8 @@ import { sleep } from "../../util/wait.ts";
 import { DemoClient } from "../../demo/tools/tool.ts";
 import { serveEmbeddedApi } from "../../demo/kube_api/serve.ts";
 import { loadClusterConfig } from "../../kube/config/load.ts";
-import { createApiHandler, serveHandler } from "../../providers/http/server.ts";
-import { handleAdmin } from "../../providers/simulated/admin.ts";
 import { createSimulatedProvider } from "../../providers/simulated/provider.ts";
-import { type DemoCloud, openDemoCloud } from "../../demo/cloud.ts";
+import { openDemoCloud } from "../../demo/cloud.ts";
 import { openDemoDirectory } from "../../demo/directory.ts";
 import { CONNECT_INSTRUCTIONS, introduction, resourceTable } from "../../demo/instructions.ts";
 import { fleetRows } from "../../dashboard/server/operator/rows.ts";
@@ -24,6 +22,7 @@ import { listenOn } from "../runtime/listen.ts";
 import type { DemoOptions } from "../flags/start.ts";
 import { createClasses, createSamples, installCrds } from "../../demo/samples.ts";
 import type { Operator } from "../../controller/manager.ts";
+import { serveCloud } from "../../providers/simulated/server.ts";
 
 /** Dependencies of {@linkcode runDemo}. */
 export interface DemoEnvironment extends HostEnvironment {
@@ -73,7 +72,12 @@ async function serveDemo(
   if (cloud.postgres !== undefined) defer(cloud.postgres.stop);
   await createClasses(api, cloud);
   const token = crypto.randomUUID();
-  const cloudServer = serveCloudApi(cloud, token, environment);
+  const cloudServer = serveCloud(cloud.simulated, {
+    tokens: () => [token],
+    adminToken: token,
+    onError: (error) =>
+      log.log("error", "A cloud API request failed", { code: "CloudRequestFailed", error: String(error) }),
+  });
   defer(() => cloudServer.close());
 
   const kubeconfig = await directory.write("kubeconfig", apiServer.kubeconfig());
@@ -117,22 +121,6 @@ async function serveDemo(
   });
   await welcomed;
   failed.signal.throwIfAborted();
-}
-
-/** Serves the simulated cloud's API and its admin API. Both require the token. */
-function serveCloudApi({ simulated }: DemoCloud, token: string, { log }: DemoEnvironment) {
-  const handler = createApiHandler((call, about) => simulated.call(call, about), {
-    tokens: () => [token],
-    intercept(request) {
-      if (!new URL(request.url).pathname.startsWith("/admin/")) return undefined;
-      if (request.headers.get("authorization") === `Bearer ${token}`) return handleAdmin(simulated, request);
-      return Promise.resolve(new Response(null, { status: 401 }));
-    },
-  });
-  return serveHandler(handler, {
-    onError: (error) =>
-      log.log("error", "A cloud API request failed", { code: "CloudRequestFailed", error: String(error) }),
-  });
 }
 
 /** Waits until the samples are Ready or the timeout passes, and returns a table of their states. */

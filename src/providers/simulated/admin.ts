@@ -18,8 +18,7 @@
 import { Hono } from "hono";
 import { z } from "zod";
 import { VERBS } from "../classify.ts";
-import { readBody } from "../http/request.ts";
-import { noRoute } from "../http/server.ts";
+import { noRoute, readBody } from "./request.ts";
 import type { SimulatedCloud } from "./cloud.ts";
 
 const errorResponse = z.object({

@@ -16,7 +16,7 @@ import {
   type ModifyBody,
   notFound,
 } from "../http/protocol.ts";
-import { checkCreate, checkModify } from "../http/request.ts";
+import { checkCreate, checkModify } from "./request.ts";
 import type { ProviderInfo } from "../provider.ts";
 import type { Effect, Ledger } from "./ledger.ts";
 import {

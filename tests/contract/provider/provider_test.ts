@@ -6,13 +6,14 @@ import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { apiVerb } from "../../../src/providers/simulated/recovery.ts";
-import { createCloudFetch, createCloudHandler, serveCloud } from "../../../src/providers/simulated/server.ts";
+import { createCloudHandler, serveCloud } from "../../../src/providers/simulated/server.ts";
 import { createTransport, type Fetch } from "../../../src/providers/transport.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { CloudProxy, type Quirks } from "../../support/cloud_proxy.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { providerContract } from "./suite.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
+import { createCloudFetch } from "../../support/cloud_fetch.ts";
 
 /**
  * Builds a provider for the simulated cloud. The provider must call `sent` whenever it sends a mutation.

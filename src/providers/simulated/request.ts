@@ -3,8 +3,9 @@
  *
  * @module
  */
+import type { Context } from "hono";
 import { z } from "zod";
-import { type CreateBody, invalid, type ModifyBody } from "./protocol.ts";
+import { type CreateBody, invalid, type ModifyBody } from "../http/protocol.ts";
 
 /** Maximum size of a request body in bytes. */
 const MAX_BODY = 1_000_000;
@@ -77,4 +78,9 @@ export async function readBody<T>(request: Request): Promise<T> {
   }
   if (typeof json !== "object" || json === null) throw invalid("The body is not a JSON object");
   return json as T;
+}
+
+/** Returns the API's error response for an unknown path or method. */
+export function noRoute(c: Context): Response {
+  return c.json({ error: { code: "NotFound", message: `No route for ${c.req.method} ${c.req.path}` } }, 404);
 }
