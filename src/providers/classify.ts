@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { truncateText } from "../util/text.ts";
+import { escapeUnsafe, truncateText } from "../util/text.ts";
 import { ProviderError, type ProviderErrorClass } from "./provider.ts";
 
 /** The methods of a provider. */
@@ -101,13 +101,10 @@ export function retryAfterMs(header: string | null | undefined, now: number): nu
   return Math.min(MAX_RETRY_AFTER_MS, Math.max(MIN_RETRY_AFTER_MS, ms));
 }
 
-// deno-lint-ignore no-control-regex -- control characters are what is looked for
-const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
-
 /** Makes untrusted text safe for status and logs by escaping control characters and truncating it. */
 export function printable(text: string, max = 300): string {
   const cut = text.length > max ? `${truncateText(text, max - 1)}…` : text;
-  const safe = cut.replace(UNPRINTABLE, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  const safe = escapeUnsafe(cut);
   return safe.length > max ? `${truncateText(safe, max - 1)}…` : safe;
 }
 

@@ -5,6 +5,7 @@
  */
 import type { JsonObject, KubeObject } from "../types.ts";
 import { type Resource, toServed } from "./resource.ts";
+import { formatDuration } from "../../../util/format_duration.ts";
 
 /** Returns a table with one row per object. Ages are relative to `nowMs`. */
 export function toTable(
@@ -22,16 +23,9 @@ export function toTable(
     cells: resource.columns.map((column) => {
       const value = column.value(object) ?? null;
       return column.type === "date" && typeof value === "string"
-        ? formatAge(nowMs - Date.parse(value))
+        ? formatDuration(Math.max(0, nowMs - Date.parse(value)))
         : value;
     }),
   }));
   return { kind: "Table", apiVersion: "meta.k8s.io/v1", metadata, columnDefinitions, rows };
-}
-
-const UNITS = [["d", 86_400_000], ["h", 3_600_000], ["m", 60_000]] as const;
-
-function formatAge(ms: number): string {
-  const [unit, size] = UNITS.find(([, size]) => ms >= 2 * size) ?? ["s", 1_000];
-  return `${Math.max(0, Math.floor(ms / size))}${unit}`;
 }
