@@ -58,7 +58,7 @@ export interface EventMeta {
   readonly reportingInstance: string;
 }
 
-/** Options for {@linkcode createEventRecorder}. */
+/** Options for {@linkcode EventQueue}. */
 export interface EventRecorderOptions {
   readonly events: EventsPort;
   readonly clock: Clock;
@@ -76,12 +76,6 @@ export interface EventRecorderOptions {
   readonly rate?: number;
 }
 
-/** An {@linkcode EventRecorder} that can be flushed at shutdown. */
-export interface FlushableEventRecorder extends EventRecorder {
-  /** Stops accepting Events and writes the queued ones. Drops any that remain after `deadlineMs`. */
-  flush(deadlineMs: number): Promise<void>;
-}
-
 interface Series {
   readonly event: StoredEvent;
   readonly name: string;
@@ -93,12 +87,8 @@ interface Series {
   queued: boolean;
 }
 
-/** Creates a recorder. It holds no timers while its queue is empty. */
-export function createEventRecorder(options: EventRecorderOptions): FlushableEventRecorder {
-  return new Recorder(options);
-}
-
-class Recorder implements FlushableEventRecorder {
+/** Writes Events in the background. It holds no timers while its queue is empty. */
+export class EventQueue implements EventRecorder {
   readonly #o: EventRecorderOptions;
   readonly #series = new Map<string, Series>();
   readonly #queues: Record<EventRecord["type"], Series[]> = { Warning: [], Normal: [] };
@@ -157,6 +147,7 @@ class Recorder implements FlushableEventRecorder {
     this.#working ??= this.#work().finally(() => this.#working = undefined);
   }
 
+  /** Stops accepting Events and writes the queued ones. Drops any that remain after `deadlineMs`. */
   async flush(deadlineMs: number): Promise<void> {
     this.#closed = true;
     const { clock } = this.#o;
@@ -278,7 +269,7 @@ export function createEventsPort(transport: Transport): EventsPort {
       };
       const body = {
         metadata: { name: meta.name, namespace: namespace || CLUSTER_EVENTS },
-        eventTime: microTime(meta.at),
+        eventTime: new V1MicroTime(meta.at), // the API server requires six fractional digits
         regarding: { apiVersion, kind, name, namespace, uid, resourceVersion },
         type: event.type,
         reason: event.reason,
@@ -292,7 +283,7 @@ export function createEventsPort(transport: Transport): EventsPort {
     },
     async series(namespace, name, count, at, signal) {
       const call = { signal, verb: "patch", action: `Updating the Event ${namespace}/${name}` };
-      const body = { series: { count, lastObservedTime: microTime(at) } };
+      const body = { series: { count, lastObservedTime: new V1MicroTime(at) } };
       const request = { namespace: namespace || CLUSTER_EVENTS, name, body, fieldManager: OPERATOR_NAME };
       await send(
         transport,
@@ -302,9 +293,4 @@ export function createEventsPort(transport: Transport): EventsPort {
       );
     },
   };
-}
-
-/** The API server requires exactly six fractional digits, which `V1MicroTime` produces. */
-function microTime(at: number): V1MicroTime {
-  return new V1MicroTime(at);
 }

@@ -13,7 +13,7 @@ import { seededRandom } from "../../src/util/random.ts";
 import { createEmbeddedApi } from "../../src/demo/kube_api/api.ts";
 import { createCluster } from "../../src/kube/client/cluster.ts";
 import { createSecrets } from "../../src/kube/client/secrets.ts";
-import { createEventRecorder, createEventsPort } from "../../src/kube/events.ts";
+import { createEventsPort, EventQueue } from "../../src/kube/events.ts";
 import { Transport } from "../../src/kube/transport/transport.ts";
 import { createOperator, type Operator } from "../../src/controller/manager.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
@@ -122,7 +122,7 @@ export function startFuzzRig(api: FuzzApi, engines: Engines): FuzzRig {
       text.log(level, message, fields);
     },
   };
-  const recorder = createEventRecorder({
+  const recorder = new EventQueue({
     events: createEventsPort(api.transport),
     clock,
     random: seededRandom(3),

@@ -20,7 +20,7 @@ import { createClasses } from "../../kube/client/classes.ts";
 import { createCluster } from "../../kube/client/cluster.ts";
 import { createJobs } from "../../kube/client/jobs.ts";
 import { createSecrets } from "../../kube/client/secrets.ts";
-import { createEventRecorder, createEventsPort } from "../../kube/events.ts";
+import { createEventsPort, EventQueue } from "../../kube/events.ts";
 import { createLeasePort } from "../../kube/client/lease.ts";
 import { Transport } from "../../kube/transport/transport.ts";
 import { logFirstError } from "../../actor/history/failure.ts";
@@ -122,7 +122,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   // manages. Renew those on a separate connection, so that they cannot delay the leader election Lease.
   const shardTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 16 });
   const shard = shardOf(options, shardTransport);
-  const recorder = createEventRecorder({
+  const recorder = new EventQueue({
     events: createEventsPort(transport),
     clock,
     random,

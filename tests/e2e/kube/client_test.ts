@@ -4,7 +4,7 @@ import { eventually } from "../../support/eventually.ts";
 import { FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { createLeasePort } from "../../../src/kube/client/lease.ts";
-import { createEventRecorder, createEventsPort } from "../../../src/kube/events.ts";
+import { createEventsPort, EventQueue } from "../../../src/kube/events.ts";
 import { addFinalizer, annotate, patchStatus, removeFinalizer } from "../../../src/kube/patches.ts";
 import { silentLogger } from "../../../src/telemetry/log.ts";
 import { systemClock } from "../../../src/util/clock.ts";
@@ -152,7 +152,7 @@ Deno.test("the reflector lists once, in pages, and resumes expired watches witho
 Deno.test("kubectl describe shows recorded Events and counts repeats", async () => {
   const regarding = await create("events");
   const events = createEventsPort(transport);
-  const recorder = createEventRecorder({ ...deps, events, reportingInstance: "pod-1" });
+  const recorder = new EventQueue({ ...deps, events, reportingInstance: "pod-1" });
   // The note exceeds the API server's limit of 1,024 bytes, so the recorder must truncate it.
   const event = {
     regarding,

@@ -2,7 +2,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { createOperator, type OperatorDeps } from "../../../src/controller/manager.ts";
 import { createSecrets } from "../../../src/kube/client/secrets.ts";
-import { createEventRecorder, createEventsPort } from "../../../src/kube/events.ts";
+import { createEventsPort, EventQueue } from "../../../src/kube/events.ts";
 import type { Fetch } from "../../../src/kube/transport/transport.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
@@ -33,7 +33,7 @@ export async function runOperator(ns: Namespace, cloud: SimulatedCloud, options:
   };
   const { cluster, transport } = await connect(ns.kube.kubeconfig, { fetch });
   const events = createEventsPort(transport);
-  const recorder = createEventRecorder({ ...deps, events, reportingInstance: "test", rate: 200 });
+  const recorder = new EventQueue({ ...deps, events, reportingInstance: "test", rate: 200 });
   const operator = createOperator({
     classes: NO_CLASS_CRD,
     ...deps,

@@ -1,8 +1,8 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { seededRandom } from "../../../src/util/random.ts";
 import {
-  createEventRecorder,
   type EventMeta,
+  EventQueue,
   type EventsPort,
   type StoredEvent,
   truncateNote,
@@ -60,7 +60,7 @@ function setUp(
       if (!stored.has(name)) throw new KubeError("notFound", `events "${name}" not found`);
     },
   };
-  const recorder = createEventRecorder({
+  const recorder = new EventQueue({
     events,
     clock,
     random: seededRandom(1),
