@@ -6,7 +6,7 @@
  *
  * @module
  */
-import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
 import type { Watched } from "../port.ts";
 import { ReflectorLoop } from "./loop.ts";
@@ -110,19 +110,9 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     return this.#store.get(uid);
   }
 
-  /** Returns the cached object with this namespace and name. */
-  find(key: ObjectKey): T | undefined {
-    return this.#store.find(key);
-  }
-
   /** Number of cached objects. */
   get size(): number {
     return this.#store.size;
-  }
-
-  /** Returns the UIDs of all cached objects. */
-  keys(): IterableIterator<string> {
-    return this.#store.uids();
   }
 
   /** Returns all cached objects. */

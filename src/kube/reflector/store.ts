@@ -4,7 +4,7 @@
  * @module
  */
 import { isOlderVersion } from "../../api/resource_version.ts";
-import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
+import { type ExternalDatabase, keyText } from "../../api/schema.ts";
 import type { Watched } from "../port.ts";
 
 /** The result of storing an object. */
@@ -26,17 +26,8 @@ export class ReflectorStore<T extends Watched = ExternalDatabase> {
     return this.#objects.get(uid);
   }
 
-  find(key: ObjectKey): T | undefined {
-    const uid = this.#uids.get(keyText(key));
-    return uid === undefined ? undefined : this.#objects.get(uid);
-  }
-
   get size(): number {
     return this.#objects.size;
-  }
-
-  uids(): IterableIterator<string> {
-    return this.#objects.keys();
   }
 
   objects(): IterableIterator<T> {
@@ -52,7 +43,7 @@ export class ReflectorStore<T extends Watched = ExternalDatabase> {
     const { uid, resourceVersion } = object.metadata;
     const known = this.#objects.get(uid);
     if (known?.metadata.resourceVersion === resourceVersion) return { kind: "same" };
-    const holder = known ?? this.find(object.metadata);
+    const holder = known ?? this.#objects.get(this.#uids.get(keyText(object.metadata)) ?? "");
     if (holder && isOlderVersion(resourceVersion, holder.metadata.resourceVersion)) {
       return { kind: "stale" };
     }

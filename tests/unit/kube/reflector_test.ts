@@ -183,8 +183,7 @@ test("a reused name is delivered as a deletion followed by an addition", async (
   const reflector = await f.start();
   f.serve(3, resource("a", 3, "new"));
   assertEquals(await f.expire(), ["-old@1", "+a@3"]);
-  assertEquals([...reflector.keys()], ["new"]);
-  assertEquals(reflector.find({ namespace: "default", name: "a" })?.metadata.uid, "new");
+  assertEquals([...reflector.values()].map(({ metadata }) => [metadata.name, metadata.uid]), [["a", "new"]]);
 });
 
 test("relist() lists immediately without logging a failure", async (f) => {
