@@ -42,6 +42,7 @@ import { OperationError } from "../statechart/stores/backoff.ts";
 import type { AccountEnv, ClassAccount, OperationEnv } from "../actor/env.ts";
 import { backoffMs } from "../util/backoff.ts";
 import { messageOf } from "../util/text.ts";
+import { noTracing } from "../telemetry/tracing.ts";
 
 export type { OperatorDeps } from "./deps.ts";
 
@@ -81,7 +82,7 @@ export class Operator {
   constructor(deps: OperatorDeps) {
     this.#deps = deps;
     const { clock, random, log, metrics, history } = deps;
-    const tracer = deps.tracing?.enabled === true ? new ReconcileTracer(deps.tracing) : undefined;
+    const tracer = new ReconcileTracer(deps.tracing ?? noTracing);
     const restores = this.#restores = new RestoreGuard({ clock, random, log, stopped: this.#stop.signal });
     const writeFence = () => {
       deps.fence?.();
@@ -206,7 +207,10 @@ export class Operator {
         for (const account of this.accounts()) account.breaker.forget(uid);
       },
       onRemoved: (uid) => this.classes.forget(uid),
-      inspect: inspectors(history?.inspect, deps.inspect),
+      inspect: (history ?? deps.inspect) && ((inspection) => {
+        history?.inspect(inspection);
+        deps.inspect?.(inspection);
+      }),
       tracer,
       history,
       ...(deps.onTransition === undefined ? {} : { onTransition: deps.onTransition }),
@@ -495,18 +499,6 @@ function windowMsOf(account: ProviderAccount): number {
 function usesSecret({ spec, status }: ExternalDatabase): boolean {
   const { connectionSecretRef, users } = (spec as typeof spec | undefined) ?? {};
   return (status?.binding ?? status?.userBindings ?? connectionSecretRef ?? users) !== undefined;
-}
-
-/** Combines two XState inspectors. */
-function inspectors(
-  first: OperatorDeps["inspect"],
-  second: OperatorDeps["inspect"],
-): OperatorDeps["inspect"] {
-  if (first === undefined || second === undefined) return first ?? second;
-  return (inspection) => {
-    first(inspection);
-    second(inspection);
-  };
 }
 
 /** Creates an operator. Nothing runs until {@linkcode Operator.run} is called. */

@@ -54,8 +54,8 @@ export interface SupervisorOptions extends
   /** Called after a resource's actor is removed. */
   readonly onRemoved: (uid: string) => void;
   readonly onTransition?: (transition: Transition) => void;
-  /** Links transition logs to reconcile spans. @default no tracing */
-  readonly tracer?: Pick<ReconcileTracer, "within" | "end"> | undefined;
+  /** Links transition logs to reconcile spans. */
+  readonly tracer: Pick<ReconcileTracer, "within" | "end">;
   /** Records resource updates, actor crashes and deletions. */
   readonly history?: Pick<History, "step" | "received" | "crashed" | "retire"> | undefined;
   /** Milliseconds after which an idle actor is stopped until something changes. @default 5_000 */
@@ -104,28 +104,19 @@ export class Supervisor {
         }),
     );
     this.#env = {
+      ...options,
       slots: new ReconcileQueue(options.clock, options.accountOf),
-      view: options.view,
-      operationEnv: options.operationEnv,
-      clock: options.clock,
-      random: options.random,
-      onTransition: (t) => {
-        const report = () => this.#transition(t);
-        if (options.tracer === undefined) report();
-        else options.tracer.within(t.object.metadata.uid, report);
-      },
-      inspect: options.inspect,
-      history: options.history,
+      onTransition: (t) => options.tracer.within(t.object.metadata.uid, () => this.#transition(t)),
       onCrash: (runner, error, crashes) => {
         options.metrics.crash();
         options.history?.crashed(runner.object.metadata.uid, error);
         reportCrash(options.operationEnv(runner.object), runner.object, error, crashes, this.#stopped.signal);
-        options.tracer?.end(runner.object.metadata.uid);
+        options.tracer.end(runner.object.metadata.uid);
       },
       onCacheHit: () => options.metrics.cache(true),
       pollDemand: (object) => options.accountOf(object).poller.demand,
       onFinal: (runner, ctx) => this.#final(runner, ctx),
-      onWaiting: ({ object, report }) => options.tracer?.end(object.metadata.uid, report),
+      onWaiting: ({ object, report }) => options.tracer.end(object.metadata.uid, report),
     };
     this.#logins = new LoginChecker(this.#env, this.#stopped.signal);
   }
@@ -178,7 +169,7 @@ export class Supervisor {
     runner.stop();
     this.#runners.delete(uid);
     this.#o.clearMissing(uid);
-    this.#o.tracer?.end(uid);
+    this.#o.tracer.end(uid);
     this.#o.history?.retire(uid);
   }
 
@@ -363,30 +354,19 @@ export class Supervisor {
     // that case.
     const redelivered = this.#finalized.delete(metadata.uid);
     if (removal || redelivered) this.#finalized.set(metadata.uid, true);
+    const fields = { namespace: metadata.namespace, name: metadata.name, uid: metadata.uid, providerId };
     if (forced && !redelivered) {
       this.#o.log.log(
         "error",
         "The resource disappeared before the operator finished cleaning up; its database may still exist at the provider",
-        {
-          code: "PossibleOrphan",
-          namespace: metadata.namespace,
-          name: metadata.name,
-          uid: metadata.uid,
-          providerId,
-        },
+        { code: "PossibleOrphan", ...fields },
       );
     }
     if (unconfirmed) {
       this.#o.log.log(
         "warn",
         "The resource is gone, but the operator's request to remove its finalizer had an unknown outcome",
-        {
-          code: "FinalizerRemovalUnconfirmed",
-          namespace: metadata.namespace,
-          name: metadata.name,
-          uid: metadata.uid,
-          providerId,
-        },
+        { code: "FinalizerRemovalUnconfirmed", ...fields },
       );
     }
     if (ctx.resource.removed) this.#forget(runner);
