@@ -245,38 +245,38 @@ export function addProcessGauges(
   )
     .set({ version: options.version ?? "unknown" }, 1);
   const startedAt = performance.timeOrigin / 1_000;
-  instruments.collectedGauge(
+  instruments.collected(
     "process_start_time_seconds",
     "Start time of the process, in seconds since the Unix epoch.",
     () => startedAt,
   );
-  instruments.collectedCounter("process_cpu_seconds_total", "Total user and system CPU time.", () => {
+  instruments.collected("process_cpu_seconds_total", "Total user and system CPU time.", () => {
     const { user, system } = cpuUsage();
     return (user + system) / 1e6;
   });
-  instruments.collectedGauge(
+  instruments.collected(
     "process_resident_memory_bytes",
     "Resident memory of the process.",
     () => Deno.memoryUsage().rss,
   );
-  instruments.collectedGauge(
+  instruments.collected(
     "deno_heap_used_bytes",
     "V8 heap memory in use.",
     () => Deno.memoryUsage().heapUsed,
   );
-  instruments.collectedGauge(
+  instruments.collected(
     "deno_heap_limit_bytes",
     "V8 heap size limit. The process exits if it exceeds this limit.",
     () => getHeapStatistics().heap_size_limit,
   );
-  instruments.collectedGauge(
+  instruments.collected(
     "deno_external_memory_bytes",
     "Memory that V8 uses outside its heap.",
     () => Deno.memoryUsage().external,
   );
   const { loop, lostLogLines } = options;
   if (loop) {
-    instruments.collectedGauge(
+    instruments.collected(
       "deno_event_loop_lag_seconds",
       "Most recent event loop lag sample.",
       () => loop.lagMs() / 1_000,
@@ -289,7 +289,7 @@ export function addProcessGauges(
     loop.onTick((lagMs) => lags.observe(finite(lagMs / 1_000)));
   }
   if (lostLogLines) {
-    instruments.collectedCounter(
+    instruments.collected(
       "externaldatabase_log_lines_lost_total",
       "Log lines that could not be written.",
       lostLogLines,

@@ -50,29 +50,13 @@ export class Instruments {
     return new Histogram<L>({ name, help, labelNames, buckets: [...buckets], registers: [this.registry] });
   }
 
-  /** Registers an unlabeled gauge that calls `value` on every scrape. */
-  collectedGauge(name: string, help: string, value: () => number): void {
-    this.#descriptions.push({ name, help, labels: [], type: "gauge" });
-    new Gauge({
-      name,
-      help,
-      registers: [this.registry],
+  /** Registers an unlabeled metric that calls `value` on every scrape. A name that ends in `_total` is a counter. */
+  collected(name: string, help: string, value: () => number): void {
+    const metric = name.endsWith("_total") ? this.counter(name, help) : this.gauge(name, help);
+    Object.assign(metric, {
       collect() {
-        this.set(finite(value()));
-      },
-    });
-  }
-
-  /** Registers an unlabeled counter that calls `value` on every scrape. */
-  collectedCounter(name: string, help: string, value: () => number): void {
-    this.#descriptions.push({ name, help, labels: [], type: "counter" });
-    new Counter({
-      name,
-      help,
-      registers: [this.registry],
-      collect() {
-        this.reset();
-        this.inc(finite(value()));
+        metric.reset();
+        metric.inc(finite(value()));
       },
     });
   }
