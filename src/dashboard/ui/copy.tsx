@@ -13,11 +13,11 @@ export interface CopyButtonProps {
   readonly label: string;
 }
 
-/** Copies the result of `text` to the clipboard when clicked. */
+/** Copies the result of `text` to the clipboard when clicked. The Clipboard API is always available on localhost. */
 export function CopyButton({ text, label }: CopyButtonProps): JSX.Element {
   const [feedback, setFeedback] = useState<string | undefined>(undefined);
   const onClick = async () => {
-    const copied = await copy(text());
+    const copied = await navigator.clipboard.writeText(text()).then(() => true, () => false);
     announcement.value = copied ? "Copied" : "The browser did not allow copying";
     setFeedback(copied ? "Copied" : "Copy failed");
     setTimeout(() => setFeedback(undefined), FEEDBACK_MS);
@@ -28,23 +28,4 @@ export function CopyButton({ text, label }: CopyButtonProps): JSX.Element {
       {feedback ?? label}
     </button>
   );
-}
-
-/**
- * Copies text to the clipboard. Falls back to `execCommand`, as the Clipboard API needs HTTPS or localhost.
- */
-async function copy(text: string): Promise<boolean> {
-  try {
-    await navigator.clipboard.writeText(text);
-    return true;
-  } catch {
-    const area = document.createElement("textarea");
-    area.value = text;
-    area.className = "sr-only";
-    document.body.append(area);
-    area.select();
-    const copied = document.execCommand("copy");
-    area.remove();
-    return copied;
-  }
 }
