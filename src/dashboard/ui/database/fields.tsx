@@ -1,7 +1,6 @@
 /** The panel that compares the spec with the observed database. @module */
 import type { JSX } from "preact";
 import type { FieldComparison } from "../../server/api/types.ts";
-import { ScrollTable } from "../scroll_table.tsx";
 import { displayText } from "../text/safe.ts";
 
 const LABELS = { same: "in sync", differs: "differs", unknown: "not reported" } as const;
@@ -26,19 +25,29 @@ export function Fields({ fields, generation, observedGeneration }: FieldsProps):
           ? " (not reconciled yet)"
           : ` (last reconciled: ${observedGeneration})`}
       </p>
-      <ScrollTable
-        label="Desired and observed values"
-        headers={["Field", "Desired", "Observed", <span key="result" class="sr-only">Comparison</span>]}
-      >
-        {fields.map(({ field, desired, observed, result }) => (
-          <tr key={field} class={result}>
-            <th scope="row">{displayText(field)}</th>
-            <Value text={displayText(desired)} />
-            <Value text={displayText(observed)} />
-            <td class="result">{LABELS[result]}</td>
-          </tr>
-        ))}
-      </ScrollTable>
+      {/* The region can take the focus, so that it can be scrolled with the keyboard. */}
+      <div class="scroll" role="region" aria-label="Desired and observed values" tabIndex={0}>
+        <table>
+          <thead>
+            <tr>
+              {["Field", "Desired", "Observed"].map((head) => <th key={head} scope="col">{head}</th>)}
+              <th scope="col">
+                <span class="sr-only">Comparison</span>
+              </th>
+            </tr>
+          </thead>
+          <tbody>
+            {fields.map(({ field, desired, observed, result }) => (
+              <tr key={field} class={result}>
+                <th scope="row">{displayText(field)}</th>
+                <Value text={displayText(desired)} />
+                <Value text={displayText(observed)} />
+                <td class="result">{LABELS[result]}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
     </section>
   );
 }
