@@ -12,7 +12,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import { MAX_TIMER_MS } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
-import { sleep } from "../../util/wait.ts";
+import { DeadlineError, sleep, withDeadline } from "../../util/wait.ts";
 import { KubeError, type Watched, type WatchEvent } from "../port.ts";
 import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchError } from "./options.ts";
 import { ClusterRestoredError } from "./restore.ts";
@@ -161,7 +161,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     let received = false;
     try {
       for (;;) {
-        const next = await this.#next(events, own);
+        const next = await this.#next(events, own.signal);
         if (signal.aborted || interrupted) return;
         if (next.done) break;
         received = true;
@@ -197,28 +197,17 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   }
 
   /** Returns the next event. Rejects if the watch is silent for too long. */
-  #next(events: AsyncIterator<WatchEvent<T>>, own: AbortController): Promise<IteratorResult<WatchEvent<T>>> {
+  #next(events: AsyncIterator<WatchEvent<T>>, signal: AbortSignal): Promise<IteratorResult<WatchEvent<T>>> {
     const { clock, watchTimeoutSeconds, idleMarginMs, bookmarkLimitMs } = this.#o;
     const whole = watchTimeoutSeconds * 1_000 + idleMarginMs;
     const limit = Math.min(
       this.#bookmarksSeen ? Math.min(bookmarkLimitMs, whole) : whole,
       MAX_TIMER_MS,
     );
-    return new Promise((resolve, reject) => {
-      own.signal.throwIfAborted();
-      const timer = clock.setTimeout(() => {
-        own.abort(new SilentWatchError(`The watch received no data for ${limit} ms`));
-      }, limit);
-      const clean = () => {
-        clock.clearTimeout(timer);
-        own.signal.removeEventListener("abort", onAbort);
-      };
-      const onAbort = () => { // reject even if the source ignores its signal
-        clean();
-        reject(own.signal.reason);
-      };
-      own.signal.addEventListener("abort", onAbort, { once: true });
-      events.next().then(resolve, reject).finally(clean);
+    const deadline = { clock, ms: limit, action: "The watch", signal };
+    return withDeadline(deadline, () => events.next()).catch((error: unknown) => {
+      const silent = error instanceof DeadlineError;
+      throw silent ? new SilentWatchError(`The watch received no data for ${limit} ms`) : error;
     });
   }
 
@@ -305,11 +294,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
         retryInMs: Math.round(wait),
       });
     }
-    try {
-      await sleep(clock, wait, signal);
-    } catch (reason) {
-      if (!signal.aborted) throw reason;
-    }
+    await sleep(clock, wait, signal).catch(() => {}); // rejects only if the signal aborts
   }
 
   #reportMissingCrd(): void {
