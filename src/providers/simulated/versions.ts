@@ -7,17 +7,7 @@ import type { CloudSettings } from "./settings.ts";
 
 /** Compares versions part by part, numerically where possible. A missing part sorts first. */
 export function compareVersions(a: string, b: string): number {
-  const left = a.split(/[._+-]/);
-  const right = b.split(/[._+-]/);
-  for (let i = 0; i < Math.max(left.length, right.length); i++) {
-    const l = left[i] ?? "";
-    const r = right[i] ?? "";
-    if (l === r) continue;
-    const bothNumbers = /^\d+$/.test(l) && /^\d+$/.test(r);
-    const order = bothNumbers ? Number(l) - Number(r) : l < r ? -1 : 1;
-    if (order !== 0) return order;
-  }
-  return 0;
+  return a.localeCompare(b, "en", { numeric: true });
 }
 
 /** Returns true if `wanted` matches the leading parts of `version`. `14` matches `14.2` but not `140`. */
