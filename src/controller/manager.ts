@@ -82,6 +82,7 @@ export class Operator {
   constructor(deps: OperatorDeps) {
     this.#deps = deps;
     const { clock, random, log, metrics, history } = deps;
+    const services = { clock, random, log, metrics };
     const tracer = new ReconcileTracer(deps.tracing ?? noTracing);
     const restores = this.#restores = new RestoreGuard({ clock, random, log, stopped: this.#stop.signal });
     const writeFence = () => {
@@ -115,10 +116,7 @@ export class Operator {
         name,
         provider,
         cluster,
-        clock,
-        random,
-        log,
-        metrics,
+        ...services,
         callTimeoutMs,
         clusterId: () => this.clusterId,
         fence: () => this.#fence(),
@@ -142,10 +140,7 @@ export class Operator {
       createAccount,
       settings,
       callTimeoutMs,
-      clock,
-      random,
-      log,
-      metrics,
+      ...services,
       reflector: { ...deps.reflector, restores },
       fence: () => {
         this.#fence();
@@ -197,11 +192,8 @@ export class Operator {
     this.supervisor = new Supervisor({
       view: (object) => this.view(object),
       operationEnv,
-      clock,
-      random,
+      ...services,
       cluster,
-      log,
-      metrics,
       accountOf: (object) => this.accountOf(object),
       clearMissing: (uid) => {
         for (const account of this.accounts()) account.breaker.forget(uid);
@@ -220,10 +212,7 @@ export class Operator {
       ...deps.reflector,
       secrets: deps.secrets,
       restores,
-      clock,
-      random,
-      log,
-      metrics,
+      ...services,
       namespaces: deps.namespaces,
       wants: shard && ((uid) => resources.isKnown(uid)),
       onChange: (owner, event) => this.supervisor.onSecretChanged(owner, event),
@@ -233,10 +222,7 @@ export class Operator {
     this.reflector = new Reflector({
       ...deps.reflector,
       cluster,
-      clock,
-      random,
-      log,
-      metrics,
+      ...services,
       namespaces: deps.namespaces,
       latest: (uid) => this.supervisor.latest(uid),
       restores,

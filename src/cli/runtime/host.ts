@@ -42,18 +42,12 @@ import type { ClassesDeps } from "../../controller/classes/runtime.ts";
 import type { OperatorSettings } from "../../controller/deps.ts";
 
 /** Options of {@linkcode hostOperator}. */
-export interface HostOptions extends Omit<OperatorSettings, "ratePerSecond"> {
+export interface HostOptions extends Omit<OperatorSettings, "ratePerSecond">, Partial<HttpOptions> {
   readonly config: ClusterConfig;
   readonly classes: Omit<ClassesDeps, "port">;
   /** A unique name for this process, used as the Lease holder and in Events. */
   readonly identity: string;
   readonly listen: ListenAddress;
-  /** Whether to serve the dashboard and its API. @default true */
-  readonly dashboard?: boolean;
-  /** Authentication for metrics. @default none */
-  readonly httpAuth?: HttpOptions["httpAuth"];
-  /** The certificate and key files. Without them, the server uses plain HTTP. */
-  readonly tls?: HttpOptions["tls"];
   /** Maximum provider calls per second. @default no limit */
   readonly rate?: number;
   readonly callTimeoutMs: number;

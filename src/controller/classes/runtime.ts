@@ -173,13 +173,7 @@ export class ClassRuntime {
       ? { problem: refusal }
       : checkClass(object.spec, PROVIDERS);
     const { spec, problem } = this.#check;
-    if (problem !== undefined) {
-      this.#o.log.log("warn", "The class is invalid", {
-        code: "ClassUnusable",
-        databaseClass: this.name,
-        error: problem,
-      });
-    }
+    if (problem !== undefined) this.#logInvalid(problem);
     if (!equal(spec?.credentialsSecretRef, previous?.credentialsSecretRef)) {
       this.#referencedAt = this.changedAt;
       this.#watchSecret(spec?.credentialsSecretRef);
@@ -225,9 +219,8 @@ export class ClassRuntime {
   }
 
   #replaceProvider(spec: ClassSpec): void {
-    const { classes, log } = this.#o;
     try {
-      const provider = classes.createProvider({
+      const provider = this.#o.classes.createProvider({
         provider: spec.provider,
         parameters: spec.parameters ?? {},
         credentials: spec.credentialsSecretRef && (() => this.#credentials()),
@@ -240,12 +233,16 @@ export class ClassRuntime {
       this.#stop();
     } catch (error) {
       this.#providerError = messageOf(error);
-      log.log("warn", "The class is invalid", {
-        code: "ClassUnusable",
-        databaseClass: this.name,
-        error: this.#providerError,
-      });
+      this.#logInvalid(this.#providerError);
     }
+  }
+
+  #logInvalid(error: string): void {
+    this.#o.log.log("warn", "The class is invalid", {
+      code: "ClassUnusable",
+      databaseClass: this.name,
+      error,
+    });
   }
 
   /** Closes a replaced provider after its calls in flight have had time to finish. */
