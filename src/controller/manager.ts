@@ -7,8 +7,7 @@
  * @module
  */
 import { systemEntropy } from "../util/passwords.ts";
-import { aborted } from "../util/wait.ts";
-import type { ReflectorTimes } from "../kube/reflector/options.ts";
+import { aborted, sleep } from "../util/wait.ts";
 import type { Cluster } from "../kube/port.ts";
 import { Reflector } from "../kube/reflector/reflector.ts";
 import { RestoreGuard } from "../kube/reflector/restore.ts";
@@ -25,7 +24,6 @@ import {
 import { CrdStateCache } from "../kube/crd_state_cache.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { fencedCluster, fencedJobs, fencedSecrets } from "./fenced_cluster.ts";
-import { ClusterIdentity } from "./cluster_identity.ts";
 import { ClassRegistry } from "./classes/registry.ts";
 import type { OperatorDeps } from "./deps.ts";
 import { recordedCluster, recordedSecrets } from "../actor/history/calls.ts";
@@ -42,10 +40,14 @@ import type { ActorRunner } from "../actor/runner.ts";
 import { attemptTime, awaitsAttempt, COPY_DEADLINE_MS, hasOpenAttempt } from "../statechart/model/copy.ts";
 import { OperationError } from "../statechart/stores/backoff.ts";
 import type { AccountEnv, ClassAccount, OperationEnv } from "../actor/env.ts";
+import { backoffMs } from "../util/backoff.ts";
+import { messageOf } from "../util/text.ts";
+import { noTracing } from "../telemetry/tracing.ts";
 
 export type { OperatorDeps } from "./deps.ts";
 
 const MINUTES = 60_000;
+const CLUSTER_ID_RETRY = { baseMs: 500, capMs: 30_000 };
 const MISSING_GRACE_MS = parseDuration(DEFAULT_MISSING_GRACE);
 
 /** Reconciles ExternalDatabase resources. */
@@ -61,13 +63,15 @@ export class Operator {
   readonly shard: Shard | undefined;
   readonly #deps: OperatorDeps;
   readonly #stop = new AbortController();
-  readonly #identity: ClusterIdentity;
   readonly #restores: RestoreGuard;
   /**
    * When this process became the leader. For a while after that, a database that the previous leader
    * requested may not be visible at the provider yet.
    */
   #leaderSince: number;
+  #clusterId: string | undefined;
+  /** The error message, if the cluster ID could not be read. */
+  identityError: string | undefined;
   #cleanHandover = false;
   /** The end of the latest consistency window that started with an unknown outcome. Outlives a deleted class. */
   #unknownUntil = -Infinity;
@@ -78,14 +82,14 @@ export class Operator {
   constructor(deps: OperatorDeps) {
     this.#deps = deps;
     const { clock, random, log, metrics, history } = deps;
-    const tracer = deps.tracing?.enabled === true ? new ReconcileTracer(deps.tracing) : undefined;
+    const services = { clock, random, log, metrics };
+    const tracer = new ReconcileTracer(deps.tracing ?? noTracing);
     const restores = this.#restores = new RestoreGuard({ clock, random, log, stopped: this.#stop.signal });
     const writeFence = () => {
       deps.fence?.();
       restores.check();
     };
     const cluster = fencedCluster(recordedCluster(deps.cluster, history?.calls), writeFence);
-    this.#identity = new ClusterIdentity({ ...deps, given: deps.clusterId });
     this.#leaderSince = clock.monotonic();
     const settings: AccountSettings = {
       periodMs: deps.pollIntervalMs ?? parseDuration(DEFAULT_POLL_INTERVAL),
@@ -112,10 +116,7 @@ export class Operator {
         name,
         provider,
         cluster,
-        clock,
-        random,
-        log,
-        metrics,
+        ...services,
         callTimeoutMs,
         clusterId: () => this.clusterId,
         fence: () => this.#fence(),
@@ -139,10 +140,7 @@ export class Operator {
       createAccount,
       settings,
       callTimeoutMs,
-      clock,
-      random,
-      log,
-      metrics,
+      ...services,
       reflector: { ...deps.reflector, restores },
       fence: () => {
         this.#fence();
@@ -194,30 +192,27 @@ export class Operator {
     this.supervisor = new Supervisor({
       view: (object) => this.view(object),
       operationEnv,
-      clock,
-      random,
+      ...services,
       cluster,
-      log,
-      metrics,
       accountOf: (object) => this.accountOf(object),
       clearMissing: (uid) => {
         for (const account of this.accounts()) account.breaker.forget(uid);
       },
       onRemoved: (uid) => this.classes.forget(uid),
-      inspect: inspectors(history?.inspect, deps.inspect),
+      inspect: (history ?? deps.inspect) && ((inspection) => {
+        history?.inspect(inspection);
+        deps.inspect?.(inspection);
+      }),
       tracer,
       history,
       ...(deps.onTransition === undefined ? {} : { onTransition: deps.onTransition }),
       ...(deps.hibernateAfterMs === undefined ? {} : { hibernateAfterMs: deps.hibernateAfterMs }),
     });
     this.secretInformer = new SecretInformer({
-      ...reflectorTimes(deps.reflector),
+      ...deps.reflector,
       secrets: deps.secrets,
       restores,
-      clock,
-      random,
-      log,
-      metrics,
+      ...services,
       namespaces: deps.namespaces,
       wants: shard && ((uid) => resources.isKnown(uid)),
       onChange: (owner, event) => this.supervisor.onSecretChanged(owner, event),
@@ -227,10 +222,7 @@ export class Operator {
     this.reflector = new Reflector({
       ...deps.reflector,
       cluster,
-      clock,
-      random,
-      log,
-      metrics,
+      ...services,
       namespaces: deps.namespaces,
       latest: (uid) => this.supervisor.latest(uid),
       restores,
@@ -272,7 +264,7 @@ export class Operator {
    * when this is zero.
    */
   get mutationsInFlight(): number {
-    return sum(this.accounts(), (account) => account.client.mutationsInFlight);
+    return [...this.accounts()].reduce((sum, { client }) => sum + client.mutationsInFlight, 0);
   }
 
   /** Whether the operator has drained, and no request that it sent or inherited can still take effect. */
@@ -281,14 +273,10 @@ export class Operator {
       this.#deps.clock.monotonic() >= this.#unknownUntil;
   }
 
-  /** The cluster ID that databases are tagged with. */
+  /** The cluster ID that databases are tagged with. Throws if it has not been read yet. */
   get clusterId(): string {
-    return this.#identity.id;
-  }
-
-  /** The error message, if the cluster ID could not be read. */
-  get identityError(): string | undefined {
-    return this.#identity.error;
+    if (this.#clusterId === undefined) throw new Error("The cluster ID has not been read yet");
+    return this.#clusterId;
   }
 
   /** Returns the provider account that holds, or will hold, the resource's database. */
@@ -426,7 +414,7 @@ export class Operator {
     // Another shard may have served a class, and the leader election Lease says nothing about its requests.
     this.#cleanHandover = cleanHandover && this.shard === undefined;
     const running = AbortSignal.any([signal, this.#stop.signal]);
-    if (!(await this.#identity.read(running))) return;
+    if (!(await this.#readClusterId(running))) return;
     const parts = [
       ...(this.shorthand && (this.#deps.shard?.isDefault ?? true) ? [this.shorthand.run(running)] : []),
       this.reflector.run(running),
@@ -437,6 +425,25 @@ export class Operator {
     ];
     this.#background = Promise.allSettled(parts);
     await Promise.race([this.#restores.confirmed, Promise.all(parts), aborted(running)]);
+  }
+
+  /** Retries until it succeeds. Returns false if the signal aborts first. */
+  async #readClusterId(signal: AbortSignal): Promise<boolean> {
+    const { cluster, clock, random, log, clusterId } = this.#deps;
+    this.#clusterId = clusterId;
+    for (let attempt = 0; this.#clusterId === undefined; attempt++) {
+      try {
+        this.#clusterId = await cluster.clusterId({ signal });
+        this.identityError = undefined;
+      } catch (cause) {
+        if (signal.aborted) return false;
+        const error = this.identityError = messageOf(cause);
+        log.log("warn", "Failed to read the cluster ID", { code: "ClusterIdentityFailed", error });
+        await sleep(clock, backoffMs(CLUSTER_ID_RETRY, attempt, random), signal).catch(() => {});
+        if (signal.aborted) return false;
+      }
+    }
+    return true;
   }
 
   /** Stops accepting work, waits up to `graceMs` for mutations in flight, then stops all components. */
@@ -478,40 +485,6 @@ function windowMsOf(account: ProviderAccount): number {
 function usesSecret({ spec, status }: ExternalDatabase): boolean {
   const { connectionSecretRef, users } = (spec as typeof spec | undefined) ?? {};
   return (status?.binding ?? status?.userBindings ?? connectionSecretRef ?? users) !== undefined;
-}
-
-/** Combines two XState inspectors. */
-function inspectors(
-  first: OperatorDeps["inspect"],
-  second: OperatorDeps["inspect"],
-): OperatorDeps["inspect"] {
-  if (first === undefined || second === undefined) return first ?? second;
-  return (inspection) => {
-    first(inspection);
-    second(inspection);
-  };
-}
-
-/** Extracts the reflector options that do not depend on the kind of object. */
-function reflectorTimes(options: OperatorDeps["reflector"] = {}): Partial<ReflectorTimes> {
-  const {
-    cluster: _c,
-    handler: _h,
-    latest: _u,
-    description: _w,
-    log: _l,
-    metrics: _m,
-    clock: _k,
-    random: _r,
-    ...times
-  } = options;
-  return times;
-}
-
-function sum<T>(items: Iterable<T>, of: (item: T) => number): number {
-  let total = 0;
-  for (const item of items) total += of(item);
-  return total;
 }
 
 /** Creates an operator. Nothing runs until {@linkcode Operator.run} is called. */

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { LRUCache } from "lru-cache";
 import type { Cluster } from "../kube/port.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Logger } from "../telemetry/log.ts";
@@ -19,7 +20,6 @@ import { DriftMetrics } from "../actor/drift_metrics.ts";
 import { fanOut } from "./fan_out.ts";
 import { LoginChecker } from "./login_checker.ts";
 import { ReconcileQueue } from "./reconcile_queue.ts";
-import { Tombstones } from "./tombstones.ts";
 import type { History } from "../actor/history/history.ts";
 import { WorkQueue } from "./work_queue.ts";
 import type { ListResult } from "../account/poller.ts";
@@ -54,8 +54,8 @@ export interface SupervisorOptions extends
   /** Called after a resource's actor is removed. */
   readonly onRemoved: (uid: string) => void;
   readonly onTransition?: (transition: Transition) => void;
-  /** Links transition logs to reconcile spans. @default no tracing */
-  readonly tracer?: Pick<ReconcileTracer, "within" | "end"> | undefined;
+  /** Links transition logs to reconcile spans. */
+  readonly tracer: Pick<ReconcileTracer, "within" | "end">;
   /** Records resource updates, actor crashes and deletions. */
   readonly history?: Pick<History, "step" | "received" | "crashed" | "retire"> | undefined;
   /** Milliseconds after which an idle actor is stopped until something changes. @default 5_000 */
@@ -66,6 +66,8 @@ export interface SupervisorOptions extends
 const SWEEP_MS = 5_000;
 /** Interval between checks for busy actors during shutdown, in milliseconds. */
 const DRAIN_STEP_MS = 20;
+/** Maximum number of deleted resources to remember. */
+const MAX_TOMBSTONES = 10_000;
 
 /** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
 export class Supervisor {
@@ -75,10 +77,14 @@ export class Supervisor {
   readonly #env: RunnerEnv;
   readonly #drifts: DriftMetrics;
   readonly #logins: LoginChecker;
-  readonly #tombstones = new Tombstones();
+  /**
+   * The UIDs of deleted resources. Kubernetes never reuses a UID, so a resource that returns is not new, and
+   * may already have a database.
+   */
+  readonly #tombstones = new LRUCache<string, true>({ max: MAX_TOMBSTONES });
   readonly #verifier: TombstoneVerifier;
   /** Resources whose finalizer this operator removed. */
-  readonly #finalized = new Tombstones();
+  readonly #finalized = new LRUCache<string, true>({ max: MAX_TOMBSTONES });
   /** Aborts the supervisor's own requests at shutdown. */
   readonly #stopped = new AbortController();
 
@@ -98,28 +104,19 @@ export class Supervisor {
         }),
     );
     this.#env = {
+      ...options,
       slots: new ReconcileQueue(options.clock, options.accountOf),
-      view: options.view,
-      operationEnv: options.operationEnv,
-      clock: options.clock,
-      random: options.random,
-      onTransition: (t) => {
-        const report = () => this.#transition(t);
-        if (options.tracer === undefined) report();
-        else options.tracer.within(t.object.metadata.uid, report);
-      },
-      inspect: options.inspect,
-      history: options.history,
+      onTransition: (t) => options.tracer.within(t.object.metadata.uid, () => this.#transition(t)),
       onCrash: (runner, error, crashes) => {
         options.metrics.crash();
         options.history?.crashed(runner.object.metadata.uid, error);
         reportCrash(options.operationEnv(runner.object), runner.object, error, crashes, this.#stopped.signal);
-        options.tracer?.end(runner.object.metadata.uid);
+        options.tracer.end(runner.object.metadata.uid);
       },
       onCacheHit: () => options.metrics.cache(true),
       pollDemand: (object) => options.accountOf(object).poller.demand,
       onFinal: (runner, ctx) => this.#final(runner, ctx),
-      onWaiting: ({ object, report }) => options.tracer?.end(object.metadata.uid, report),
+      onWaiting: ({ object, report }) => options.tracer.end(object.metadata.uid, report),
     };
     this.#logins = new LoginChecker(this.#env, this.#stopped.signal);
   }
@@ -172,7 +169,7 @@ export class Supervisor {
     runner.stop();
     this.#runners.delete(uid);
     this.#o.clearMissing(uid);
-    this.#o.tracer?.end(uid);
+    this.#o.tracer.end(uid);
     this.#o.history?.retire(uid);
   }
 
@@ -339,7 +336,7 @@ export class Supervisor {
     this.#runners.delete(uid);
     // The actor's last operation may have reported its database to the circuit breaker as missing.
     this.#o.clearMissing(uid);
-    this.#tombstones.add(uid);
+    this.#tombstones.set(uid, true);
     this.#o.history?.retire(uid);
     this.#o.onRemoved(uid);
   }
@@ -356,31 +353,20 @@ export class Supervisor {
     // A lagging watch can deliver a resource again after it was finalized. Its database is not orphaned in
     // that case.
     const redelivered = this.#finalized.delete(metadata.uid);
-    if (removal || redelivered) this.#finalized.add(metadata.uid);
+    if (removal || redelivered) this.#finalized.set(metadata.uid, true);
+    const fields = { namespace: metadata.namespace, name: metadata.name, uid: metadata.uid, providerId };
     if (forced && !redelivered) {
       this.#o.log.log(
         "error",
         "The resource disappeared before the operator finished cleaning up; its database may still exist at the provider",
-        {
-          code: "PossibleOrphan",
-          namespace: metadata.namespace,
-          name: metadata.name,
-          uid: metadata.uid,
-          providerId,
-        },
+        { code: "PossibleOrphan", ...fields },
       );
     }
     if (unconfirmed) {
       this.#o.log.log(
         "warn",
         "The resource is gone, but the operator's request to remove its finalizer had an unknown outcome",
-        {
-          code: "FinalizerRemovalUnconfirmed",
-          namespace: metadata.namespace,
-          name: metadata.name,
-          uid: metadata.uid,
-          providerId,
-        },
+        { code: "FinalizerRemovalUnconfirmed", ...fields },
       );
     }
     if (ctx.resource.removed) this.#forget(runner);

@@ -16,7 +16,7 @@ import type { Metrics } from "../telemetry/metrics.ts";
 import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
-import { apiConfiguration, perCall, withKubeErrors } from "./client/request.ts";
+import { apiConfiguration, send } from "./client/request.ts";
 import { type EventRecord, type EventRecorder, KubeError } from "./port.ts";
 import type { Transport } from "./transport/transport.ts";
 
@@ -58,7 +58,7 @@ export interface EventMeta {
   readonly reportingInstance: string;
 }
 
-/** Options for {@linkcode createEventRecorder}. */
+/** Options for {@linkcode EventQueue}. */
 export interface EventRecorderOptions {
   readonly events: EventsPort;
   readonly clock: Clock;
@@ -76,12 +76,6 @@ export interface EventRecorderOptions {
   readonly rate?: number;
 }
 
-/** An {@linkcode EventRecorder} that can be flushed at shutdown. */
-export interface FlushableEventRecorder extends EventRecorder {
-  /** Stops accepting Events and writes the queued ones. Drops any that remain after `deadlineMs`. */
-  flush(deadlineMs: number): Promise<void>;
-}
-
 interface Series {
   readonly event: StoredEvent;
   readonly name: string;
@@ -93,12 +87,8 @@ interface Series {
   queued: boolean;
 }
 
-/** Creates a recorder. It holds no timers while its queue is empty. */
-export function createEventRecorder(options: EventRecorderOptions): FlushableEventRecorder {
-  return new Recorder(options);
-}
-
-class Recorder implements FlushableEventRecorder {
+/** Writes Events in the background. It holds no timers while its queue is empty. */
+export class EventQueue implements EventRecorder {
   readonly #o: EventRecorderOptions;
   readonly #series = new Map<string, Series>();
   readonly #queues: Record<EventRecord["type"], Series[]> = { Warning: [], Normal: [] };
@@ -157,6 +147,7 @@ class Recorder implements FlushableEventRecorder {
     this.#working ??= this.#work().finally(() => this.#working = undefined);
   }
 
+  /** Stops accepting Events and writes the queued ones. Drops any that remain after `deadlineMs`. */
   async flush(deadlineMs: number): Promise<void> {
     this.#closed = true;
     const { clock } = this.#o;
@@ -268,7 +259,7 @@ export function truncateNote(note: string): string {
 export function createEventsPort(transport: Transport): EventsPort {
   const api = new EventsV1Api(apiConfiguration(transport));
   return {
-    create(event, meta, signal) {
+    async create(event, meta, signal) {
       const { apiVersion, kind, metadata } = event.regarding;
       const { name, namespace, uid, resourceVersion } = metadata;
       const call = {
@@ -278,7 +269,7 @@ export function createEventsPort(transport: Transport): EventsPort {
       };
       const body = {
         metadata: { name: meta.name, namespace: namespace || CLUSTER_EVENTS },
-        eventTime: microTime(meta.at),
+        eventTime: new V1MicroTime(meta.at), // the API server requires six fractional digits
         regarding: { apiVersion, kind, name, namespace, uid, resourceVersion },
         type: event.type,
         reason: event.reason,
@@ -287,27 +278,19 @@ export function createEventsPort(transport: Transport): EventsPort {
         reportingController: REPORTING_CONTROLLER,
         reportingInstance: meta.reportingInstance,
       };
-      return withKubeErrors(transport, call, async () => {
-        await api.createNamespacedEvent(
-          { namespace: body.metadata.namespace, body, fieldManager: OPERATOR_NAME },
-          perCall(transport, call),
-        );
-      });
+      const request = { namespace: body.metadata.namespace, body, fieldManager: OPERATOR_NAME };
+      await send(transport, call, (via) => api.createNamespacedEvent(request, via));
     },
-    series(namespace, name, count, at, signal) {
+    async series(namespace, name, count, at, signal) {
       const call = { signal, verb: "patch", action: `Updating the Event ${namespace}/${name}` };
-      const body = { series: { count, lastObservedTime: microTime(at) } };
-      return withKubeErrors(transport, call, async () => {
-        await api.patchNamespacedEvent(
-          { namespace: namespace || CLUSTER_EVENTS, name, body, fieldManager: OPERATOR_NAME },
-          perCall(transport, call, "application/merge-patch+json"),
-        );
-      });
+      const body = { series: { count, lastObservedTime: new V1MicroTime(at) } };
+      const request = { namespace: namespace || CLUSTER_EVENTS, name, body, fieldManager: OPERATOR_NAME };
+      await send(
+        transport,
+        call,
+        (via) => api.patchNamespacedEvent(request, via),
+        "application/merge-patch+json",
+      );
     },
   };
-}
-
-/** The API server requires exactly six fractional digits, which `V1MicroTime` produces. */
-function microTime(at: number): V1MicroTime {
-  return new V1MicroTime(at);
 }

@@ -20,17 +20,15 @@ import { createClasses } from "../../kube/client/classes.ts";
 import { createCluster } from "../../kube/client/cluster.ts";
 import { createJobs } from "../../kube/client/jobs.ts";
 import { createSecrets } from "../../kube/client/secrets.ts";
-import { createEventRecorder, createEventsPort } from "../../kube/events.ts";
+import { createEventsPort, EventQueue } from "../../kube/events.ts";
 import { createLeasePort } from "../../kube/client/lease.ts";
 import { Transport } from "../../kube/transport/transport.ts";
-import type { ClassesDeps } from "../../controller/classes/registry.ts";
 import { logFirstError } from "../../actor/history/failure.ts";
 import { History } from "../../actor/history/history.ts";
 import { createOperator, type Operator } from "../../controller/manager.ts";
 import { LeaderRunner } from "../../controller/leader_runner.ts";
 import { leaseName, type ShardDeps } from "../../controller/shards/shard.ts";
 import { parseLabelSelector } from "../../api/label_selector.ts";
-import type { DatabaseProvider } from "../../providers/provider.ts";
 import { serveOperator } from "../../dashboard/server/http.ts";
 import { startLoopMonitor } from "../../telemetry/event_loop.ts";
 import { createMetrics } from "../../telemetry/prometheus.ts";
@@ -40,31 +38,19 @@ import type { HttpOptions } from "../flags/http.ts";
 import { listenOn } from "./listen.ts";
 import { secureHttp } from "./secure_http.ts";
 import { checkLiveness, checkReadiness } from "./probes.ts";
+import type { ClassesDeps } from "../../controller/classes/runtime.ts";
+import type { OperatorSettings } from "../../controller/deps.ts";
 
 /** Options of {@linkcode hostOperator}. */
-export interface HostOptions {
+export interface HostOptions extends Omit<OperatorSettings, "ratePerSecond">, Partial<HttpOptions> {
   readonly config: ClusterConfig;
-  /** The provider of the shorthand class. It must hold nothing that needs closing. */
-  readonly provider?: DatabaseProvider | undefined;
   readonly classes: Omit<ClassesDeps, "port">;
   /** A unique name for this process, used as the Lease holder and in Events. */
   readonly identity: string;
   readonly listen: ListenAddress;
-  /** Whether to serve the dashboard and its API. @default true */
-  readonly dashboard?: boolean;
-  /** Authentication for metrics. @default none */
-  readonly httpAuth?: HttpOptions["httpAuth"];
-  /** The certificate and key files. Without them, the server uses plain HTTP. */
-  readonly tls?: HttpOptions["tls"];
-  readonly namespaces: readonly string[];
-  readonly pollIntervalMs: number;
-  readonly cacheTtlMs: number;
-  /** How long a database must be missing before the operator treats it as deleted, in milliseconds. */
-  readonly missingGraceMs?: number;
-  readonly concurrency: number;
-  readonly rate: number;
+  /** Maximum provider calls per second. @default no limit */
+  readonly rate?: number;
   readonly callTimeoutMs: number;
-  readonly clusterId?: string | undefined;
   /** The namespace of the Jobs that copy databases. Without it, no Job is run. */
   readonly copyNamespace?: string | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
@@ -130,7 +116,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   // manages. Renew those on a separate connection, so that they cannot delay the leader election Lease.
   const shardTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 16 });
   const shard = shardOf(options, shardTransport);
-  const recorder = createEventRecorder({
+  const recorder = new EventQueue({
     events: createEventsPort(transport),
     clock,
     random,
@@ -142,10 +128,10 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   const leader = new LeaderRunner({
     operator: (fence) =>
       createOperator({
+        ...options,
         cluster: createCluster(transport),
         secrets: createSecrets(transport),
         jobs: options.copyNamespace === undefined ? undefined : createJobs(transport, options.copyNamespace),
-        provider,
         classes: { ...options.classes, port: createClasses(transport) },
         shard,
         recorder,
@@ -154,14 +140,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         log,
         metrics,
         tracing,
-        namespaces: options.namespaces,
-        pollIntervalMs: options.pollIntervalMs,
-        cacheTtlMs: options.cacheTtlMs,
-        missingGraceMs: options.missingGraceMs,
-        concurrency: options.concurrency,
-        ratePerSecond: options.rate,
-        callTimeoutMs: options.callTimeoutMs,
-        clusterId: options.clusterId,
+        ratePerSecond: options.rate ?? 0,
         fence,
         history,
       }),

@@ -1,10 +1,11 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { CRD_NAME, FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { Reflector, type ReflectorOptions } from "../../../src/kube/reflector/reflector.ts";
+import { Reflector } from "../../../src/kube/reflector/reflector.ts";
 import { isRolledBack, RestoreGuard } from "../../../src/kube/reflector/restore.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { recordingLogger, resource, ScriptedClient, stall, status, type WatchStream } from "./support.ts";
+import type { ReflectorOptions } from "../../../src/kube/reflector/options.ts";
 
 const reset = () => Promise.reject(new TypeError("connection reset"));
 const query = (request: Request, name: string) => new URL(request.url).searchParams.get(name);
@@ -182,8 +183,7 @@ test("a reused name is delivered as a deletion followed by an addition", async (
   const reflector = await f.start();
   f.serve(3, resource("a", 3, "new"));
   assertEquals(await f.expire(), ["-old@1", "+a@3"]);
-  assertEquals([...reflector.keys()], ["new"]);
-  assertEquals(reflector.find({ namespace: "default", name: "a" })?.metadata.uid, "new");
+  assertEquals([...reflector.values()].map(({ metadata }) => [metadata.name, metadata.uid]), [["a", "new"]]);
 });
 
 test("relist() lists immediately without logging a failure", async (f) => {
