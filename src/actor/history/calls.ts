@@ -97,13 +97,12 @@ function loginText({ user = "main", access, alternate }: Login): string {
   return `${user} (${access}${alternate ? ", alternate" : ""})`;
 }
 
-/** Returns an environment whose Kubernetes clients record their calls. */
-export function recordedEnv<Env extends { cluster: Cluster; secrets: Secrets | undefined }>(
-  env: Env,
+/** Returns Kubernetes clients that record their calls. */
+export function recordedClients(
+  { cluster, secrets }: { cluster: Cluster; secrets: Secrets },
   calls: CallRecorder,
-): Env {
-  const secrets = env.secrets && recordedSecrets(env.secrets, calls);
-  return { ...env, cluster: recordedCluster(env.cluster, calls), secrets };
+) {
+  return { cluster: recordedCluster(cluster, calls), secrets: recordedSecrets(secrets, calls) };
 }
 
 /** Wraps a cluster client to record gets and patches of resources. */

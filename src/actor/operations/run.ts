@@ -11,7 +11,7 @@ import { disableLogin, setPassword } from "../connection_secret/password.ts";
 import { revokeUsers } from "../connection_secret/revoke.ts";
 import { writeSecret } from "../connection_secret/write.ts";
 import { type OperationRun, SupersededError, toOperationError } from "../env.ts";
-import { recordedEnv } from "../history/calls.ts";
+import { recordedClients } from "../history/calls.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { adopt, recover } from "./adopt.ts";
 import { completeCopy, endCopy, resetCopy, startCopy, watchCopy } from "./copy.ts";
@@ -71,7 +71,7 @@ export async function runOperation(
   let error: SupersededError | OperationError | undefined;
   backoff.start(startedAt);
   const { recorder, end: record } = history?.begin(operation, run.ctx, signal) ?? {};
-  const env = recorder ? recordedEnv(run.env, recorder) : run.env;
+  const env = recorder ? { ...run.env, ...recordedClients(run.env, recorder) } : run.env;
   const call: CallContext = { signal, namespace, onCall: recorder && ((call) => recorder.cloud(call)) };
   const work = () => IMPLEMENTATIONS[operation]({ ...run, env, call });
   try {

@@ -7,13 +7,15 @@ import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { apiVerb } from "../../../src/providers/simulated/recovery.ts";
-import { createCloudFetch, createCloudHandler, serveCloud } from "../../../src/providers/simulated/server.ts";
+import { createCloudHandler, serveCloud } from "../../../src/providers/simulated/server.ts";
 import { createTransport, type Fetch } from "../../../src/providers/transport.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { CloudProxy, type Quirks } from "../../support/cloud_proxy.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { createSmallestProvider } from "./smallest.ts";
 import { providerContract } from "./suite.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
+import { createCloudFetch } from "../../support/cloud_fetch.ts";
 
 /**
  * Builds a provider for the simulated cloud. The provider must call `sent` whenever it sends a mutation.
@@ -52,7 +54,7 @@ function onSimulatedCloud(name: string, connect: Connect): void {
         cloud.configure({ latencyMs: 1_000 });
       },
       onSend: (fn) => sent = fn,
-      logsIn: ({ id }, password) => cloud.loginWorks(id.slice(id.lastIndexOf("db-")), password),
+      logsIn: ({ id }, password) => loginWorks(cloud, id.slice(id.lastIndexOf("db-")), password),
       snapshots: () => cloud.snapshots().map(({ name }) => name),
       failSnapshot: () => cloud.faults.refuse("delete", API_ERRORS.snapshotFailed),
       mutations: () => cloud.ledger.mutatingCalls().length,

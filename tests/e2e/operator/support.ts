@@ -2,7 +2,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { createOperator, type OperatorDeps } from "../../../src/controller/manager.ts";
 import { createSecrets } from "../../../src/kube/client/secrets.ts";
-import { createEventRecorder, createEventsPort } from "../../../src/kube/events.ts";
+import { createEventsPort, EventQueue } from "../../../src/kube/events.ts";
 import type { Fetch } from "../../../src/kube/transport/transport.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
@@ -13,8 +13,9 @@ import { seededRandom } from "../../../src/util/random.ts";
 import type { Child } from "../../unit/cli/support.ts";
 import { connect } from "../kube/support.ts";
 import { type Namespace, until } from "../support/namespace.ts";
-import { probe, type StartArgs, startOperator } from "../support/operator_process.ts";
+import { httpProvider, type Launch, probe, startOperator } from "../../support/operator_process.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
+import { liveByUid } from "../../support/cloud_queries.ts";
 
 interface RunOptions extends Partial<OperatorDeps> {
   /** Intercepts requests to the API server. */
@@ -32,7 +33,7 @@ export async function runOperator(ns: Namespace, cloud: SimulatedCloud, options:
   };
   const { cluster, transport } = await connect(ns.kube.kubeconfig, { fetch });
   const events = createEventsPort(transport);
-  const recorder = createEventRecorder({ ...deps, events, reportingInstance: "test", rate: 200 });
+  const recorder = new EventQueue({ ...deps, events, reportingInstance: "test", rate: 200 });
   const operator = createOperator({
     classes: NO_CLASS_CRD,
     ...deps,
@@ -66,9 +67,16 @@ export function serve(...args: Parameters<typeof serveCloud>) {
 }
 
 /** Starts an operator subprocess for one namespace, with the shortest allowed poll interval. */
-export function spawnOperator(ns: Namespace, cloudUrl: string, options: Partial<StartArgs> = {}): Child {
-  const args = ["--poll-interval=10s", ...options.args ?? []];
-  return startOperator(ns.kube, { cloudUrl, namespace: ns.name, ...options, args });
+export function spawnOperator(
+  ns: Namespace,
+  cloudUrl: string,
+  { kubeconfig = ns.kube.kubeconfig, args = [], ...launch }: Launch & {
+    kubeconfig?: string;
+    args?: string[];
+  } = {},
+): Child {
+  const flags = [...httpProvider(cloudUrl), `--namespace=${ns.name}`, "--poll-interval=10s", ...args];
+  return startOperator(kubeconfig, flags, launch);
 }
 
 /** Waits for `/readyz` to return `status` and include `text`, and asserts that `/healthz` succeeds. */
@@ -88,7 +96,7 @@ export async function terminate(operator: Child): Promise<void> {
 
 /** Asserts that `count` resources have one database each, and that no other database was ever created. */
 export function assertOneDatabaseEach(cloud: SimulatedCloud, count: number): void {
-  assertEquals([...cloud.liveByUid().values()].map(({ length }) => length), Array(count).fill(1));
+  assertEquals([...liveByUid(cloud).values()].map(({ length }) => length), Array(count).fill(1));
   assertEquals(cloud.ledger.createEffects().length, count);
 }
 

@@ -12,6 +12,7 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 import { HOUR, MAIN, READER, REPORTS, ROTATION, test } from "./logins_rig.ts";
+import { loginWorks } from "../../support/cloud_queries.ts";
 import { aroundChanges } from "../../support/provider_calls.ts";
 
 test(
@@ -91,6 +92,29 @@ test(
     await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1");
   },
 );
+
+for (
+  const [edit, rotation] of Object.entries({
+    raising: { interval: "30d", overlap: "1d" },
+    removing: undefined,
+  })
+) {
+  test(
+    `${edit} the overlap after it has ended does not delay the next rotation`,
+    { rotation: { interval: "30d", overlap: "1d" } },
+    async (rig, world) => {
+      rig.request("1");
+      const previous = await rig.rotated(MINUTE);
+      rig.edit({ rotation: { interval: "30d", overlap: "1m" } });
+      await world.waitFor(() => !rig.works(previous));
+      rig.edit({ rotation });
+      await world.run(MINUTE);
+      assertEquals(world.get("orders")!.status!.binding!.overlapEndTime, undefined);
+      rig.request("2");
+      await rig.rotated(MINUTE);
+    },
+  );
+}
 
 test("the overlap starts only when the new credentials are published", {
   rotation: { interval: "6h", overlap: "10s" },
@@ -209,7 +233,10 @@ Deno.test("a provider with one login rotates it in place", () =>
     await world.run(2 * MINUTE);
     const second = world.secrets.read(MAIN)!;
     assertEquals(second.username, first.username);
-    assertEquals([first, second].map(({ password }) => world.cloud.loginWorks(id, password!)), [false, true]);
+    assertEquals([first, second].map(({ password }) => loginWorks(world.cloud, id, password!)), [
+      false,
+      true,
+    ]);
     await assertQuiet(world, 58 * MINUTE);
   }));
 
@@ -320,18 +347,18 @@ Deno.test("a database keeps rotating after the provider starts to manage the pas
     await world.reaches("orders", "Synced", "True/Available");
   }));
 
-Deno.test("the rotation interval starts even if one write of the Secret fails", async () => {
+Deno.test("the next rotation is scheduled whichever write of a rotation fails", async () => {
   for (let failing = 1, writes = 1; failing <= writes; failing++) {
     await inWorld({}, async (world) => {
-      writes = 0;
-      world.secrets.fault = ({ write, phase }) => {
-        if (write && phase === "before" && ++writes === failing) {
-          throw new KubeError("timeout", "no response");
-        }
-      };
       world.start();
       await provision(world, "orders", { connectionSecretRef: {}, rotation: { interval: "1h" } });
-      await world.waitFor(() => world.get("orders")?.status?.binding?.nextRotationTime !== undefined);
+      writes = 0;
+      world.secrets.fault = ({ verb, phase }) => {
+        if (verb === "get" || verb === "list" || phase === "after") return;
+        if (++writes === failing) throw new KubeError("forbidden", "not allowed");
+      };
+      await world.run(70 * MINUTE);
+      assert(Date.parse(world.get("orders")!.status!.binding!.nextRotationTime!) > world.clock.now());
     });
   }
 });
