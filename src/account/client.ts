@@ -87,9 +87,7 @@ export interface ProviderClientOptions {
   readonly onUnknownOutcome?: (() => void) | undefined;
   /** Called when the provider fails a call. */
   readonly onFailure?: ((error: ProviderError) => void) | undefined;
-  /**
-   * The index of the account's databases. The client updates it after each get, create, modify and delete.
-   */
+  /** The index of the account's databases, which the client updates after each get and change. */
   readonly inventory?: Inventory | undefined;
   /** Called after each call, whether it succeeded or failed. */
   readonly onCall?: ((call: ProviderCall) => void) | undefined;

@@ -105,7 +105,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a former leader keeps calling the provider": {
     file: "src/account/client.ts",
-    edit: ["this.#o.fence();", ""],
+    edit: ["beforeSending(this.#o.fence);", ""],
     test: ["tests/simulation/scenarios/leader_election.ts", "create that takes effect at once"],
   },
   "spec.paused is ignored": {
@@ -326,7 +326,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     ],
     test: [POSTGRES, "to copy another resource's"],
   },
-  "any attempt of a copy can be completed": {
+  "PostgreSQL completes any attempt of a copy": {
     file: "src/providers/postgres/copy.ts",
     edit: [" && recorded === attempt", ""],
     test: [POSTGRES, "to complete another attempt"],

@@ -83,8 +83,9 @@ export function databaseChanges(
   before: Database | undefined,
   after: Database | undefined,
 ): string[] {
+  const flat = (database?: Database) => ({ ...database, ...database?.configuration });
   return before !== after && before?.id === after?.id
-    ? diff("database.", DATABASE_FIELDS, before, after)
+    ? diff("database.", DATABASE_FIELDS, flat(before), flat(after))
     : [];
 }
 

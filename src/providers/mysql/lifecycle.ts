@@ -208,6 +208,7 @@ export class Lifecycle {
     if (stored === undefined) await this.#users.shutOut(before);
     if (stored === undefined || others) {
       record = { ...record, ...formerSlots(record), logins: [], revoked: true };
+      // Finishing an interrupted create must not enable the former tenant's password.
       if (record.passwordHash !== undefined) record.passwordHash = this.#users.hash();
       // A new tenant gets new users. The events of the former users could otherwise set their passwords.
       if (stored !== undefined) {

@@ -11,6 +11,7 @@ import { TAG } from "../../api/constants.ts";
 import { type CallOptions, type Copier, type CopyLogin, type Database, ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
+import type { Operation } from "../sql/provider.ts";
 import { force } from "./access.ts";
 import { dropLogin, resetAccess, revokeGrants } from "./copy_access.ts";
 import {
@@ -67,11 +68,7 @@ interface Step {
 }
 
 /** Runs a mutating call on the server that holds a database. */
-type Perform = <T>(
-  id: string,
-  options: CallOptions,
-  work: (server: Server, id: DatabaseId, call: Call) => Promise<T>,
-) => Promise<T>;
+type Perform = <T>(id: string, options: CallOptions, work: Operation<Server, T>) => Promise<T>;
 
 /** Creates the provider's {@linkcode Copier}. */
 export function createCopier(perform: Perform): Copier<Source> {

@@ -7,7 +7,7 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
-import { CALL, listAll } from "../../support/provider_calls.ts";
+import { CALL, classOf, listAll } from "../../support/provider_calls.ts";
 import { startPostgres } from "../support/postgres.ts";
 import {
   leftovers,

@@ -106,7 +106,7 @@ Deno.test("arbitrary names, tags and tokens cause no SQL injection or collisions
         const request = requestFor(server, { name, tags: all, clientToken: `${name}-${++count}` });
         const database = await provider.create(request, CALL);
         made.push(database);
-        assertEquals([database.name, database.tags], [name, all]);
+        assertEquals(database.tags, all);
         assert(!seen.has(database.id), database.id);
         seen.add(database.id);
         for (const [key, value] of Object.entries(all)) {

@@ -140,7 +140,7 @@ Deno.test("after a class changes, mutations wait until its account is verified",
     await world.waitFor(() => runtime.identity.info?.account === "account-other", 10_000);
     const created = create();
     await world.run(10_000);
-    assertEquals((await created).value.name, "x");
+    assertEquals((await created).value.access?.database, "x");
   }));
 
 const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;

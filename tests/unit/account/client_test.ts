@@ -95,7 +95,7 @@ Deno.test("a second concurrent mutation of a database is rejected without being 
   await settle();
   const second = await client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} })
     .catch((e: unknown) => e);
-  assertEquals([(second as ProviderError).errorClass, sent], ["retryable", ["modify", "modify"]]);
+  assertEquals([(second as ProviderError).errorClass, sent], ["retryable", ["update", "update"]]);
   await clock.advance(30_001);
   await Promise.all([first, other]);
   const third = client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} }).catch((

@@ -46,11 +46,15 @@ function stubServers(versions: Record<string, string>, identities: Record<string
     (await set.perform("create", { ...CALL, tokenUnused }, (call) => set.choose(call, request))).address.host;
   /** Each server has two pages. An item is the host and the name after which its page starts. */
   const page = (token?: string) =>
-    set.perform("list", CALL, (call) =>
-      listPage(set, call, token, async (server, after) => {
-        await server.probe(call);
-        return { items: [`${server.address.host}:${after}` as never], last: after ? undefined : "x.1/%\n" };
-      }));
+    set.perform(
+      "list",
+      CALL,
+      (call) =>
+        listPage(set, call, { ...CALL, tags: {}, pageToken: token }, async (server, _, after) => {
+          await server.probe(call);
+          return { items: [`${server.address.host}:${after}` as never], last: after ? undefined : "x.1/%\n" };
+        }),
+    );
   return { clock, down, hanging, unprepared, set, choose, page };
 }
 

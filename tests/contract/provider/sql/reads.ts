@@ -1,5 +1,6 @@
 /** A read reports what needs a repair, and changes nothing. */
 import { assert, assertEquals } from "@std/assert";
+import { TAG } from "../../../../src/api/constants.ts";
 import type { Database } from "../../../../src/providers/provider.ts";
 import { CALL, classOf, listAll, waitFor } from "../../../support/provider_calls.ts";
 import { createEmpty, logsIn, OLD, type Subject, type Tests } from "./subject.ts";
@@ -34,5 +35,16 @@ export const READ_TESTS: Tests = {
       assert(await logsIn(f, databaseName, access!.username, OLD));
       await f.clear();
     }
+  },
+
+  async "a repair does not enable the password of a former tenant"(f) {
+    await f.provider.delete((await createEmpty(f)).id, CALL); // Sets the server up.
+    f.proxy.cut = (text) => text.startsWith("CREATE DATABASE") ? "after" : "pass";
+    await classOf(createEmpty({ ...f, provider: f.proxied }, { databaseName: "db_shop" }));
+    await waitFor("the mutex", async () => !await f.holdsMutex("db_shop"));
+    const { id } = (await listAll(f.provider)).items[0]!;
+    await f.provider.tag(id, { [TAG.namespace]: "other" }, CALL);
+    const { state, access } = await f.provider.repair!(id, CALL);
+    assertEquals([state, await logsIn(f, "db_shop", access!.username, OLD)], ["Available", false]);
   },
 };

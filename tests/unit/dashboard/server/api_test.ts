@@ -150,7 +150,6 @@ Deno.test("lists orphans with the identity of their former resource", async () =
     orphans: {
       orphans: [{
         id: "db-9",
-        name: "x",
         engine: "postgres",
         version: "14",
         sizeGb: 20,
