@@ -20,6 +20,7 @@ export interface Flag {
   readonly description: string;
   /** The default value as it would be typed on the command line. */
   readonly default?: string;
+  /** The accepted values. If `parse` is set, it must reject all others. */
   readonly choices?: readonly string[];
   /** Whether the flag can be repeated or take a comma-separated list. The result is an array. */
   readonly repeatable?: boolean;
@@ -81,7 +82,7 @@ function parseSwitch(text: string): boolean {
 function checked(flag: Flag): (text: string) => unknown {
   return (text) => {
     if (text === "") throw new InvalidArgumentError("Use a non-empty value, or omit the flag.");
-    if (flag.choices && !flag.choices.includes(text)) {
+    if (flag.choices && !flag.parse && !flag.choices.includes(text)) {
       throw new InvalidArgumentError(`Allowed choices are ${flag.choices.join(", ")}.`);
     }
     try {

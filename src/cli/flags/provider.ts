@@ -30,10 +30,11 @@ export const PROVIDER_FLAGS: readonly Flag[] = [
   {
     name: "provider",
     value: "name",
+    choices: CHOICES,
     default: "none",
     parse: providerName,
     description:
-      "simulated or http: the provider of an in-memory class of that name, which applies if the cluster has no default class",
+      "provider of an in-memory class of that name, which applies if the cluster has no default class",
   },
   {
     name: "cloud-url",
