@@ -326,7 +326,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     ],
     test: [POSTGRES, "to copy another resource's"],
   },
-  "any attempt of a copy can be completed": {
+  "PostgreSQL completes any attempt of a copy": {
     file: "src/providers/postgres/copy.ts",
     edit: [" && recorded === attempt", ""],
     test: [POSTGRES, "to complete another attempt"],
