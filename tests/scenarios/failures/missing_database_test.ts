@@ -7,6 +7,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
+import { sleep } from "../../../src/util/wait.ts";
 import {
   assertQuiet,
   databaseOf,
@@ -16,7 +17,6 @@ import {
   POLL_INTERVAL,
   provision,
 } from "../../support/fleet.ts";
-import { sleep } from "../../../src/util/wait.ts";
 import { withFinalizerCheck } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
