@@ -213,7 +213,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["precondition(source.isAuthorized());", ""],
     test: ["tests/scenarios/lifecycle/copy_test.ts", "prevents the Job"],
   },
-  "any attempt of a copy can be completed": {
+  "a Job completes a database that a later attempt emptied": {
     file: "src/actor/operations/copy.ts",
     edit: ["database.copy.attempt !== attempt", "false"],
     test: ["tests/scenarios/lifecycle/copy_test.ts", "a later attempt has emptied"],
