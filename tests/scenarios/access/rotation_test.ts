@@ -346,18 +346,18 @@ Deno.test("a database keeps rotating after the provider starts to manage the pas
     await world.reaches("orders", "Synced", "True/Available");
   }));
 
-Deno.test("the next rotation is scheduled whichever write of a rotation fails", async () => {
-  for (let failing = 1, writes = 1; failing <= writes; failing++) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await provision(world, "orders", { connectionSecretRef: {}, rotation: { interval: "1h" } });
-      writes = 0;
-      world.secrets.fault = ({ verb, phase }) => {
-        if (verb === "get" || verb === "list" || phase === "after") return;
-        if (++writes === failing) throw new KubeError("forbidden", "not allowed");
-      };
-      await world.run(70 * MINUTE);
-      assert(Date.parse(world.get("orders")!.status!.binding!.nextRotationTime!) > world.clock.now());
-    });
-  }
-});
+test(
+  "the overlap ends even if recording its start fails at first",
+  { rotation: ROTATION },
+  async (rig, world) => {
+    const previous = rig.secret();
+    let failures = 0;
+    world.secrets.fault = ({ verb, phase }) => {
+      if (verb !== "patch" || phase !== "before" || rig.secret().username !== "alternate") return;
+      if (failures++ === 0) throw new KubeError("unavailable", "service unavailable");
+    };
+    rig.request("1");
+    await world.run(HOUR + 10 * MINUTE);
+    assertEquals([failures > 0, rig.works(previous), rig.works(rig.secret())], [true, false, true]);
+  },
+);
