@@ -1,7 +1,7 @@
 /** Tests records that a newer operator wrote. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
-import { enable, MAIN, READER, removal, WRITER } from "../../../support/logins.ts";
+import { ALTERNATE, enable, MAIN, READER, removal, WRITER } from "../../../support/logins.ts";
 import { CALL, failure, listAll } from "../../../support/provider_calls.ts";
 import {
   copyLogin,
@@ -50,7 +50,7 @@ export const RECORD_TESTS: Tests = {
     for (
       const change of [
         () => provider.update(id, { sizeGb: 30 }, CALL),
-        () => enable(provider, id, MAIN, NEW),
+        () => enable(provider, id, ALTERNATE, NEW),
         () => provider.logins!.disable!(id, removal(WRITER), CALL),
         () => enable(provider, id, WRITER, NEW),
         () => provider.tag(id, { [TAG.namespace]: "other" }, CALL),
