@@ -12,6 +12,8 @@ import { SUITES } from "./suites.ts";
 
 /** The transitions that no test takes, and why each stays. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
+  "Deleting: resource.removed [holdsUnrecordedId] -> Deleting.recordingId":
+    "A removed resource goes through the same list of branches as a terminating one, which takes this branch.",
   "Drifted: secret.outdated [isRepointing]":
     "The runner sends this event only if the state would act on it, so this branch keeps it from being sent.",
   "connectionSecret.checking: always -> connectionSecret.done":

@@ -52,11 +52,12 @@ import {
 const OWNER_CHECK_CAP_MS = 300_000;
 
 const resolve = [
+  { guard: "nothingToCleanUp", target: ".removingFinalizer" },
+  { guard: "holdsUnrecordedId", target: ".recordingId" },
   { guard: "isCleanupSuspended", target: ".suspended" },
   { actions: "classifyDatabase" },
 ] as const;
 
-const release = { guard: "nothingToCleanUp", target: ".removingFinalizer" } as const;
 const retain = { guard: "shouldRetain", target: ".retaining" } as const;
 const retained = { guard: "isDatabaseRetained", target: ".removingFinalizer" } as const;
 
@@ -67,13 +68,10 @@ export const Deleting: StateConfig = {
     "Locks, deletes or retains the database, then removes the finalizer. Applying the resource again undoes a lock. Deleting the CRD deletes no database.",
   initial: "resolving",
   on: {
-    "resource.deleting": [
-      { guard: "isFinalizerRemoved", target: "Finalized" },
-      { guard: "mustEndAttempt", target: ".endingAttempt" },
-      release,
-      { guard: "holdsUnrecordedId", target: ".recordingId" },
-      ...resolve,
-    ],
+    "resource.deleting": [{ guard: "isFinalizerRemoved", target: "Finalized" }, {
+      guard: "mustEndAttempt",
+      target: ".endingAttempt",
+    }, ...resolve],
     "database.*": [retain, retained, { target: ".present" }],
     "database.notFound": [retain, { target: ".absent" }],
     "database.unrecorded": [
@@ -92,7 +90,7 @@ export const Deleting: StateConfig = {
       target: ".refreshing",
     }],
     "cache.stale": ".refreshing",
-    "resource.removed": [{ guard: "isCleanupOver", target: "Finalized" }, release, ...resolve],
+    "resource.removed": [{ guard: "isCleanupOver", target: "Finalized" }, ...resolve],
     // These events apply only to a resource that is not being deleted.
     "resource.needsFinalizer": IGNORE,
     "resource.suspended": IGNORE,

@@ -84,21 +84,26 @@ Deno.test("Each reconcile is a trace that contains its operations and calls, and
       received.spans.filter((span) => parent !== undefined && span.parentSpanId === parent.spanId);
     const reconciles = () => received.spans.filter((span) => span.name === "reconcile");
     // Batches can arrive out of order, so wait until the whole chain of spans is present.
-    const innermost = (path: readonly string[]): ExportedSpan | undefined =>
+    const spansAt = (path: readonly string[]) =>
       path.reduce<readonly ExportedSpan[]>(
         (of, name) => of.flatMap(childrenOf).filter((s) => s.name === name),
         reconciles(),
-      )[0];
+      );
     const waitForSpan = async (...path: string[]) => {
-      await eventually(`${path.join(" > ")} is exported`, () => innermost(path) !== undefined);
-      return innermost(path);
+      await eventually(`${path.join(" > ")} is exported`, () => spansAt(path).length > 0);
+      return spansAt(path)[0];
     };
     const call = await waitForSpan("create", "cloud create");
     assertEquals(attribute(call, "externaldatabase.provider"), "simulated");
     assertEquals(attribute(call, "externaldatabase.lane"), "create");
     assertEquals(attribute(call, "externaldatabase.outcome"), "ok");
-    const patch = await waitForSpan("addFinalizer", "kubernetes patch");
-    assertMatch(attribute(patch, "externaldatabase.action") ?? "", /inventory/);
+    // The first resource of a class also adds the class's finalizer.
+    await eventually(
+      "the resource's patch is exported",
+      () =>
+        spansAt(["addFinalizer", "kubernetes patch"])
+          .some((patch) => attribute(patch, "externaldatabase.action")?.includes("inventory")),
+    );
     await waitForSpan("addFinalizer", "kubernetes patch", "PATCH");
     await eventually(
       "the reconcile that reaches Available is exported",

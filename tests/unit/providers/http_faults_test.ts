@@ -150,26 +150,22 @@ Deno.test("a refused connection is retryable, even for mutations", async () => {
 
 Deno.test("only a 404 with the code NotFound means that a database is absent", async () => {
   for (
-    const [body, info] of [
-      ["<h1>Not found</h1>", "retryable"],
-      ["", "retryable"],
-      ["{}", "retryable"],
-      ['{"error":"NotFound"}', "retryable"],
-      ['{"error":{"message":"no Route matched"}}', "retryable"],
-      ['{"error":{"code":"NoSuchRoute"}}', "ok"],
-    ] as const
+    const body of [
+      "<h1>Not found</h1>",
+      "",
+      "{}",
+      '{"error":"NotFound"}',
+      '{"error":{"message":"no Route matched"}}',
+      '{"error":{"code":"NoSuchRoute"}}',
+    ]
   ) {
     await withServer(() => ({ bytes: http(404, body) }), async (provider) => {
-      assertEquals(
-        await outcomes(provider),
-        `retryable retryable retryable retryable retryable ${info}`,
-        body,
-      );
+      assertEquals(await outcomes(provider), Array(6).fill("retryable").join(" "), body);
     });
   }
   const contract = '{"error":{"code":"NotFound","message":"gone"}}';
   await withServer(() => ({ bytes: http(404, contract) }), async (provider) => {
-    assertEquals(await outcomes(provider), "retryable absent absent absent retryable ok");
+    assertEquals(await outcomes(provider), "retryable absent absent absent retryable retryable");
   });
 });
 
