@@ -18,7 +18,9 @@ export async function subjectOn(engine: Engine): Promise<Subject> {
     proxied: provider,
     proxy,
     mutates: MUTATES,
-    admin: (text, database) => server.sql(database === undefined ? text : `USE ${database}; ${text}`),
+    // The session leaves the database, because it can outlast the call and would then block a purge.
+    admin: (text, database) =>
+      server.sql(database === undefined ? text : `USE ${database}; ${text}; USE mysql`),
     holdsMutex: async (name) =>
       (await server.sql(`SELECT IS_USED_LOCK(${lockName(`'${name}'`)}) AS id`))[0]!["id"] !== null,
     users: async () =>

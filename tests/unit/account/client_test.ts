@@ -102,7 +102,7 @@ Deno.test("a second concurrent mutation of a database is rejected without being 
     e: unknown,
   ) => e);
   await settle();
-  assertEquals(sent, ["modify", "modify", "delete"]);
+  assertEquals(sent, ["update", "update", "delete"]);
   await clock.advance(30_001);
   await third;
 });
