@@ -103,6 +103,6 @@ export function assertOneDatabaseEach(cloud: SimulatedCloud, count: number): voi
 export async function assertNoOrphans(operator: Child): Promise<void> {
   assertStringIncludes(
     (await probe(operator, "/metrics")).text,
-    'externaldatabase_orphans{database_class="simulated"} 0\n',
+    'externaldatabase_orphans{database_class="http"} 0\n',
   );
 }
