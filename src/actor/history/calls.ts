@@ -97,42 +97,30 @@ function loginText({ user = "main", access, alternate }: Login): string {
   return `${user} (${access}${alternate ? ", alternate" : ""})`;
 }
 
-/** Returns Kubernetes clients that record their calls. */
+/** Returns Kubernetes clients that record their gets and writes. Of a Secret, only the name is stored. */
 export function recordedClients(
   { cluster, secrets }: { cluster: Cluster; secrets: Secrets },
   calls: CallRecorder,
-) {
-  return { cluster: recordedCluster(cluster, calls), secrets: recordedSecrets(secrets, calls) };
-}
-
-/** Wraps a cluster client to record gets and patches of resources. */
-function recordedCluster(cluster: Cluster, calls: CallRecorder): Cluster {
+): { cluster: Cluster; secrets: Secrets } {
   const recorded = (verb: "patch" | "patchStatus"): Cluster["patch"] => (key, patch, options) =>
     calls.kubernetes(verb, writtenPaths(patch), cluster[verb](key, patch, options));
   return {
-    get: (key, options) => calls.kubernetes("get", [], cluster.get(key, options)),
-    patch: recorded("patch"),
-    patchStatus: recorded("patchStatus"),
-    list: (request) => cluster.list(request),
-    watch: (request) => cluster.watch(request),
-    crdState: (options) => cluster.crdState(options),
-    clusterId: (options) => cluster.clusterId(options),
-    namespace: (name, options) => cluster.namespace(name, options),
-  };
-}
-
-/** Wraps a Secret client to record its calls. Only the Secret's name is stored. */
-function recordedSecrets(secrets: Secrets, calls: CallRecorder): Secrets {
-  return {
-    get: (key, options) => calls.kubernetes("getSecret", [key.name], secrets.get(key, options)),
-    create: (body, options) =>
-      calls.kubernetes("createSecret", [body.metadata.name], secrets.create(body, options)),
-    patch: (key, patch, options) =>
-      calls.kubernetes("patchSecret", [key.name], secrets.patch(key, patch, options)),
-    delete: (key, uid, options) =>
-      calls.kubernetes("deleteSecret", [key.name], secrets.delete(key, uid, options)),
-    list: (request) => secrets.list(request),
-    watch: (request) => secrets.watch(request),
+    cluster: {
+      ...cluster,
+      get: (key, options) => calls.kubernetes("get", [], cluster.get(key, options)),
+      patch: recorded("patch"),
+      patchStatus: recorded("patchStatus"),
+    },
+    secrets: {
+      ...secrets,
+      get: (key, options) => calls.kubernetes("getSecret", [key.name], secrets.get(key, options)),
+      create: (body, options) =>
+        calls.kubernetes("createSecret", [body.metadata.name], secrets.create(body, options)),
+      patch: (key, patch, options) =>
+        calls.kubernetes("patchSecret", [key.name], secrets.patch(key, patch, options)),
+      delete: (key, uid, options) =>
+        calls.kubernetes("deleteSecret", [key.name], secrets.delete(key, uid, options)),
+    },
   };
 }
 
