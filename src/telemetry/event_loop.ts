@@ -30,10 +30,9 @@ export function startLoopMonitor(clock: Clock): LoopMonitor {
     due = clock.monotonic() + LOOP_TICK_MS;
     timer = clock.setTimeout(tick, LOOP_TICK_MS);
   }
-  const overdue = () => Math.max(0, clock.monotonic() - due);
 
   return {
-    lagMs: () => Math.max(last, overdue()),
+    lagMs: () => Math.max(last, clock.monotonic() - due),
     onTick: (listener) => void (onSample = listener),
     stop: () => clock.clearTimeout(timer),
   };

@@ -8,6 +8,7 @@
  */
 import { cpuUsage } from "node:process";
 import { getHeapStatistics } from "node:v8";
+import type { Gauge } from "prom-client";
 import { finite, type Instruments } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
 import type { AccountSample, ActorSample, OperatorSample } from "./samples.ts";
@@ -143,7 +144,11 @@ function accountGauges(
   capped: (label: string, value: string) => string,
 ): (accounts: readonly AccountSample[]) => void {
   const depth = instruments.gauge("workqueue_depth", "Provider calls waiting in the rate limiter.", "name");
-  const classGauge = (name: string, help: string) => instruments.gauge(name, help, "database_class");
+  const classGauges: Gauge<"database_class">[] = [];
+  const classGauge = (name: string, help: string) => {
+    classGauges.push(instruments.gauge(name, help, "database_class"));
+    return classGauges.at(-1)!;
+  };
   const queue = instruments.gauge(
     "externaldatabase_cloud_queue_depth",
     "Provider calls waiting in the rate limiter, by priority (the lane label).",
@@ -188,22 +193,9 @@ function accountGauges(
     "externaldatabase_retained_databases",
     "Databases that were kept on purpose when their resource stopped using them.",
   );
-  const all = [
-    queue,
-    running,
-    throttled,
-    throttledTime,
-    listed,
-    period,
-    absent,
-    orphans,
-    recoverable,
-    blocked,
-    retained,
-  ];
   depth.set({ name: controller }, 0);
   return (accounts) => {
-    for (const metric of all) metric.reset();
+    for (const metric of [queue, throttledTime, ...classGauges]) metric.reset();
     let waiting = 0;
     for (const account of accounts) {
       const labels = { database_class: capped("database_class", account.databaseClass) };

@@ -28,7 +28,6 @@ export interface ActorSample {
 /** The state of one provider account. Timestamps are Unix milliseconds. */
 export interface AccountSample {
   readonly databaseClass: string;
-  readonly provider: string;
   /** Number of queued calls, by priority. */
   readonly queue: Readonly<Record<string, number>>;
   readonly running: number;

@@ -49,7 +49,6 @@ function readAccount(
   const kept = account.kept();
   return {
     databaseClass: account.name,
-    provider: account.client.name,
     queue: limiter.queue,
     running: limiter.running,
     throttled: limiter.pausedUntil > now,
