@@ -17,7 +17,6 @@ import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
-import { IDLE_SECONDS } from "./session.ts";
 import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
@@ -51,7 +50,6 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
 
   return sqlProvider(servers, {
     name: "mysql",
-    idleSeconds: IDLE_SECONDS,
     settings: PER_DATABASE,
     isManageable,
     page: (server, ...rest) => server.page(...rest),

@@ -11,15 +11,11 @@ import { abortable } from "@std/async";
 import type { createPool, Pool, PoolConnection, SslOptions } from "mysql2/promise";
 import { Semaphore } from "../../util/semaphore.ts";
 import { type LoginCredentials, ProviderError } from "../provider.ts";
-import { type Call, POOL_SIZE, statementMs } from "../sql/call.ts";
+import { type Call, IDLE_SECONDS, POOL_IDLE_MS, POOL_SIZE, statementMs } from "../sql/call.ts";
 import type { ServerAddress } from "../sql/server_list.ts";
 import { tlsOptions } from "../sql/tls.ts";
 import { type ERRORS, isError, isStatementError } from "./errors.ts";
 
-/** The server closes a session that is idle for this long. */
-export const IDLE_SECONDS = 10;
-/** The pool closes idle connections well before the server would. */
-const POOL_IDLE_MS = 4_000;
 /** The size of the pool. `connectAs` opens one more connection. */
 const MAX_CONNECTIONS = POOL_SIZE + 1;
 /** The longest wait for a table or metadata lock, which a tenant may hold. */

@@ -18,7 +18,7 @@ import { tagFragment } from "./record.ts";
 import { lock, purge, remove } from "./remove.ts";
 import { DROPPED, idOfRow } from "./rows.ts";
 import { POSTGRES_URL, type PostgresParameters, Server } from "./servers.ts";
-import { IDLE_SECONDS, ServerPool } from "./session.ts";
+import { ServerPool } from "./session.ts";
 import { PER_DATABASE } from "./settings.ts";
 
 /** Options for {@linkcode createPostgresProvider}. */
@@ -44,7 +44,6 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
   });
   const { provider, method } = sqlProvider(servers, {
     name: "postgres",
-    idleSeconds: IDLE_SECONDS,
     fields: ["extensions", "restoreFrom.database"],
     settings: PER_DATABASE,
     page: readPage,

@@ -15,16 +15,12 @@ import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { withDeadline } from "../../util/wait.ts";
 import { type LoginCredentials, ProviderError } from "../provider.ts";
-import { type Call, POOL_SIZE, statementMs } from "../sql/call.ts";
+import { type Call, IDLE_SECONDS, POOL_IDLE_MS, POOL_SIZE, statementMs } from "../sql/call.ts";
 import { asTenantError, isStatementError, sqlState } from "./errors.ts";
 import type { ServerAddress } from "../sql/server_list.ts";
 import { tlsOptions } from "../sql/tls.ts";
 import { identifier, STORE, STORES } from "./statements.ts";
 
-/** The server closes a session that is idle for this long. */
-export const IDLE_SECONDS = 10;
-/** The pool closes idle connections well before the server would. */
-const POOL_IDLE_MS = 4_000;
 /** Connections to the managed databases, for example to install extensions. The pool's go to the operator's own. */
 const TENANT_CONNECTIONS = 2;
 /** Maximum number of connections to each server. */

@@ -8,6 +8,10 @@ import { type CallOptions, ProviderError } from "../provider.ts";
 
 /** How many calls can use one server at once. */
 export const POOL_SIZE = 6;
+/** The server closes a session that is idle for this long. */
+export const IDLE_SECONDS = 10;
+/** The pool closes idle connections well before the server would. */
+export const POOL_IDLE_MS = 4_000;
 
 /** Returns the time limit of one SQL statement, which is half of the timeout of the whole provider call. */
 export function statementMs(timeoutMs: number): number {

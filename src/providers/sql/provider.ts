@@ -10,7 +10,7 @@
 import { type CallVerb, printable } from "../classify.ts";
 import type * as api from "../provider.ts";
 import { type CallOptions, type Database, ProviderError } from "../provider.ts";
-import type { Call } from "./call.ts";
+import { type Call, IDLE_SECONDS } from "./call.ts";
 import { listPage, type PageReader } from "./list.ts";
 import { type DatabaseId, parseId } from "./names.ts";
 import type { ModifyRequest } from "./requests.ts";
@@ -22,8 +22,6 @@ export type Operation<S, T, R = void> = (server: S, id: DatabaseId, call: Call, 
 /** What differs between engines. The operations are those of {@linkcode api.DatabaseProvider}. */
 export interface SqlEngine<S extends SqlServer> extends Pick<api.ProviderInfo, "fields" | "settings"> {
   readonly name: string;
-  /** How long the server keeps an idle session. */
-  readonly idleSeconds: number;
   /** Returns false for the name of a database that must look absent, such as a system schema. */
   readonly isManageable?: (name: string) => boolean;
   readonly page: PageReader<S>;
@@ -66,7 +64,7 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
         ...await servers.account(call, name),
         clientTokens: true,
         readLagSeconds: 0,
-        effectBoundSeconds: Math.ceil(servers.options.timeoutMs / 1_000) + engine.idleSeconds,
+        effectBoundSeconds: Math.ceil(servers.options.timeoutMs / 1_000) + IDLE_SECONDS,
         passwords: "always",
         defaultOnMissing: "Report",
         fields: ["databaseName", "users", "rotation.overlap", "recoveryWindow", ...fields ?? []],

@@ -1,7 +1,7 @@
 // @ts-types="@types/pg"
 import pg from "pg";
 import { assert, assertEquals } from "@std/assert";
-import { IDLE_SECONDS } from "../../../src/providers/postgres/session.ts";
+import { IDLE_SECONDS } from "../../../src/providers/sql/call.ts";
 import type { CreateRequest, Database, DatabaseProvider } from "../../../src/providers/provider.ts";
 import { databaseName } from "../../../src/providers/sql/names.ts";
 import { type Cut, FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
