@@ -18,14 +18,12 @@ export interface Transport {
   readonly mutate: Fetch;
 }
 
-/** Creates the transport. `caCerts` are additional trusted CA certificates in PEM format. */
-export function createTransport(
-  options: { readonly caCerts?: readonly string[] | undefined } = {},
-): Transport {
-  const common = options.caCerts === undefined ? {} : { caCerts: [...options.caCerts] };
-  const pooled = Deno.createHttpClient({ ...common });
+/** Creates the transport. If `custom` is given, it sends all requests, so it must never retry a mutation. */
+export function createTransport(custom?: Fetch): Transport {
+  if (custom !== undefined) return { read: custom, mutate: custom };
+  const pooled = Deno.createHttpClient({});
   // HTTP/2 is disabled because it always reuses its connection.
-  const single = Deno.createHttpClient({ ...common, poolMaxIdlePerHost: 0, http2: false });
+  const single = Deno.createHttpClient({ poolMaxIdlePerHost: 0, http2: false });
   return {
     read: (url, init) => fetch(url, { ...init, client: pooled } as RequestInit),
     mutate: (url, init) => fetch(url, { ...init, client: single } as RequestInit),

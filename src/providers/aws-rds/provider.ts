@@ -45,12 +45,11 @@ export interface RdsProviderOptions extends Omit<AwsClientsOptions, "env" | "tra
 
 /** Creates the provider. It performs no I/O until the first call. */
 export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider {
-  const { clock, parameters, timeoutMs = 30_000 } = options;
-  const { fetch, entropy = systemEntropy } = options;
+  const { clock, parameters, timeoutMs = 30_000, entropy = systemEntropy } = options;
   const clients = new AwsClients({
     ...options,
     env: options.env ?? ((name) => Deno.env.get(name)),
-    transport: fetch === undefined ? createTransport() : { read: fetch, mutate: fetch },
+    transport: createTransport(options.fetch),
   });
   const now = () => clock.now();
 

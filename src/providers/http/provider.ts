@@ -61,9 +61,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
   const base = baseUrl(options.url);
   const tokens = createTokenSource(options);
   let reported: ReportedInfo = {};
-  const transport = options.fetch === undefined
-    ? createTransport()
-    : { read: options.fetch, mutate: options.fetch };
+  const transport = createTransport(options.fetch);
 
   async function currentToken(signal: AbortSignal): Promise<string | undefined> {
     try {
