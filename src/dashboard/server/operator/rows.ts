@@ -22,16 +22,12 @@ export type RunnerView = Pick<
   "object" | "snapshot" | "hibernating" | "queued" | "report" | "stores" | "wakeAt"
 >;
 
-/** The part of the operator that {@linkcode fleetRows} reads. */
-export interface FleetSource {
-  readonly supervisor: { readonly runners: Iterable<RunnerView> };
-}
-
 /** Returns one row per resource. */
-export function fleetRows(operator: FleetSource, clock: Clock): FleetRow[] {
-  const rows: FleetRow[] = [];
-  for (const runner of operator.supervisor.runners) rows.push(toRow(runner, clock));
-  return rows;
+export function fleetRows(
+  operator: { supervisor: { runners: Iterable<RunnerView> } },
+  clock: Clock,
+): FleetRow[] {
+  return Array.from(operator.supervisor.runners, (runner) => toRow(runner, clock));
 }
 
 /** Returns the row for one resource. */
@@ -149,13 +145,6 @@ export function wallTime(monotonic: number, clock: Clock): string {
   return new Date(clock.now() - clock.monotonic() + monotonic).toISOString();
 }
 
-/** Returns the databases whose resource no longer exists, as of the last complete poll. */
-export function orphanRows(
-  operator: { readonly orphans: { readonly orphans: readonly Database[] } },
-): OrphanRow[] {
-  return operator.orphans.orphans.map(databaseRow);
-}
-
 /** Returns the locked and retained databases of a provider account. */
 export function keptRows({ name, kept, purger }: ProviderAccount): KeptRow[] {
   return kept().map((database) => ({
@@ -166,7 +155,8 @@ export function keptRows({ name, kept, purger }: ProviderAccount): KeptRow[] {
   }));
 }
 
-function databaseRow({ id, tags, engine, version, sizeGb, state, createdAt }: Database): OrphanRow {
+/** Returns the row for a database that has no resource. */
+export function databaseRow({ id, tags, engine, version, sizeGb, state, createdAt }: Database): OrphanRow {
   return {
     providerId: id,
     namespace: tags[TAG.namespace] ?? "",

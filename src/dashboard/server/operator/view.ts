@@ -13,7 +13,7 @@ import type { Phase } from "../../../controller/leader_runner.ts";
 import type { AccountSummary, DatabaseDetail } from "../api/types.ts";
 import type { FleetView, OperatorSummary } from "../api/view.ts";
 import { detailOf } from "./detail.ts";
-import { fleetRows, keptRows, orphanRows, wallTime } from "./rows.ts";
+import { databaseRow, fleetRows, keptRows, wallTime } from "./rows.ts";
 
 /** Options for {@linkcode fleetView}. */
 export interface FleetViewOptions {
@@ -53,7 +53,7 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
         flow: history.flow(),
       };
     },
-    orphans: () => orphanRows(operator),
+    orphans: () => operator.orphans.orphans.map(databaseRow),
     kept: () => [...operator.accounts()].flatMap(keptRows),
   };
 }
