@@ -1,16 +1,11 @@
 /** The panel that compares the spec with the observed database. @module */
 import type { JSX } from "preact";
-import type { FieldComparison } from "../../server/api/types.ts";
+import type { DatabaseDetail } from "../../server/api/types.ts";
 import { displayText } from "../text/safe.ts";
 
 const LABELS = { same: "in sync", differs: "differs", unknown: "not reported" } as const;
 
-/** Props of {@linkcode Fields}. */
-export interface FieldsProps {
-  readonly fields: readonly FieldComparison[];
-  readonly generation: number;
-  readonly observedGeneration: number | undefined;
-}
+type FieldsProps = Pick<DatabaseDetail, "fields" | "generation" | "observedGeneration">;
 
 /** Shows the desired and observed value of each field. */
 export function Fields({ fields, generation, observedGeneration }: FieldsProps): JSX.Element {

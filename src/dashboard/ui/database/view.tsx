@@ -5,6 +5,7 @@ import type { DatabaseDetail } from "../../server/api/types.ts";
 import { stepOf } from "../../../statechart/path.ts";
 import { Statechart } from "../chart/statechart.tsx";
 import { stateColorClass } from "../state_color.ts";
+import type { ResourceName } from "../reasons/help.tsx";
 import { Link } from "../link.tsx";
 import { announcement, database, finalHistory, now } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
@@ -17,14 +18,8 @@ import { activeOf, detailText, indexAt, moveSelection, presentFrame, stepFrame }
 import { HistoryControls } from "./history_controls.tsx";
 import { Countdown, RelativeTime } from "../timestamps.tsx";
 
-/** Props of {@linkcode DatabaseView}. */
-export interface DatabaseViewProps {
-  readonly namespace: string;
-  readonly name: string;
-}
-
 /** The view at `/databases/{namespace}/{name}`. */
-export function DatabaseView({ namespace, name }: DatabaseViewProps): JSX.Element {
+export function DatabaseView({ namespace, name }: ResourceName): JSX.Element {
   const [last, setLast] = useState<DatabaseDetail | undefined>(undefined);
   const detail = database.value;
   useEffect(() => {
@@ -129,11 +124,7 @@ export function DatabaseContent({ detail, gone }: {
           <History history={history} at={entry?.n} onSelect={setAt} />
         </div>
         <div class="right">
-          <Fields
-            fields={detail.fields}
-            generation={detail.generation}
-            observedGeneration={detail.observedGeneration}
-          />
+          <Fields {...detail} />
           <Properties detail={detail} />
         </div>
       </div>

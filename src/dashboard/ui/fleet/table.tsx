@@ -9,7 +9,7 @@
  */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { DatabaseList, FleetRow } from "../../server/api/types.ts";
+import type { FleetOverview, FleetRow } from "../../server/api/types.ts";
 import { stateColorClass } from "../state_color.ts";
 import { healthOf, isProblem } from "../../server/health.ts";
 import { Usage } from "../usage.tsx";
@@ -27,13 +27,8 @@ const TALL_ROW_HEIGHT = 104;
 const NARROW = "(max-width: 760px)";
 const PAGE_ROWS = 12;
 
-/** Props of {@linkcode Table}. */
-export interface TableProps {
-  readonly list: DatabaseList;
-}
-
 /** A virtualized table that scrolls with the window. */
-export function Table({ list: { total: count, offset, items } }: TableProps): JSX.Element {
+export function Table({ list: { total: count, offset, items } }: Pick<FleetOverview, "list">): JSX.Element {
   const body = useRef<HTMLDivElement>(null);
   const [tall, setTall] = useState(() => globalThis.matchMedia?.(NARROW).matches ?? false);
   const height = tall ? TALL_ROW_HEIGHT : ROW_HEIGHT;
