@@ -55,6 +55,7 @@ export async function listPage(
   const wanted = Object.entries(options.tags);
   const items: Database[] = [];
   const unreadable: UnreadableDatabase[] = [];
+  let next: Cursor | undefined = Marker ? { marker: Marker } : undefined;
   for (const [index, instance] of rest.entries()) {
     const read = readItem(instance, wanted, parameters, now());
     if (read === undefined) continue;
@@ -62,19 +63,15 @@ export async function listPage(
     else items.push(read);
     const last = index === rest.length - 1;
     if (items.length + unreadable.length === limit && !last) {
-      const next = writeToken({ marker, after: instance.DBInstanceIdentifier });
-      return { items, ...unreadableField(unreadable), nextPageToken: next };
+      next = { marker, after: instance.DBInstanceIdentifier };
+      break;
     }
   }
   return {
     items,
-    ...unreadableField(unreadable),
-    ...(Marker ? { nextPageToken: writeToken({ marker: Marker }) } : {}),
+    ...(unreadable.length > 0 && { unreadable }),
+    ...(next && { nextPageToken: writeToken(next) }),
   };
-}
-
-function unreadableField(unreadable: readonly UnreadableDatabase[]): Pick<DatabasePage, "unreadable"> {
-  return unreadable.length === 0 ? {} : { unreadable };
 }
 
 /** Converts an RDS instance to a list item. Returns `undefined` if the instance lacks a wanted tag. */
