@@ -6,7 +6,7 @@
 import { TAG } from "../api/constants.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { messageOf } from "../util/text.ts";
-import { type Cluster, KubeError } from "../kube/port.ts";
+import { type Cluster, ignoreNotFound } from "../kube/port.ts";
 import type { Database } from "../providers/provider.ts";
 import type { ListResult } from "./poller.ts";
 import { isRetained } from "../statechart/model/database.ts";
@@ -76,20 +76,18 @@ export class OrphanDetector {
     const namespace = database.tags[TAG.namespace] ?? "";
     const name = database.tags[TAG.crName] ?? "";
     try {
-      const found = await cluster.get({ namespace, name }, { signal });
-      if (found.metadata.uid === database.tags[TAG.uid]) return void this.#owned.add(database.id);
+      const found = await cluster.get({ namespace, name }, { signal }).catch(ignoreNotFound);
+      if (found && found.metadata.uid === database.tags[TAG.uid]) return void this.#owned.add(database.id);
     } catch (error) {
       if (signal.aborted) return;
-      if (!(error instanceof KubeError) || error.kind !== "notFound") {
-        log.log("warn", "Failed to check whether a database is orphaned", {
-          code: "OrphanCheckFailed",
-          providerId: database.id,
-          namespace,
-          name,
-          error: messageOf(error),
-        });
-        return; // the next poll retries
-      }
+      log.log("warn", "Failed to check whether a database is orphaned", {
+        code: "OrphanCheckFailed",
+        providerId: database.id,
+        namespace,
+        name,
+        error: messageOf(error),
+      });
+      return; // the next poll retries
     }
     this.#orphans.set(database.id, database);
     log.log(

@@ -5,7 +5,7 @@
  */
 import type { ExternalDatabase } from "../api/schema.ts";
 import { patchStatus } from "../kube/patches.ts";
-import { type Cluster, KubeError } from "../kube/port.ts";
+import { type Cluster, ignoreNotFound } from "../kube/port.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Clock } from "../util/clock.ts";
 import { messageOf } from "../util/text.ts";
@@ -72,9 +72,5 @@ async function writeCondition(
   );
   const operations = patchStatus(object, { conditions });
   if (operations === undefined) return;
-  try {
-    await cluster.patchStatus(keyOf(object), operations, { signal });
-  } catch (error) {
-    if (!(error instanceof KubeError) || error.kind !== "notFound") throw error;
-  }
+  await cluster.patchStatus(keyOf(object), operations, { signal }).catch(ignoreNotFound);
 }

@@ -7,7 +7,7 @@
 import type { Priority } from "../account/rate_limiter.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { type JsonPatchOperation, KubeError, UNKNOWN_OUTCOME_KINDS } from "../kube/port.ts";
+import { ignoreNotFound, type JsonPatchOperation, KubeError, UNKNOWN_OUTCOME_KINDS } from "../kube/port.ts";
 import { isRolledBack } from "../kube/reflector/restore.ts";
 import { type Database, ProviderError } from "../providers/provider.ts";
 import type { Lookup, Observation } from "../statechart/model/database.ts";
@@ -76,10 +76,7 @@ async function request(
   const { resource } = stores;
   const { object: before, removed } = resource;
   const sentAt = env.clock.monotonic();
-  const object = await send().catch((error: unknown) => {
-    if (error instanceof KubeError && error.kind === "notFound") return undefined;
-    throw error;
-  });
+  const object = await send().catch(ignoreNotFound);
   signal.throwIfAborted();
   if (object?.metadata.uid !== before.metadata.uid) {
     resource.remove(source);
