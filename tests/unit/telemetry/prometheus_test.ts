@@ -7,7 +7,6 @@ const ACCOUNT_LABELS = { provider: "http", databaseClass: "http" };
 
 const account: AccountSample = {
   databaseClass: "http",
-  provider: "http",
   queue: { urgent: 2, poll: 5 },
   running: 3,
   throttled: true,
@@ -35,7 +34,6 @@ const readings: OperatorSample = {
   accounts: [account, {
     ...account,
     databaseClass: "west",
-    provider: "aws-rds",
     throttled: false,
     orphans: 0,
     recoverable: 0,

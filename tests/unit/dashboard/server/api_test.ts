@@ -9,7 +9,7 @@ import { History } from "../../../../src/actor/history/history.ts";
 import { databaseOf, fleet, POLL_INTERVAL } from "../../../support/fleet.ts";
 import { rawGet, withOperatorServer } from "../../../support/operator_server.ts";
 import { inWorld, type World } from "../../../support/world.ts";
-import { fleetRows, keptRows, orphanRows } from "../../../../src/dashboard/server/operator/rows.ts";
+import { databaseRow, fleetRows, keptRows } from "../../../../src/dashboard/server/operator/rows.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { readOperator } from "../../../../src/cli/runtime/metrics.ts";
 import { createMetrics } from "../../../../src/telemetry/prometheus.ts";
@@ -146,25 +146,20 @@ Deno.test("escapes control and bidirectional characters in responses", () =>
   }));
 
 Deno.test("lists orphans with the identity of their former resource", async () => {
-  const [row] = orphanRows({
-    orphans: {
-      orphans: [{
-        id: "db-9",
-        engine: "postgres",
-        version: "14",
-        sizeGb: 20,
-        state: "Available",
-        providerState: "Available",
-        tags: {
-          "kubernetes.io/cr-name": "orders",
-          "db.my.domain/namespace": "shop",
-          "db.my.domain/uid": "u-9",
-        },
-        createdAt: "2026-01-01T00:00:00Z",
-      }],
+  const row = databaseRow({
+    id: "db-9",
+    engine: "postgres",
+    version: "14",
+    sizeGb: 20,
+    state: "Available",
+    providerState: "Available",
+    tags: {
+      "kubernetes.io/cr-name": "orders",
+      "db.my.domain/namespace": "shop",
+      "db.my.domain/uid": "u-9",
     },
+    createdAt: "2026-01-01T00:00:00Z",
   });
-  assert(row);
   assertEquals([row.providerId, row.namespace, row.name, row.uid], ["db-9", "shop", "orders", "u-9"]);
   await withOperatorServer({ view: viewOf(() => [], () => [row]) }, async (url) => {
     const { items } = await (await fetch(`${url}/api/orphans`)).json();
