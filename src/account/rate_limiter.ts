@@ -55,10 +55,8 @@ export interface RateLimiterOptions {
   readonly onStart?: (priority: Priority, waitedMs: number) => void;
 }
 
-interface Job {
-  readonly start: () => void;
-  canceled: boolean;
-}
+/** Starts a queued call. */
+type Job = () => void;
 
 /** A priority queue of provider calls with concurrency and rate limits. */
 export class RateLimiter {
@@ -127,12 +125,8 @@ export class RateLimiter {
 
   /** Number of queued calls for each priority. */
   get queue(): Readonly<Record<Priority, number>> {
-    return Object.fromEntries(
-      PRIORITIES.map((priority) => [priority, this.#queues[priority].waiting]),
-    ) as Record<
-      Priority,
-      number
-    >;
+    const sizes = PRIORITIES.map((priority) => [priority, this.#queues[priority].jobs.size]);
+    return Object.fromEntries(sizes);
   }
 
   /** Configured maximum number of concurrent calls. */
@@ -171,11 +165,6 @@ export class RateLimiter {
   /** Total time spent paused so far, in milliseconds. */
   get pausedMs(): number {
     return this.#pausedMs - Math.max(0, this.#pausedUntil - this.#clock.monotonic());
-  }
-
-  /** Number of calls in memory, including canceled calls that have not been removed yet. */
-  get retained(): number {
-    return PRIORITIES.reduce((n, priority) => n + this.#queues[priority].size, 0);
   }
 
   /** Number of pauses since the last successful call. */
@@ -263,25 +252,21 @@ export class RateLimiter {
         );
       }
       const onAbort = () => {
-        job.canceled = true;
-        queue.noteCanceled();
+        queue.jobs.delete(job);
         this.#setWaiting(this.#waiting - 1);
         reject(signal.reason);
       };
       const queuedAt = this.#clock.monotonic();
-      const job: Job = {
-        canceled: false,
-        start: () => {
-          signal.removeEventListener("abort", onAbort);
-          if (priority) {
-            this.#onStart(priority, this.#clock.monotonic() - queuedAt);
-            this.#slots++;
-          }
-          work().then(resolve, reject).finally(() => {
-            if (priority) this.#slots--;
-            this.#pump();
-          });
-        },
+      const job: Job = () => {
+        signal.removeEventListener("abort", onAbort);
+        if (priority) {
+          this.#onStart(priority, this.#clock.monotonic() - queuedAt);
+          this.#slots++;
+        }
+        work().then(resolve, reject).finally(() => {
+          if (priority) this.#slots--;
+          this.#pump();
+        });
       };
       signal.addEventListener("abort", onAbort, { once: true });
       queue.push(job);
@@ -304,7 +289,7 @@ export class RateLimiter {
       if (job === undefined) return;
       if (this.#rate > 0) this.#tokens -= 1;
       this.#setWaiting(this.#waiting - 1);
-      job.start();
+      job();
     }
   }
 
@@ -358,54 +343,20 @@ export class RateLimiter {
   }
 }
 
-/** A FIFO queue that skips canceled jobs. It uses a head index because shifting a large array is slow. */
+/** A FIFO queue. It is a set, so that a canceled job can leave from any position. */
 class Queue {
-  #jobs: (Job | undefined)[] = [];
-  #head = 0;
-  /** Number of canceled jobs that are still in the array. */
-  #canceled = 0;
+  readonly jobs = new Set<Job>();
   /** Number of calls that other queues started while this queue was waiting. */
   skips = 0;
 
-  /** Number of jobs, including canceled ones. */
-  get size(): number {
-    return this.#jobs.length - this.#head;
-  }
-
-  get waiting(): number {
-    return this.size - this.#canceled;
-  }
-
   push(job: Job): void {
-    if (this.size <= this.#canceled) this.skips = 0;
-    this.#jobs.push(job);
-  }
-
-  /** Counts a canceled job. Once many have piled up, removes them from the array to free their memory. */
-  noteCanceled(): void {
-    this.#canceled++;
-    if (this.#canceled < 1_024 || this.#canceled * 2 < this.size) return;
-    this.#jobs = this.#jobs.slice(this.#head).filter((job) => !job?.canceled);
-    this.#head = 0;
-    this.#canceled = 0;
+    if (this.jobs.size === 0) this.skips = 0;
+    this.jobs.add(job);
   }
 
   shift(): Job | undefined {
-    while (this.#head < this.#jobs.length) {
-      const job = this.#jobs[this.#head];
-      // Clear the entry to free memory. A job references its result, which can be a whole page of databases.
-      this.#jobs[this.#head++] = undefined;
-      if (this.#head > 1_024 && this.#head * 2 > this.#jobs.length) {
-        this.#jobs = this.#jobs.slice(this.#head);
-        this.#head = 0;
-      }
-      if (job === undefined) continue;
-      if (!job.canceled) return job;
-      this.#canceled--;
-    }
-    this.#jobs = [];
-    this.#head = 0;
-    this.#canceled = 0;
-    return undefined;
+    const [job] = this.jobs;
+    if (job !== undefined) this.jobs.delete(job);
+    return job;
   }
 }
