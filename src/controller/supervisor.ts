@@ -181,15 +181,13 @@ export class Supervisor {
   }
 
   /** Yields the resources that use the provider account. */
-  *resourcesOf(account: ProviderAccount): Iterable<ExternalDatabase> {
-    for (const { object } of this.#runnersOf(account)) yield object;
+  resourcesOf(account: ProviderAccount): IteratorObject<ExternalDatabase> {
+    return this.#runnersOf(account).map(({ object }) => object);
   }
 
   /** Returns the number of databases that should exist in the provider account. */
   expectedCount(account: ProviderAccount): number {
-    let n = 0;
-    for (const { object } of this.#runnersOf(account)) if (isExpected(object)) n++;
-    return n;
+    return this.resourcesOf(account).filter(isExpected).toArray().length;
   }
 
   /** Delivers a complete list of a provider account's databases to the actors that use the account. */
@@ -286,10 +284,8 @@ export class Supervisor {
     return runners;
   }
 
-  *#runnersOf(account: ProviderAccount): Iterable<ActorRunner> {
-    for (const runner of this.#runners.values()) {
-      if (this.#o.accountOf(runner.object) === account) yield runner;
-    }
+  #runnersOf(account: ProviderAccount): IteratorObject<ActorRunner> {
+    return this.runners.filter(({ object }) => this.#o.accountOf(object) === account);
   }
 
   #upsert(object: ExternalDatabase): void {
