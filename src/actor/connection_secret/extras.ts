@@ -11,6 +11,7 @@ import { z } from "zod";
 import { SECRET_ANNOTATION } from "../../api/constants.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import { checksum } from "../../util/checksum.ts";
+import { tryParseJson } from "../../util/json.ts";
 
 /** Entries of a Secret. Data is base64-encoded. */
 export type Sections = Record<"data" | "labels" | "annotations", Readonly<Record<string, string>>>;
@@ -43,12 +44,7 @@ export function recordExtras(extras: Sections, version: string): string {
  * damaged.
  */
 export function recordedExtras({ metadata }: StoredSecret): ExtrasRecord | undefined {
-  try {
-    return recordSchema.safeParse(JSON.parse(metadata.annotations?.[SECRET_ANNOTATION.extras] ?? "null"))
-      .data;
-  } catch {
-    return undefined;
-  }
+  return recordSchema.safeParse(tryParseJson(metadata.annotations?.[SECRET_ANNOTATION.extras] ?? "")).data;
 }
 
 /**

@@ -5,8 +5,9 @@
  */
 import fastJsonPatch, { type Operation } from "fast-json-patch";
 import { equal } from "../../util/equal.ts";
+import { isObject } from "../../util/json.ts";
 import { ApiError, badRequest } from "./errors.ts";
-import { isObject, type KubeObject, splitPointer, valueAt } from "./types.ts";
+import { type KubeObject, splitPointer, valueAt } from "./types.ts";
 
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 

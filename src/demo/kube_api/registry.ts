@@ -5,13 +5,14 @@
  */
 import { type Clock, rfc3339 } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
+import { isObject } from "../../util/json.ts";
 import type { Random } from "../../util/random.ts";
 import { ApiError, badRequest, conflict, invalid, notFound } from "./errors.ts";
 import { BUILT_IN, NAMESPACES } from "./resources/builtin.ts";
 import { CRDS, customResource } from "./resources/custom.ts";
 import { apiVersionOf, collectionOf, qualifiedName, type Resource } from "./resources/resource.ts";
 import type { Key, Store } from "./store.ts";
-import { isObject, type KubeObject } from "./types.ts";
+import type { KubeObject } from "./types.ts";
 import { validateRules } from "./validation/cel.ts";
 import { validateMetadata } from "./validation/metadata.ts";
 import { defaultAndValidate, prune } from "./validation/schema.ts";

@@ -39,11 +39,6 @@ export interface Schema {
   readonly items?: Schema;
 }
 
-/** Returns whether a value is an object and not an array. */
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 /** Returns the value at a path of field names or array indexes, or `undefined` if there is none. */
 export function valueAt(value: unknown, ...path: string[]): unknown {
   for (const key of path) {

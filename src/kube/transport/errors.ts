@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { isObject, tryParseJson } from "../../util/json.ts";
 import { STATUS_CODES } from "node:http";
 import { ApiException } from "@kubernetes/client-node";
 import { DeadlineError } from "../../util/wait.ts";
@@ -56,7 +57,7 @@ export function fromResponse(action: string, response: FailedResponse, now: numb
 
 /** Converts the Status object of a watch's `ERROR` event. */
 export function fromWatchError(action: string, object: unknown, now: number): KubeError {
-  const status = isRecord(object) ? object as Status : undefined;
+  const status = isObject(object) ? object as Status : undefined;
   const code = typeof status?.code === "number" ? status.code : 500;
   return fromResponse(action, { status: code, body: JSON.stringify(object ?? {}) }, now);
 }
@@ -154,13 +155,8 @@ function retryAfter(header: string | undefined, status: Status | undefined, now:
 }
 
 function parseStatus(body: string): Status | undefined {
-  if (!body.trimStart().startsWith("{")) return undefined;
-  try {
-    const value: unknown = JSON.parse(body);
-    return isRecord(value) ? value as Status : undefined;
-  } catch {
-    return undefined; // the caller treats the body as text
-  }
+  const value = tryParseJson(body);
+  return isObject(value) ? value as Status : undefined;
 }
 
 /** Returns the most specific message. Deno's `fetch` puts the details in `cause`. */
@@ -192,8 +188,4 @@ function oneLine(message: string): string {
 
 function text(value: unknown): string | undefined {
   return typeof value === "string" && value !== "" ? value : undefined;
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

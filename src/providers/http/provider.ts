@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { isObject, tryParseJson } from "../../util/json.ts";
 import type { Clock } from "../../util/clock.ts";
 import { DeadlineError, withDeadline } from "../../util/wait.ts";
 import { MASTER_USERNAME } from "../access.ts";
@@ -230,7 +231,7 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
         path: `${idPath(id)}${query}`,
       };
       const { status, text } = await send(apiRequest, call);
-      if (text.trim() === "" || isObject(text)) return; // Some clouds return an empty body.
+      if (text.trim() === "" || isObject(tryParseJson(text))) return; // Some clouds return an empty body.
       // An HTML page, for example from a login proxy, does not confirm the delete.
       const what = `HTTP status ${status}, but the response is not a JSON object`;
       throw new ProviderError("unknown", what, { code: "InvalidResponse" });
@@ -273,15 +274,6 @@ function idPath(id: string): string {
     throw new ProviderError("rejected", `"${id}" is not a valid database id`);
   }
   return `/databases/${encodeURIComponent(id)}`;
-}
-
-function isObject(text: string): boolean {
-  try {
-    const json: unknown = JSON.parse(text);
-    return typeof json === "object" && json !== null && !Array.isArray(json);
-  } catch {
-    return false;
-  }
 }
 
 function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): ProviderError {

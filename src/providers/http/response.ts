@@ -6,6 +6,7 @@
 import { z } from "zod";
 import { clientTokenOf } from "../../api/constants.ts";
 import { GIB } from "../../api/quantity.ts";
+import { isObject, tryParseJson } from "../../util/json.ts";
 import { accessOf } from "../access.ts";
 import { printable } from "../classify.ts";
 import type { Database, DatabasePage, ProviderInfo, UnreadableDatabase } from "../provider.ts";
@@ -41,11 +42,9 @@ export async function readText(response: Response, limit = MAX_RESPONSE_BYTES): 
 
 /** Parses JSON, or throws {@linkcode InvalidResponseError} with a short excerpt. */
 export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw new InvalidResponseError(`the response is not JSON: "${printable(text, 80)}"`);
-  }
+  const json = tryParseJson(text);
+  if (json !== undefined) return json;
+  throw new InvalidResponseError(`the response is not JSON: "${printable(text, 80)}"`);
 }
 
 const errorBody = z.object({
@@ -56,17 +55,8 @@ const errorBody = z.object({
 });
 
 /** Extracts the code and message from an API error body. Returns an empty object for any other body. */
-export function parseError(text: string): { code?: string; message?: string } {
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    return {};
-  }
-  const result = errorBody.safeParse(json);
-  if (!result.success) return {};
-  const { code, message } = result.data.error;
-  return { ...(code === undefined ? {} : { code }), ...(message === undefined ? {} : { message }) };
+export function parseError(text: string): z.output<typeof errorBody>["error"] {
+  return errorBody.safeParse(tryParseJson(text)).data?.error ?? {};
 }
 
 /** Treats `null` and the empty string as absent. */
@@ -196,10 +186,10 @@ export function parsePage(
 
 function unreadableItem(item: unknown, error: z.ZodError): UnreadableDatabase {
   const issue = firstIssue(error);
-  if (typeof item !== "object" || item === null || Array.isArray(item)) {
+  if (!isObject(item)) {
     throw new InvalidResponseError(`the page has an item that is not a database: ${issue}`);
   }
-  const id = databaseBody.shape.id.safeParse((item as Readonly<Record<string, unknown>>).id);
+  const id = databaseBody.shape.id.safeParse(item.id);
   return id.success
     ? { id: id.data, message: `the list entry for database "${id.data}" is not valid (${issue})` }
     : { message: `a listed database has no valid id (${issue})` };

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { parseJson } from "../sql/record.ts";
+import { tryParseJson } from "../../util/json.ts";
 import { isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
 import { grantPattern, isOperatorUser, SCHEMA, usersOf, usersSchema } from "./record.ts";
@@ -137,7 +137,7 @@ async function revokeUnseen(session: Session, { engine, grantable }: Revoker, na
     `SELECT record FROM ${SCHEMA}.records WHERE name <> ${literal(name)} LIMIT ${MAX_ROWS}`,
   );
   // Whatever its format, a record that still names its users must not let them keep their access.
-  const users = rows.flatMap((row) => usersSchema.safeParse(parseJson(row.record)).data ?? []).flatMap(
+  const users = rows.flatMap((row) => usersSchema.safeParse(tryParseJson(row.record)).data ?? []).flatMap(
     usersOf,
   );
   for (const spelling of new Set([grantPattern(name), name])) {

@@ -5,6 +5,7 @@
  */
 import type { Context } from "hono";
 import { z } from "zod";
+import { tryParseJson } from "../../util/json.ts";
 import { type CreateBody, invalid, type ModifyBody } from "../http/protocol.ts";
 
 /** Maximum size of a request body in bytes. */
@@ -69,13 +70,8 @@ async function readBounded(request: Request): Promise<string> {
 
 /** Parses the body as a JSON object. The backend validates the fields. */
 export async function readBody<T>(request: Request): Promise<T> {
-  const text = await readBounded(request);
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    throw invalid("The body is not JSON");
-  }
+  const json = tryParseJson(await readBounded(request));
+  if (json === undefined) throw invalid("The body is not JSON");
   if (typeof json !== "object" || json === null) throw invalid("The body is not a JSON object");
   return json as T;
 }

@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { tryParseJson } from "../../util/json.ts";
 import { z } from "zod";
 import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
@@ -27,7 +28,7 @@ export function formatRecord(record: object): string {
 
 /** Parses a record. Throws `retryable` if it has a newer format or is invalid, so that no call acts on it. */
 export function parseRecord<T>(shape: z.ZodType<T>, text: string): T {
-  const json = parseJson(text);
+  const json = tryParseJson(text);
   const format = versioned.safeParse(json).data?.format;
   if (format !== undefined && format > FORMAT) {
     throw invalid(
@@ -41,15 +42,6 @@ export function parseRecord<T>(shape: z.ZodType<T>, text: string): T {
   throw invalid(`The database's record is not valid${field && ` at ${printable(field, 100)}`}`);
 }
 
-/** Parses JSON. Returns `undefined` instead of an error, which could quote a password hash. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** Returns the error of a call that cannot read the database with this name. */
 export function cannotRead(name: string, cause: unknown): ProviderError {
   return invalid(`${printable(name)}: ${printable(messageOf(cause))}`);
@@ -57,7 +49,7 @@ export function cannotRead(name: string, cause: unknown): ProviderError {
 
 /** Describes a listed database that cannot be read, with what its record `text` still reveals. */
 export function unreadableRecord(id: DatabaseId, text: string, cause: unknown): UnreadableDatabase {
-  const tags = tagged.safeParse(parseJson(text)).data?.tags;
+  const tags = tagged.safeParse(tryParseJson(text)).data?.tags;
   return { id: formatId(id), tags, message: cannotRead(id.name, cause).message };
 }
 

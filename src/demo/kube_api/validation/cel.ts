@@ -6,8 +6,9 @@
 import { Environment, Optional, type ParseResult } from "@marcbachmann/cel-js";
 import { STORED } from "../../../api/rules.ts";
 import { equal } from "../../../util/equal.ts";
+import { isObject } from "../../../util/json.ts";
 import { type FieldError, invalidValue } from "../errors.ts";
-import { childSchema, isObject, type Schema, valueAt } from "../types.ts";
+import { childSchema, type Schema, valueAt } from "../types.ts";
 import { fieldPath } from "./schema.ts";
 
 interface Rule {

@@ -5,8 +5,9 @@
  */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { equal } from "../../../util/equal.ts";
+import { isObject } from "../../../util/json.ts";
 import { type FieldError, invalidValue } from "../errors.ts";
-import { childSchema, isObject, type Schema, splitPointer, valueAt } from "../types.ts";
+import { childSchema, type Schema, splitPointer, valueAt } from "../types.ts";
 
 /** Removes nulls and unknown fields in place. Returns the paths of the unknown fields. */
 export function prune(value: unknown, schema: Schema, path: string[] = []): string[] {
