@@ -154,8 +154,8 @@ export interface ConditionView {
 /** Response of `/api/databases/{namespace}/{name}`. */
 export interface DatabaseDetail {
   readonly row: FleetRow;
-  /** Active states of the statechart as dotted paths, outermost first: `["Available", "Available.inSync"]`. */
-  readonly configuration: readonly string[];
+  /** The innermost active state of the statechart, as a dotted path such as `Available.inSync`. */
+  readonly activeState: string;
   /** The connection Secrets that have been written. `user` is a name in `spec.users`, or absent for the main user. */
   readonly secrets: readonly {
     readonly name: string;
@@ -172,7 +172,6 @@ export interface DatabaseDetail {
   readonly policies: Readonly<Record<string, string>>;
   /** IDs of other databases whose tags also name this resource as their owner, such as restored copies. */
   readonly copies?: readonly string[] | undefined;
-  readonly nextTryAt?: string | undefined;
   /** Failed operations that will be retried. */
   readonly failures: readonly {
     readonly operation: string;
@@ -185,7 +184,6 @@ export interface DatabaseDetail {
     readonly kind: "present" | "absent" | "none";
     /** When the operator sent the provider read whose result is cached. */
     readonly readAt?: string | undefined;
-    readonly ageMs?: number | undefined;
   };
   readonly history: HistoryAnswer;
 }

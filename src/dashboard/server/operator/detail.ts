@@ -15,7 +15,7 @@ import {
   type Observed,
   observedInStatus,
 } from "../../../statechart/model/drift.ts";
-import { currentCondition, nextTryAt, type RunnerView, storedCondition, toRow, wallTime } from "./rows.ts";
+import { currentCondition, type RunnerView, stateOf, storedCondition, toRow, wallTime } from "./rows.ts";
 import { oneLine } from "../../../statechart/conditions/condition.ts";
 import { deletionEffect } from "../../../api/deletion_effect.ts";
 import { bindingOf, loginOf, usersOf } from "../../../statechart/model/users.ts";
@@ -26,9 +26,11 @@ import type { ConditionType } from "../../../statechart/vocabulary.ts";
 /** Returns a resource's state, conditions, policies, failures and history. */
 export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Clock): DatabaseDetail {
   const { object, snapshot, hibernating, stores } = runner;
+  const { observation } = stores.cache;
   return {
     row: toRow(runner, clock),
-    configuration: configurationOf(snapshot?.value, hibernating, object.status?.state),
+    // A hibernating actor (one stopped for being idle) has no snapshot.
+    activeState: snapshot ? pathOf(snapshot.value) : hibernating ? "Available.inSync" : stateOf(runner),
     secrets: [undefined, ...usersOf(object).map(({ name }) => name)].flatMap((user) => {
       const name = bindingOf(object, user)?.name;
       return typeof name === "string" ? [{ name, user, access: loginOf(object, user).access }] : [];
@@ -41,7 +43,6 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
     deletion: deletionEffect(object),
     policies: effectivePolicies(runner),
     copies: Array.isArray(object.status?.observed?.related) ? object.status.observed?.related : undefined,
-    nextTryAt: nextTryAt(runner, clock),
     failures: stores.failures.map((f) => ({
       operation: f.operation,
       errorClass: f.errorClass,
@@ -49,33 +50,10 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
       attempts: f.attempt,
       retryAt: wallTime(f.until, clock),
     })),
-    cache: cacheOf(runner, clock),
+    cache: observation
+      ? { kind: observation.kind, readAt: wallTime(observation.sentAt, clock) }
+      : { kind: "none" },
     history,
-  };
-}
-
-/**
- * Returns the paths of the active states, outermost first. A hibernating actor (one stopped for being idle)
- * has no state value, and is reported as `Available.inSync`.
- */
-function configurationOf(
-  value: string | object | undefined,
-  hibernating: boolean,
-  stored: unknown,
-): readonly string[] {
-  const before = typeof stored === "string" ? stored : ""; // The stored status may be invalid.
-  const path = value === undefined ? (hibernating ? "Available.inSync" : before) : pathOf(value);
-  const keys = path === "" ? [] : path.split(".");
-  return keys.map((_, i) => keys.slice(0, i + 1).join("."));
-}
-
-function cacheOf({ stores }: RunnerView, clock: Clock): DatabaseDetail["cache"] {
-  const { observation } = stores.cache;
-  if (observation === undefined) return { kind: "none" };
-  return {
-    kind: observation.kind,
-    readAt: wallTime(observation.sentAt, clock),
-    ageMs: Math.max(0, Math.round(clock.monotonic() - observation.sentAt)),
   };
 }
 

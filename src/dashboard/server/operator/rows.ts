@@ -69,7 +69,7 @@ export function toRow(runner: RunnerView, clock: Clock): FleetRow {
     providerId: optionalText(status?.providerId),
     ...(replaced && { replaced }),
     createdAt: metadata.creationTimestamp,
-    nextTryAt: nextTryAt(runner, clock),
+    nextTryAt: runner.wakeAt < Infinity ? wallTime(runner.wakeAt, clock) : undefined,
   };
 }
 
@@ -133,11 +133,6 @@ function needsAttention(
     condition !== undefined && condition.status !== "True" && needsUserAction(condition.reason) &&
     !(FAILURE_REASONS.has(condition.reason) && isTransient(condition.reason))
   );
-}
-
-/** Returns the time of the actor's next scheduled action, in RFC 3339 format. */
-export function nextTryAt({ wakeAt }: RunnerView, clock: Clock): string | undefined {
-  return wakeAt < Infinity ? wallTime(wakeAt, clock) : undefined;
 }
 
 /** Converts a monotonic time to RFC 3339. */

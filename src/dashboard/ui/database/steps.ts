@@ -16,14 +16,9 @@ export interface Frame {
   readonly via: readonly string[];
 }
 
-/** Returns the path of the innermost active state. */
-export function activeOf({ configuration, row }: DatabaseDetail): string {
-  return configuration.at(-1) ?? row.state;
-}
-
 /** Returns the chart highlight for the current state. */
 export function presentFrame(detail: DatabaseDetail): Frame {
-  return { active: activeOf(detail), via: [] };
+  return { active: detail.activeState, via: [] };
 }
 
 /** Returns the chart highlight for a history entry. */
@@ -113,12 +108,12 @@ export function historyText(history: HistoryAnswer): string {
 /** Formats a resource's detail as plain text, for pasting into a ticket. */
 export function detailText(detail: DatabaseDetail, now: number): string {
   const { row, fields, conditions, cache, policies } = detail;
-  const next = detail.nextTryAt === undefined
+  const next = row.nextTryAt === undefined
     ? "none scheduled"
-    : `${detail.nextTryAt} (in ${roundedDuration(Date.parse(detail.nextTryAt) - now)})`;
+    : `${row.nextTryAt} (in ${roundedDuration(Date.parse(row.nextTryAt) - now)})`;
   return [
     `${row.namespace}/${row.name} (uid ${row.uid})`,
-    `State        ${activeOf(detail)}`,
+    `State        ${detail.activeState}`,
     `Endpoint     ${displayText(row.endpoint) || "none"}`,
     `Provider ID  ${displayText(row.providerId) || "none"}`,
     `Generation   ${detail.generation}, observed ${detail.observedGeneration ?? "none"}`,

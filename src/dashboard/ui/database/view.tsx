@@ -14,7 +14,7 @@ import { CopyButton } from "../copy.tsx";
 import { Access, Failures, Properties, Replacement } from "./panels.tsx";
 import { Fields } from "./fields.tsx";
 import { History } from "./history.tsx";
-import { activeOf, detailText, indexAt, moveSelection, presentFrame, stepFrame } from "./steps.ts";
+import { detailText, indexAt, moveSelection, presentFrame, stepFrame } from "./steps.ts";
 import { HistoryControls } from "./history_controls.tsx";
 import { Countdown, RelativeTime } from "../timestamps.tsx";
 
@@ -79,7 +79,7 @@ export function DatabaseContent({ detail, gone }: {
   useEffect(() => {
     announcement.value = description;
   }, [description]);
-  const inner = stepOf(activeOf(detail));
+  const inner = stepOf(detail.activeState);
   return (
     <>
       <nav class="crumbs" aria-label="Breadcrumb">
@@ -143,7 +143,7 @@ function NextAction({ detail }: { readonly detail: DatabaseDetail }): JSX.Elemen
   return (
     <p class="next">
       <span class="muted">Next action</span>
-      <b>{detail.nextTryAt === undefined ? "none scheduled" : <Countdown at={detail.nextTryAt} />}</b>
+      <b>{detail.row.nextTryAt === undefined ? "none scheduled" : <Countdown at={detail.row.nextTryAt} />}</b>
     </p>
   );
 }

@@ -38,7 +38,7 @@ Deno.test("returns a resource's state, fields, conditions, policies, cache and h
   withApi(async ({ world, get, url }) => {
     await fleet(world, 2);
     const detail = await get("/api/databases/default/db-000");
-    assertEquals(detail.configuration, ["Available", "Available.inSync"]);
+    assertEquals(detail.activeState, "Available.inSync");
     assertEquals(detail.fields.map((f: { field: string; result: string }) => `${f.field} ${f.result}`), [
       "engine same",
       "version same",

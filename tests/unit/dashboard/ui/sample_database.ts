@@ -59,7 +59,7 @@ export function sampleDetail(
 ): DatabaseDetail {
   return {
     row,
-    configuration: [row.state, row.detail ?? row.state],
+    activeState: row.detail ?? row.state,
     secrets: [
       { name: `${row.name}-connection`, access: "Owner" },
       { name: `${row.name}-reports`, user: "reports", access: "ReadOnly" },
@@ -98,7 +98,6 @@ export function sampleDetail(
       onMissing: "Recreate",
       managementPolicy: "Full",
     },
-    nextTryAt: at(42, now),
     failures: [{
       operation: "modify",
       errorClass: "throttled",
