@@ -113,7 +113,7 @@ export interface AccountSummary {
   readonly identity?: string | undefined;
   /**
    * The number of provider calls that wait for the rate limiter, by priority: `urgent`, `create`, `followUp`
-   * (such as checking on a database that is changing) and `poll`.
+   * (such as checking on a database that is changing) and `poll`, in that order.
    */
   readonly queue: Readonly<Record<string, number>>;
   readonly running: number;

@@ -6,14 +6,6 @@ import { StackedBar } from "../stacked_bar.tsx";
 import { displayText } from "../text/safe.ts";
 import { count, relative, roundedDuration } from "../text/format.ts";
 
-/** Display names of call priorities, highest first. */
-const PRIORITY_LABELS: ReadonlyMap<string, string> = new Map([
-  ["urgent", "urgent"],
-  ["create", "create"],
-  ["followUp", "follow-up"],
-  ["poll", "poll"],
-]);
-
 /** Says when calls resume, if the provider is throttling the account. */
 export function throttling({ pausedUntil }: AccountSummary): string | undefined {
   const ms = pausedUntil === undefined ? 0 : Date.parse(pausedUntil) - now.value;
@@ -69,26 +61,20 @@ function formatCounts(counts: Readonly<Record<string, number>>): string {
 
 /** Shows queued calls by priority as a stacked bar with a legend. */
 function QueueBar({ queue }: Pick<AccountSummary, "queue">): JSX.Element {
-  const queues = queuesByPriority(queue).filter(({ calls }) => calls > 0);
+  const queues = Object.entries(queue).filter(([, calls]) => calls > 0);
   return (
     <div class="queue">
-      <StackedBar parts={queues.map(({ priority, calls }) => [priority, calls])} />
+      <StackedBar parts={queues} />
       <ul aria-label="Queued calls by priority">
-        {queues.map(({ priority, calls }) => (
+        {queues.map(([priority, calls]) => (
           <li key={priority}>
             <i class={`dot ${priority}`} aria-hidden="true" />
-            {PRIORITY_LABELS.get(priority) ?? priority} {count(calls)}
+            {priority === "followUp" ? "follow-up" : priority} {count(calls)}
           </li>
         ))}
       </ul>
     </div>
   );
-}
-
-/** Returns queue lengths in priority order, with unrecognized priorities last. */
-function queuesByPriority(queue: AccountSummary["queue"]) {
-  const queues = new Set([...PRIORITY_LABELS.keys(), ...Object.keys(queue)]);
-  return [...queues].map((priority) => ({ priority, calls: queue[priority] ?? 0 }));
 }
 
 function total(counts: Readonly<Record<string, number>>): number {
