@@ -1,9 +1,10 @@
 /**
- * Populates the demo's cluster with the CRDs, classes and sample resources.
+ * Populates the demo's cluster with the CRDs, classes and sample resources. The embedded API infers
+ * `apiVersion` and `kind` from the URL.
  *
  * @module
  */
-import { API_VERSION, CLASS_KIND, CLASS_PLURAL, IS_DEFAULT_CLASS, KIND, PLURAL } from "../api/constants.ts";
+import { API_VERSION, CLASS_PLURAL, IS_DEFAULT_CLASS, PLURAL } from "../api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../api/crd.ts";
 import { type DemoCloud, POSTGRES_VERSION } from "./cloud.ts";
 import { CRDS } from "./kube_api/resources/custom.ts";
@@ -33,27 +34,16 @@ export async function installCrds(api: DemoClient): Promise<void> {
  */
 export async function createClasses(api: DemoClient, { postgres }: DemoCloud): Promise<void> {
   const createClass = (metadata: object, spec: object) =>
-    api.request("POST", `/apis/${API_VERSION}/${CLASS_PLURAL}`, {
-      apiVersion: API_VERSION,
-      kind: CLASS_KIND,
-      metadata,
-      spec,
-    });
+    api.request("POST", `/apis/${API_VERSION}/${CLASS_PLURAL}`, { metadata, spec });
   const asDefault = { annotations: { [IS_DEFAULT_CLASS]: "true" } };
   await createClass({ name: "simulated", ...(postgres === undefined && asDefault) }, {
     provider: "simulated",
   });
   if (postgres === undefined) return;
   const system = "externaldatabase-system";
-  await api.request("POST", "/api/v1/namespaces", {
-    apiVersion: "v1",
-    kind: "Namespace",
-    metadata: { name: system },
-  });
+  await api.request("POST", "/api/v1/namespaces", { metadata: { name: system } });
   for (const [namespace, name] of [["default", "postgres-servers"], [system, "trial-postgres"]]) {
     await api.request("POST", `/api/v1/namespaces/${namespace}/secrets`, {
-      apiVersion: "v1",
-      kind: "Secret",
       metadata: { name },
       data: { servers: btoa(postgres.url) },
     });
@@ -69,8 +59,6 @@ export async function createSamples(api: DemoClient, count: number): Promise<voi
   for (let index = 0; index < count; index++) {
     const { name, ...spec } = SAMPLES[index] ?? { name: `sample-${index + 1}`, ...POSTGRES, sizeGb: 10 };
     await api.request("POST", `/apis/${API_VERSION}/namespaces/default/${PLURAL}`, {
-      apiVersion: API_VERSION,
-      kind: KIND,
       metadata: { name },
       spec,
     });

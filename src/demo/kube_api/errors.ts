@@ -44,6 +44,11 @@ export function badRequest(message: string): ApiError {
   return new ApiError(400, "BadRequest", message);
 }
 
+/** Returns the error for a request that is not allowed. */
+export function forbidden(message: string, details?: JsonObject): ApiError {
+  return new ApiError(403, "Forbidden", message, details);
+}
+
 /** Returns the error for an object that does not exist. */
 export function notFound(resource: Resource, name: string): ApiError {
   const details = { name, group: resource.group, kind: resource.plural };

@@ -7,7 +7,7 @@ import { type Clock, rfc3339 } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
 import { isObject } from "../../util/json.ts";
 import type { Random } from "../../util/random.ts";
-import { ApiError, badRequest, conflict, invalid, notFound } from "./errors.ts";
+import { ApiError, badRequest, conflict, forbidden, invalid, notFound } from "./errors.ts";
 import { BUILT_IN, NAMESPACES } from "./resources/builtin.ts";
 import { CRDS, customResource } from "./resources/custom.ts";
 import { apiVersionOf, collectionOf, qualifiedName, type Resource } from "./resources/resource.ts";
@@ -120,11 +120,7 @@ export class Registry {
     const old = this.get(resource, key);
     checkPreconditions(resource, old, options.preconditions);
     if (resource === NAMESPACES && ["default", "kube-system"].includes(key.name)) {
-      throw new ApiError(
-        403,
-        "Forbidden",
-        `namespaces "${key.name}" is forbidden: this namespace may not be deleted`,
-      );
+      throw forbidden(`namespaces "${key.name}" is forbidden: this namespace may not be deleted`);
     }
     if (options.dryRun || old.metadata.deletionTimestamp !== undefined) return old;
 
@@ -157,14 +153,10 @@ export class Registry {
     if (namespace !== undefined && this.get(NAMESPACES, { name: namespace }).metadata.deletionTimestamp) {
       const message = `unable to create new content in namespace ${namespace} because it is being terminated`;
       const causes = [{ reason: "NamespaceTerminating", field: "metadata.namespace", message }];
-      throw new ApiError(403, "Forbidden", message, { causes });
+      throw forbidden(message, { causes });
     }
     if (resource.custom && this.get(CRDS, { name: qualifiedName(resource) }).metadata.deletionTimestamp) {
-      throw new ApiError(
-        403,
-        "Forbidden",
-        "create not allowed while custom resource definition is terminating",
-      );
+      throw forbidden("create not allowed while custom resource definition is terminating");
     }
   }
 
