@@ -6,6 +6,7 @@
  */
 import { CRD_NAME } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import { secretTexts } from "../kube/secrets_port.ts";
 import type { Clock } from "../util/clock.ts";
 import { withDeadline } from "../util/wait.ts";
 import { spawn } from "./programs.ts";
@@ -40,11 +41,7 @@ export class Kubectl {
 
   /** Returns the decoded data of a Secret. */
   async secret(name: string): Promise<Record<string, string>> {
-    const { data = {} }: { data?: Record<string, string> } = JSON.parse(
-      await this.#run("get", "--", "secrets", name),
-    );
-    const decode = (value: string) => new TextDecoder().decode(Uint8Array.fromBase64(value));
-    return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, decode(value)]));
+    return secretTexts(JSON.parse(await this.#run("get", "--", "secrets", name)).data);
   }
 
   /** Lists the Events of a resource, without those of earlier resources that had its name. */
