@@ -165,11 +165,6 @@ export class AccountIdentity {
     return this.#replacedAt;
   }
 
-  /** The message of {@linkcode failure}. */
-  get error(): string | undefined {
-    return this.#failure?.message;
-  }
-
   /** The error, if the last request for the provider account ID failed. */
   get failure(): ProviderFailure | undefined {
     return this.#failure;

@@ -107,7 +107,7 @@ export function checkReadiness(
     if (reflector.reason !== undefined) reasons.push(`Reconnecting: ${reflector.reason}`);
   }
   // A provider outage does not affect readiness, because every replica would have the same problem.
-  const outage = shorthand?.identity.error;
+  const outage = shorthand?.identity.failure?.message;
   if (outage !== undefined) reasons.push(`The provider is unavailable: ${outage}`);
   return { ready, reasons };
 }

@@ -34,7 +34,7 @@ Deno.test("failed checks keep the last response and back off despite requests", 
     await fixture.clock.advance(0);
     fixture.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
     await fixture.clock.advance(70_000);
-    assertEquals([fixture.account.info?.account, fixture.account.error, fixture.changes], [
+    assertEquals([fixture.account.info?.account, fixture.account.failure?.message, fixture.changes], [
       "acct",
       "Forbidden",
       1,
@@ -62,7 +62,11 @@ Deno.test("before the first response, each new error is reported once", () =>
     fixture.info = () => Promise.reject(new ProviderError("retryable", text));
     fixture.run();
     await fixture.clock.advance(60_000);
-    assertEquals([fixture.account.info, fixture.account.error, fixture.changes], [undefined, "refused", 1]);
+    assertEquals([fixture.account.info, fixture.account.failure?.message, fixture.changes], [
+      undefined,
+      "refused",
+      1,
+    ]);
     text = "no such host";
     await fixture.clock.advance(60_000);
     assertEquals(fixture.changes, 2);
@@ -161,7 +165,12 @@ Deno.test("confirmSince resolves when the check fails or the signal aborts", () 
     fixture.info = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));
     const { signal } = new AbortController();
     await account.confirmSince(clock.monotonic(), signal);
-    assertEquals([fixture.infos.length, account.error, account.failure?.errorClass, account.infoAt], [
+    assertEquals([
+      fixture.infos.length,
+      account.failure?.message,
+      account.failure?.errorClass,
+      account.infoAt,
+    ], [
       1,
       "Forbidden",
       "unauthorized",
@@ -171,7 +180,10 @@ Deno.test("confirmSince resolves when the check fails or the signal aborts", () 
     assertEquals(fixture.infos.length, 1);
     fixture.info = () => Promise.reject(new Error("no such thing"));
     assertEquals(await account.refresh(signal), false);
-    assertEquals([account.error, account.failure?.errorClass], ["Error: no such thing", undefined]);
+    assertEquals([account.failure?.message, account.failure?.errorClass], [
+      "Error: no such thing",
+      undefined,
+    ]);
     assertEquals(await account.refresh(AbortSignal.abort()), false);
     assertEquals(fixture.lines.length, 2, "an abort is not logged as a failure");
   }));
