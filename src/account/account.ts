@@ -47,7 +47,7 @@ export interface AccountResources {
    */
   onAccountChanged(account: ProviderAccount, all?: boolean): void;
   /** Whether all resources have been listed and delivered to their actors. */
-  readonly synced: boolean;
+  isSynced(): boolean;
   /** Returns whether a resource with this UID exists. */
   isKnown(uid: string): boolean;
   /** Whether the namespace is watched. */
@@ -196,9 +196,7 @@ export class ProviderAccount {
     });
     this.breaker = new CircuitBreaker({
       clock,
-      get periodMs() {
-        return periodMs();
-      },
+      periodMs,
       expectedCount: () => resources.expectedCount(this),
       onChange: (active, held) => {
         log.log(
@@ -216,11 +214,9 @@ export class ProviderAccount {
       clock,
       random,
       log,
-      get periodMs() {
-        return periodMs();
-      },
+      periodMs,
       clusterId: options.clusterId,
-      isSynced: () => resources.synced,
+      isSynced: () => resources.isSynced(),
       missedServer: () => this.#missedServer(),
       sink: {
         onInventory: (databases, unreadable, sentAt, { servers: completed = new Set(), outage }) => {
@@ -254,7 +250,7 @@ export class ProviderAccount {
     this.orphans = new OrphanDetector({
       cluster,
       log,
-      synced: () => resources.synced,
+      synced: () => resources.isSynced(),
       isKnown: (uid) => resources.isKnown(uid),
       isWatched: (namespace) => resources.isWatched(namespace),
     });
@@ -272,7 +268,7 @@ export class ProviderAccount {
       kept: this.kept,
       resources: () => resources.all(),
       // The circuit breaker knows of missing databases only after a poll.
-      synced: () => resources.synced && this.poller.listedAt > -Infinity,
+      synced: () => resources.isSynced() && this.poller.listedAt > -Infinity,
       isBreakerOpen: () => this.breaker.isOpen,
       warn: (reason, note) => resources.warn(this, reason, note),
     });

@@ -27,8 +27,8 @@ export class CircuitBreaker {
   constructor(
     private readonly options: {
       readonly clock: Clock;
-      /** Length of the window in which missing databases are counted, in milliseconds. */
-      readonly periodMs: number;
+      /** Returns the length of the window in which missing databases are counted, in milliseconds. */
+      readonly periodMs: () => number;
       /** Returns the number of databases that should exist in the account. */
       readonly expectedCount: () => number;
       /** Called when the breaker opens or closes, with the number of blocked resources. */
@@ -108,7 +108,7 @@ export class CircuitBreaker {
 
   #evaluate(): void {
     const { clock, periodMs, onChange } = this.options;
-    const from = clock.monotonic() - periodMs;
+    const from = clock.monotonic() - periodMs();
     let recent = 0;
     for (const { since } of this.#absent.values()) if (since >= from) recent++;
     if (!this.isOpen && recent <= this.#threshold()) return;

@@ -71,7 +71,7 @@ export interface PollerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  readonly periodMs: number;
+  readonly periodMs: () => number;
   readonly clusterId: () => string;
   /** Returns whether all resources have been delivered to their actors. @default true */
   readonly isSynced?: () => boolean;
@@ -153,7 +153,8 @@ export class Poller {
   }
 
   async #loop(signal: AbortSignal): Promise<void> {
-    const { random, periodMs } = this.#o;
+    const { random } = this.#o;
+    const periodMs = this.#o.periodMs();
     let failures = 0;
     while (!signal.aborted) {
       this.#trigger.reset();

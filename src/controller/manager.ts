@@ -149,7 +149,7 @@ export class Operator {
       users: {
         cluster,
         namespaces: deps.namespaces ?? [],
-        isComplete: () => resources.synced && !this.reflector.listing,
+        isComplete: () => resources.isSynced() && !this.reflector.listing,
       },
       warn: resources.warn,
       onChange: (account) => this.supervisor.onAccountChanged(account, true),
@@ -375,7 +375,6 @@ export class Operator {
 
   #accountResources(): AccountResources {
     const { namespaces } = this.#deps;
-    const synced = () => this.reflector.synced && this.supervisor.backlog === 0;
     return {
       expectedCount: (account) => this.supervisor.expectedCount(account),
       objects: (account) =>
@@ -387,9 +386,7 @@ export class Operator {
         this.shard?.requestUpdate();
         this.supervisor.onAccountChanged(account, all);
       },
-      get synced() {
-        return synced();
-      },
+      isSynced: () => this.reflector.synced && this.supervisor.backlog === 0,
       isKnown: (uid) => this.supervisor.has(uid) || this.reflector.get(uid) !== undefined,
       isWatched: (namespace) => namespaces?.length ? namespaces.includes(namespace) : true,
       all: () => this.reflector.values(),

@@ -10,7 +10,7 @@ function setUp(known: number) {
   const changes: string[] = [];
   const breaker = new CircuitBreaker({
     clock,
-    periodMs: PERIOD,
+    periodMs: () => PERIOD,
     expectedCount: () => known,
     onChange: (active, held) => void changes.push(`${active ? "begins" : "ends"} ${held}`),
   });

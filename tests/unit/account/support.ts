@@ -102,7 +102,7 @@ export class AccountFixture {
       clock,
       random,
       log,
-      periodMs: PERIOD,
+      periodMs: () => PERIOD,
       clusterId: () => "cluster-1",
       sink: {
         onList: async (result) => {
