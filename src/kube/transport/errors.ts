@@ -4,9 +4,9 @@
  *
  * @module
  */
-import { isObject, tryParseJson } from "../../util/json.ts";
 import { STATUS_CODES } from "node:http";
 import { ApiException } from "@kubernetes/client-node";
+import { isObject, tryParseJson } from "../../util/json.ts";
 import { DeadlineError } from "../../util/wait.ts";
 import { KubeError, type KubeErrorKind } from "../port.ts";
 

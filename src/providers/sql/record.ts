@@ -6,8 +6,8 @@
  *
  * @module
  */
-import { tryParseJson } from "../../util/json.ts";
 import { z } from "zod";
+import { tryParseJson } from "../../util/json.ts";
 import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
 import { ProviderError, type UnreadableDatabase } from "../provider.ts";
