@@ -86,7 +86,6 @@ export class RateLimiter {
   readonly #slotted = new Queue();
   #slots = 0;
   #running = 0;
-  #waiting = 0;
   #tokens: number;
   #refilledAt: number;
   #pausedUntil = Number.NEGATIVE_INFINITY;
@@ -120,7 +119,10 @@ export class RateLimiter {
 
   /** Number of queued calls. */
   get depth(): number {
-    return this.#waiting;
+    return PRIORITIES.reduce(
+      (sum, priority) => sum + this.#queues[priority].jobs.size,
+      this.#slotted.jobs.size,
+    );
   }
 
   /** Number of queued calls for each priority. */
@@ -246,14 +248,14 @@ export class RateLimiter {
     const queue = priority ? this.#queues[priority] : this.#slotted;
     return new Promise<T>((resolve, reject) => {
       if (signal.aborted) return reject(signal.reason);
-      if (this.#waiting >= this.#limit) {
+      if (this.depth >= this.#limit) {
         return reject(
           new QueueFullError(`The provider call queue is full (${this.#limit} calls are waiting)`),
         );
       }
       const onAbort = () => {
         queue.jobs.delete(job);
-        this.#setWaiting(this.#waiting - 1);
+        if (this.depth === 0) this.#clearTimer();
         reject(signal.reason);
       };
       const queuedAt = this.#clock.monotonic();
@@ -270,25 +272,19 @@ export class RateLimiter {
       };
       signal.addEventListener("abort", onAbort, { once: true });
       queue.push(job);
-      this.#setWaiting(this.#waiting + 1);
       this.#pump();
     });
   }
 
-  #setWaiting(n: number): void {
-    this.#waiting = n;
-    if (n === 0) this.#clearTimer();
-  }
-
   #pump(): void {
-    while (this.#running < Math.floor(this.#window) && this.#waiting > 0) {
+    while (this.#running < Math.floor(this.#window) && this.depth > 0) {
       const wait = this.#notBefore() - this.#clock.monotonic();
       if (wait > 0) return this.#wakeIn(wait);
       const job = this.#slotted.shift() ??
         (this.#slots < Math.floor(this.#window) ? this.#next() : undefined);
       if (job === undefined) return;
       if (this.#rate > 0) this.#tokens -= 1;
-      this.#setWaiting(this.#waiting - 1);
+      if (this.depth === 0) this.#clearTimer();
       job();
     }
   }
