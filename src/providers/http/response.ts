@@ -20,12 +20,12 @@ export class InvalidResponseError extends Error {
   override readonly name = "InvalidResponseError";
 }
 
-/** Reads a response body. Throws {@linkcode InvalidResponseError} if it exceeds `limit` bytes. */
-export async function readText(response: Response, limit = MAX_RESPONSE_BYTES): Promise<string> {
-  const { body } = response;
+/** Reads the body of a response or a request. Throws {@linkcode InvalidResponseError} if it exceeds `limit` bytes. */
+export async function readText(message: Response | Request, limit = MAX_RESPONSE_BYTES): Promise<string> {
+  const { body, headers } = message;
   if (body === null) return "";
   const tooLarge = () => new InvalidResponseError(`the response is larger than ${limit} bytes`);
-  if (Number(response.headers.get("content-length") ?? 0) > limit) {
+  if (Number(headers.get("content-length") ?? 0) > limit) {
     await body.cancel();
     throw tooLarge();
   }

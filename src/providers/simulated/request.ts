@@ -7,6 +7,7 @@ import type { Context } from "hono";
 import { z } from "zod";
 import { tryParseJson } from "../../util/json.ts";
 import { type CreateBody, invalid, type ModifyBody } from "../http/protocol.ts";
+import { InvalidResponseError, readText } from "../http/response.ts";
 
 /** Maximum size of a request body in bytes. */
 const MAX_BODY = 1_000_000;
@@ -54,23 +55,14 @@ function check<T>(schema: z.ZodType<T>, body: unknown): T {
   throw invalid(`${issue?.path.join(".") || "The body"}: ${issue?.message ?? "is not valid"}`);
 }
 
-/** The body as text. Throws 400 when it is too large. */
-async function readBounded(request: Request): Promise<string> {
-  if (request.body === null) return "";
-  const decoder = new TextDecoder();
-  let text = "";
-  let size = 0;
-  for await (const chunk of request.body) {
-    size += chunk.byteLength;
-    if (size > MAX_BODY) throw invalid(`The body is larger than ${MAX_BODY} bytes`);
-    text += decoder.decode(chunk, { stream: true });
-  }
-  return text + decoder.decode();
-}
-
 /** Parses the body as a JSON object. The backend validates the fields. */
 export async function readBody<T>(request: Request): Promise<T> {
-  const json = tryParseJson(await readBounded(request));
+  const text = await readText(request, MAX_BODY).catch((error: unknown) => {
+    throw error instanceof InvalidResponseError
+      ? invalid(`The body is larger than ${MAX_BODY} bytes`)
+      : error;
+  });
+  const json = tryParseJson(text);
   if (json === undefined) throw invalid("The body is not JSON");
   if (typeof json !== "object" || json === null) throw invalid("The body is not a JSON object");
   return json as T;
