@@ -49,7 +49,7 @@ const MINUTES = 60_000;
 const CLUSTER_ID_RETRY = { baseMs: 500, capMs: 30_000 };
 const MISSING_GRACE_MS = parseDuration(DEFAULT_MISSING_GRACE);
 
-/** Reconciles ExternalDatabase resources. */
+/** Reconciles ExternalDatabase resources. Nothing runs until {@linkcode Operator.run} is called. */
 export class Operator {
   readonly reflector: Reflector;
   readonly supervisor: Supervisor;
@@ -481,9 +481,4 @@ function windowMsOf(account: ProviderAccount): number {
 function usesSecret({ spec, status }: ExternalDatabase): boolean {
   const { connectionSecretRef, users } = (spec as typeof spec | undefined) ?? {};
   return (status?.binding ?? status?.userBindings ?? connectionSecretRef ?? users) !== undefined;
-}
-
-/** Creates an operator. Nothing runs until {@linkcode Operator.run} is called. */
-export function createOperator(deps: OperatorDeps): Operator {
-  return new Operator(deps);
 }

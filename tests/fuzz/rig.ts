@@ -15,7 +15,7 @@ import { createCluster } from "../../src/kube/client/cluster.ts";
 import { createSecrets } from "../../src/kube/client/secrets.ts";
 import { createEventsPort, EventQueue } from "../../src/kube/events.ts";
 import { Transport } from "../../src/kube/transport/transport.ts";
-import { createOperator, type Operator } from "../../src/controller/manager.ts";
+import { Operator } from "../../src/controller/manager.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { createLogger } from "../../src/telemetry/logger.ts";
@@ -130,7 +130,7 @@ export function startFuzzRig(api: FuzzApi, engines: Engines): FuzzRig {
     reportingInstance: "fuzz",
     rate: 10_000,
   });
-  const operator = createOperator({
+  const operator = new Operator({
     classes: NO_CLASS_CRD,
     cluster: createCluster(api.transport),
     secrets: createSecrets(api.transport),

@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
-import { createOperator } from "../../src/controller/manager.ts";
+import { Operator } from "../../src/controller/manager.ts";
 import { type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
 import { inWorld } from "../support/world.ts";
 import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
@@ -565,7 +565,7 @@ Deno.test("An error in the harness fails its seed, and the next seed still runs"
 Deno.test("The operator-bug oracle detects an operator that exits with an error", async () => {
   const { violation } = await runPlan(quiet(), {
     makeOperator: (deps) =>
-      Object.assign(createOperator(deps), { run: () => Promise.reject(new Error("planted")) }),
+      Object.assign(new Operator(deps), { run: () => Promise.reject(new Error("planted")) }),
   });
   assertEquals(violation?.oracle, "operator-bug");
 });

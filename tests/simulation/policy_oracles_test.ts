@@ -6,7 +6,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ObjectKey } from "../../src/api/schema.ts";
-import { createOperator } from "../../src/controller/manager.ts";
+import { Operator } from "../../src/controller/manager.ts";
 import { availableStatus, buildResource, RESOURCE_UID, terminatingResource } from "../support/builders.ts";
 import { PolicyOracle } from "./harness/oracles/policies.ts";
 import { EMPTY_PLAN, keyOf, type Plan, type TimedAction } from "./harness/plans/plan.ts";
@@ -75,7 +75,7 @@ for (const oracle of ["ownership", "credentials"]) {
     { at: 20_000, do: "create", name: "victim/a", spec: { ...spec, ifExists: "Adopt" } },
   ], {
     makeOperator: (deps) =>
-      createOperator({
+      new Operator({
         ...deps,
         cluster: { ...deps.cluster, namespace: (name) => Promise.resolve({ uid: name, labels: {} }) },
       }),

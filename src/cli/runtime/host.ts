@@ -25,7 +25,7 @@ import { createLeasePort } from "../../kube/client/lease.ts";
 import { Transport } from "../../kube/transport/transport.ts";
 import { logFirstError } from "../../actor/history/failure.ts";
 import { History } from "../../actor/history/history.ts";
-import { createOperator, type Operator } from "../../controller/manager.ts";
+import { Operator } from "../../controller/manager.ts";
 import { LeaderRunner } from "../../controller/leader_runner.ts";
 import { leaseName, type ShardDeps } from "../../controller/shards/shard.ts";
 import { parseLabelSelector } from "../../api/label_selector.ts";
@@ -127,7 +127,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   const history = new History(clock, { onFailure: logFirstError({ log, metrics }) });
   const leader = new LeaderRunner({
     operator: (fence) =>
-      createOperator({
+      new Operator({
         ...options,
         cluster: createCluster(transport),
         secrets: createSecrets(transport),

@@ -1,6 +1,6 @@
 /** Runs the operator on a real API server, either in this process or in a subprocess. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { createOperator, type OperatorDeps } from "../../../src/controller/manager.ts";
+import { Operator, type OperatorDeps } from "../../../src/controller/manager.ts";
 import { createSecrets } from "../../../src/kube/client/secrets.ts";
 import { createEventsPort, EventQueue } from "../../../src/kube/events.ts";
 import type { Fetch } from "../../../src/kube/transport/transport.ts";
@@ -34,7 +34,7 @@ export async function runOperator(ns: Namespace, cloud: SimulatedCloud, options:
   const { cluster, transport } = await connect(ns.kube.kubeconfig, { fetch });
   const events = createEventsPort(transport);
   const recorder = new EventQueue({ ...deps, events, reportingInstance: "test", rate: 200 });
-  const operator = createOperator({
+  const operator = new Operator({
     classes: NO_CLASS_CRD,
     ...deps,
     cluster,

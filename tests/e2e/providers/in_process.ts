@@ -6,7 +6,7 @@
 import { assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { createOperator } from "../../../src/controller/manager.ts";
+import { Operator } from "../../../src/controller/manager.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
 import { createCluster } from "../../../src/kube/client/cluster.ts";
 import { createSecrets } from "../../../src/kube/client/secrets.ts";
@@ -72,7 +72,7 @@ export class InProcessCluster extends TestCluster {
     cleanup.defer(() => backend.close());
     const cluster = cleanup.use(await new InProcessCluster(await serveEmbeddedApi(), backend).installCrds());
     const transport = new Transport({ config: loopbackConfig(cluster.served.url), clock: systemClock });
-    const operator = createOperator({
+    const operator = new Operator({
       classes: NO_CLASS_CRD,
       cluster: createCluster(transport),
       secrets: createSecrets(transport),

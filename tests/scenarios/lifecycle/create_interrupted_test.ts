@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { createOperator } from "../../../src/controller/manager.ts";
+import { Operator } from "../../../src/controller/manager.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
@@ -318,7 +318,7 @@ Deno.test("graceful shutdown records the result of a create in flight", () =>
 Deno.test("a standby starts its consistency window when it becomes the leader", () =>
   inWorld({ readLagMs: 20_000, effectBoundMs: 10_000, clientTokens: false }, async (world) => {
     const { clock, cluster, cloud } = world;
-    const standby = createOperator({
+    const standby = new Operator({
       classes: NO_CLASS_CRD,
       cluster,
       secrets: world.secrets.port,

@@ -7,7 +7,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
-import { createOperator, Operator } from "../../../src/controller/manager.ts";
+import { Operator } from "../../../src/controller/manager.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
@@ -42,7 +42,7 @@ class OldCluster {
     this.store = new KubeStore(clock, 900_000);
     const kube = new SimulatedKube(this.store, clock, new Rng(1, "old kube"));
     const cluster = kube.port("old");
-    const operator = createOperator({
+    const operator = new Operator({
       classes: NO_CLASS_CRD,
       cluster,
       secrets: kube.secretsPort("old"),

@@ -26,7 +26,7 @@ export interface WorldObserver extends ProcessObserver, Pick<WorldParts, "fail" 
 
 export interface WorldOptions {
   readonly deps?: ProcessDeps | undefined;
-  /** Replaces `createOperator`, so that a test can plant a bug. */
+  /** Replaces `new Operator`, so that a test can plant a bug. */
   readonly makeOperator?: ((deps: OperatorDeps) => Operator) | undefined;
   /** Wraps the provider, so that a test can inject faults. */
   readonly wrapProvider?: ((provider: DatabaseProvider) => DatabaseProvider) | undefined;

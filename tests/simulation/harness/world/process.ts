@@ -6,7 +6,7 @@
  */
 import type { Transition } from "../../../../src/actor/runner.ts";
 import { LeaderRunner, LeaseLostError } from "../../../../src/controller/leader_runner.ts";
-import { createOperator, type Operator, type OperatorDeps } from "../../../../src/controller/manager.ts";
+import { Operator, type OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { ClassesPort } from "../../../../src/kube/class_port.ts";
 import type { LeasePort } from "../../../../src/kube/client/lease.ts";
 import type { EventRecord } from "../../../../src/kube/port.ts";
@@ -66,7 +66,7 @@ export interface ProcessOptions {
   readonly clockOrigin?: number;
   readonly skewMs?: number | undefined;
   readonly deps: ProcessDeps & Pick<OperatorDeps, "cluster" | "secrets" | "random">;
-  /** Replaces `createOperator`, so that a test can plant a bug. */
+  /** Replaces `new Operator`, so that a test can plant a bug. */
   readonly makeOperator?: ((deps: OperatorDeps) => Operator) | undefined;
   /** Wraps the provider, so that a test can inject faults. */
   readonly wrapProvider?: ((provider: DatabaseProvider) => DatabaseProvider) | undefined;
@@ -122,7 +122,13 @@ export class SimulatedProcess {
     this.startedAt = options.clock.now();
     this.clock = new ProcessClock(options.clock, options.clockOrigin);
     this.clock.skewMs = options.skewMs ?? 0;
-    const { lease, deps, observers, wrapProvider = (p) => p, makeOperator = createOperator } = options;
+    const {
+      lease,
+      deps,
+      observers,
+      wrapProvider = (p) => p,
+      makeOperator = (d: OperatorDeps) => new Operator(d),
+    } = options;
     const shared = {
       clock: this.clock,
       random: deps.random,
