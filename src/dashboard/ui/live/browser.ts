@@ -111,21 +111,17 @@ async function loadView(): Promise<void> {
   }
 }
 
+/** Throws unless the request succeeds. */
 async function getJson<T>(path: string): Promise<T> {
-  return await bodyOf<T>(await get(path));
+  const body = await findJson<T>(path);
+  if (body === null) throw new Error(`${new URL(path, location.href)} returned HTTP 404`);
+  return body;
 }
 
 /** Like {@linkcode getJson}, but returns null for "not found". */
 async function findJson<T>(path: string): Promise<T | null> {
-  const response = await get(path);
-  return response.status === 404 ? null : await bodyOf<T>(response);
-}
-
-function get(path: string): Promise<Response> {
-  return fetch(path, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
-}
-
-async function bodyOf<T>(response: Response): Promise<T> {
+  const response = await fetch(path, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  if (response.status === 404) return null;
   if (!response.ok) throw new Error(`${response.url} returned HTTP ${response.status}`);
   return await response.json();
 }
