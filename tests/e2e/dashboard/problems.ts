@@ -1,6 +1,6 @@
 /** Tests that the dashboard shows every problem with its cause, and invents none. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
-import type { FleetRow } from "../../../src/dashboard/server/api/types.ts";
+import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
 import { eventually } from "../../support/eventually.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
 import { sampleRow, sampleSummary } from "../../unit/dashboard/ui/samples.ts";

@@ -6,7 +6,7 @@
  */
 import { serveSamples } from "./sample_server.ts";
 import { at, sampleRow, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
-import type { FleetRow } from "../../../src/dashboard/server/api/types.ts";
+import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
 import { buildDashboard } from "../../../tools/build_dashboard.ts";
 import { openBrowser, openPage } from "./browser.ts";
 

@@ -10,7 +10,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { messageOf } from "../../../src/util/text.ts";
 import { logFirstError } from "../../../src/actor/history/failure.ts";
 import { History, MAX_GONE, MAX_STEPS } from "../../../src/actor/history/history.ts";
-import type { HistoryEntry } from "../../../src/dashboard/server/api/types.ts";
+import type { HistoryEntry } from "../../../src/actor/history/types.ts";
 import { databaseOf, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { inWorld, type World } from "../../support/world.ts";

@@ -187,12 +187,3 @@ export interface DatabaseDetail {
   };
   readonly history: HistoryAnswer;
 }
-
-export type {
-  CallRecord,
-  HistoryAnswer,
-  HistoryEntry,
-  OperationRecord,
-} from "../../../actor/history/types.ts";
-
-export type { FleetRow, KeptRow, OrphanRow };

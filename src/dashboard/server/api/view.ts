@@ -4,7 +4,8 @@
  * @module
  */
 import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
-import type { DatabaseDetail, FleetCounts, FleetSummary, HistoryAnswer } from "./types.ts";
+import type { HistoryAnswer } from "../../../actor/history/types.ts";
+import type { DatabaseDetail, FleetCounts, FleetSummary } from "./types.ts";
 
 /** The fields of {@linkcode FleetSummary} that are not computed from the rows. */
 export type OperatorSummary = Omit<FleetSummary, keyof FleetCounts>;

@@ -6,7 +6,8 @@
 import { isDuration } from "../../../api/duration.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
-import type { ConditionView, DatabaseDetail, FieldComparison, HistoryAnswer } from "../api/types.ts";
+import type { HistoryAnswer } from "../../../actor/history/types.ts";
+import type { ConditionView, DatabaseDetail, FieldComparison } from "../api/types.ts";
 import { pathOf } from "../../../statechart/path.ts";
 import {
   comparedFields,

@@ -1,7 +1,12 @@
 /** The panel that lists an actor's events, transitions and API calls. @module */
 import { useEffect, useRef } from "preact/hooks";
 import type { JSX } from "preact";
-import type { CallRecord, HistoryAnswer, HistoryEntry, OperationRecord } from "../../server/api/types.ts";
+import type {
+  CallRecord,
+  HistoryAnswer,
+  HistoryEntry,
+  OperationRecord,
+} from "../../../actor/history/types.ts";
 import { stepOf, topOf } from "../../../statechart/path.ts";
 import { stateColorClass } from "../state_color.ts";
 import { displayText } from "../text/safe.ts";

@@ -1,6 +1,6 @@
 /** Controls for stepping through an actor's history. @module */
 import type { JSX } from "preact";
-import type { HistoryEntry } from "../../server/api/types.ts";
+import type { HistoryEntry } from "../../../actor/history/types.ts";
 import { Icon } from "../icons.tsx";
 import { displayText } from "../text/safe.ts";
 import { duration, timeOfDay } from "../text/format.ts";

@@ -3,7 +3,8 @@
  *
  * @module
  */
-import type { CallRecord, DatabaseDetail, HistoryAnswer, HistoryEntry } from "../../server/api/types.ts";
+import type { CallRecord, HistoryAnswer, HistoryEntry } from "../../../actor/history/types.ts";
+import type { DatabaseDetail } from "../../server/api/types.ts";
 import { duration, roundedDuration } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
 

@@ -1,12 +1,7 @@
 /** The panel that lists every problem of classes and databases, worst first. @module */
 import type { JSX } from "preact";
-import type {
-  AccountSummary,
-  Excerpt,
-  FleetOverview,
-  OrphanRow,
-  ProblemGroup,
-} from "../../server/api/types.ts";
+import type { AccountSummary, Excerpt, FleetOverview, ProblemGroup } from "../../server/api/types.ts";
+import type { OrphanRow } from "../../server/fleet.ts";
 import { throttling } from "../classes/api_usage.tsx";
 import { HEALTH, type Health } from "../../server/health.ts";
 import { Icon } from "../icons.tsx";

@@ -9,7 +9,7 @@
  */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { FleetOverview, FleetRow } from "../../server/api/types.ts";
+import type { FleetOverview } from "../../server/api/types.ts";
 import { stateColorClass } from "../state_color.ts";
 import { healthOf, isProblem } from "../../server/health.ts";
 import { Usage } from "../usage.tsx";
@@ -18,7 +18,7 @@ import { setOffset } from "../live/browser.ts";
 import { databasePath } from "../route.ts";
 import { displayText } from "../text/safe.ts";
 import { Age, Countdown } from "../timestamps.tsx";
-import { rowCondition } from "../../server/fleet.ts";
+import { type FleetRow, rowCondition } from "../../server/fleet.ts";
 import { pageOffset, type RowWindow, rowWindow, Slots } from "./window.ts";
 
 /** Row heights in pixels for wide and narrow screens. They must match fleet.css. */

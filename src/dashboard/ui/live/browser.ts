@@ -6,13 +6,8 @@
 import { systemClock } from "../../../util/clock.ts";
 import { systemRandom } from "../../../util/random.ts";
 import type { Diagram } from "../../chart/diagram.ts";
-import type {
-  ClassesOverview,
-  DatabaseDetail,
-  FleetOverview,
-  FleetSummary,
-  HistoryAnswer,
-} from "../../server/api/types.ts";
+import type { HistoryAnswer } from "../../../actor/history/types.ts";
+import type { ClassesOverview, DatabaseDetail, FleetOverview, FleetSummary } from "../../server/api/types.ts";
 import { type FleetFilter, formatFilter } from "../../server/query.ts";
 import { databasePath, parseRoute } from "../route.ts";
 import * as model from "./model.ts";

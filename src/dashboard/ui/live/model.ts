@@ -5,13 +5,8 @@
  */
 import { computed, signal } from "@preact/signals";
 import type { Diagram } from "../../chart/diagram.ts";
-import type {
-  DatabaseDetail,
-  FleetOverview,
-  FleetSummary,
-  HistoryAnswer,
-  KeptGroup,
-} from "../../server/api/types.ts";
+import type { HistoryAnswer } from "../../../actor/history/types.ts";
+import type { DatabaseDetail, FleetOverview, FleetSummary, KeptGroup } from "../../server/api/types.ts";
 import { type FleetFilter, parseFilter } from "../../server/query.ts";
 import type { Route } from "../route.ts";
 import type { Connection } from "./poller.ts";

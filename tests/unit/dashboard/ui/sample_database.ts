@@ -1,5 +1,7 @@
 /** A sample resource detail and history for dashboard tests. @module */
-import type { DatabaseDetail, FleetRow, HistoryEntry } from "../../../../src/dashboard/server/api/types.ts";
+import type { HistoryEntry } from "../../../../src/actor/history/types.ts";
+import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.ts";
+import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";
 import { at, NOW, sampleRow } from "./samples.ts";
 
 /** Returns a history in which a database is created, drifts and is updated. */
