@@ -23,26 +23,17 @@ export interface Build {
   readonly version: ServerVersion;
 }
 
-/** Returns the builds available for a platform, oldest first. */
-export function buildsFor(platform = thisPlatform()): readonly Build[] {
-  if (!PLATFORMS.some((known) => known === platform)) return [];
+/** Returns this platform's newest build that satisfies a version such as `16` or `16.3`. */
+export function buildOf(wanted: string): Build | undefined {
+  const platform = `${Deno.build.os}-${{ x86_64: "x64", aarch64: "arm64" }[Deno.build.arch]}`;
+  if (!PLATFORMS.some((known) => known === platform)) return undefined;
   return [...EXTRA_PACKAGES[platform] ?? [], ...PACKAGES].map((text) => {
     const [major, minor] = text.split(".").map(Number);
     return {
       specifier: `npm:@embedded-postgres/${platform}@${text}`,
       version: { major: major!, minor: minor! },
     };
-  });
-}
-
-/** Returns the newest build that satisfies a version such as `16` or `16.3`. */
-export function buildOf(wanted: string, builds = buildsFor()): Build | undefined {
-  return builds.findLast(({ version }) => satisfies(version, wanted));
-}
-
-function thisPlatform(): string {
-  const cpu: Readonly<Record<string, string>> = { x86_64: "x64", aarch64: "arm64" };
-  return `${Deno.build.os}-${cpu[Deno.build.arch]}`;
+  }).findLast(({ version }) => satisfies(version, wanted));
 }
 
 /**
