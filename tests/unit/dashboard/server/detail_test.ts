@@ -69,9 +69,14 @@ Deno.test("another database name or a missing extension is drift, but an additio
     const object = {
       metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
       spec: { ...base, databaseName: "shop", extensions: ["citext"] },
-      status: { observed: { ...base, ...observed } },
     };
-    return detailOf({ object, stores } as unknown as RunnerView, history, new ManualClock()).fields
+    const database = buildDatabase({ ...base, ...observed, tags: { [TAG.uid]: "u-1" } });
+    const cache = { observation: { kind: "present", database, sentAt: 0 } };
+    return detailOf(
+      { object, stores: { ...stores, cache } } as unknown as RunnerView,
+      history,
+      new ManualClock(),
+    ).fields
       .filter(({ result }) => result !== "same").map(({ field }) => field);
   };
   assertEquals(
