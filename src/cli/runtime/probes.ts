@@ -17,7 +17,9 @@ export interface ProbeState {
       "synced" | "reason" | "lastContact" | "lastAttempt" | "size"
     >;
     /** The account of the shorthand class, which has no status to report an outage in. */
-    readonly shorthand: { readonly identity: { readonly error: string | undefined } } | undefined;
+    readonly shorthand:
+      | { readonly identity: { readonly failure: { message: string } | undefined } }
+      | undefined;
     /**
      * The cluster ID. The getter throws until the operator has read the ID, which it does before watching.
      */

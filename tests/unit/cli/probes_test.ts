@@ -29,7 +29,9 @@ function stateWith(changes: Changes = {}): ProbeState {
         return "c-1";
       },
       identityError: changes.identityError,
-      shorthand: { identity: { error: changes.accountError } },
+      shorthand: {
+        identity: { failure: changes.accountError ? { message: changes.accountError } : undefined },
+      },
       reflector: {
         synced: changes.synced ?? true,
         reason: changes.reason,
