@@ -6,7 +6,7 @@
  */
 import { clientTokenOf } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
-import { MAIN_LOGIN, patched, ProviderError, type Tagged } from "../provider.ts";
+import { isUnfinished, MAIN_LOGIN, patched, ProviderError, type Tagged } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../sql/names.ts";
@@ -104,7 +104,8 @@ async function handOver(
   }
   const first = record === undefined ? [] : [saveRecord(found, { ...record, logins: [] })];
   const [left] = await endAccess(session, found, names, first);
-  if (left === undefined) return { ...taken, logins: [] };
+  // Ending the access has also allowed connections, which an interrupted create may not have done yet.
+  if (left === undefined) return { ...taken, logins: [], ready: taken.ready || isUnfinished(found.database) };
   throw new ProviderError(
     "rejected",
     `Cannot end the access of role "${left}" to the database. ` +
