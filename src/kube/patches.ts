@@ -83,12 +83,17 @@ export function addFinalizer(object: Resource, finalizer = FINALIZER): JsonPatch
   ];
 }
 
-/** Sets an annotation. The patch fails if that annotation has changed. */
+/** The API server's limit on the keys and values of an object's annotations, in bytes. */
+const MAX_ANNOTATION_BYTES = 262_144;
+
+/** Sets an annotation, or returns `undefined` if it does not fit. The patch fails if that annotation has changed. */
 export function annotate(
   { annotations, resourceVersion }: Pick<ExternalDatabase["metadata"], "annotations" | "resourceVersion">,
   key: string,
   value: string,
-): JsonPatchOperation[] {
+): JsonPatchOperation[] | undefined {
+  const text = Object.entries({ ...annotations, [key]: value }).flat().join("");
+  if (new TextEncoder().encode(text).length > MAX_ANNOTATION_BYTES) return undefined;
   const parent = "/metadata/annotations";
   if (annotations === undefined) {
     const test = { op: "test", path: parent, value: null } as const;

@@ -49,9 +49,12 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
   const { object } = resource;
   const finalizer = patches.addFinalizer(object);
   precondition(finalizer && !isTerminating(object));
-  const pin = patches.annotate(object.metadata, PINNED_CLASS, env.classOf(object));
+  const className = env.classOf(object);
+  const pin = patches.annotate(object.metadata, PINNED_CLASS, className);
+  // Without room for the annotation, the status must record the class first.
+  if (pin === undefined) await new StatusWriter(run).patch(object, { className }, { resourceVersion: true });
   try {
-    await patchResource(run, "patch", [...finalizer, ...pin]);
+    await patchResource(run, "patch", [...finalizer, ...pin ?? []]);
   } catch (error) {
     if (!(error instanceof OperationError && hasFinalizer(resource.object))) throw error;
     // Another operator process added the finalizer first. Wait in case it is creating the database.
