@@ -84,13 +84,7 @@ function View({ current }: { readonly current: Route }): JSX.Element {
     case "reasons":
       return <ReasonsView reason={current.reason} />;
     case "database":
-      return (
-        <DatabaseView
-          key={`${current.namespace}/${current.name}`}
-          namespace={current.namespace}
-          name={current.name}
-        />
-      );
+      return <DatabaseView key={`${current.namespace}/${current.name}`} {...current} />;
     case "notFound":
       return (
         <section class="empty">
