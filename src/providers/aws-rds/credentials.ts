@@ -83,7 +83,8 @@ export class CredentialCache {
     const [tokenFile, roleArn] = [env("AWS_WEB_IDENTITY_TOKEN_FILE"), env("AWS_ROLE_ARN")];
     if (tokenFile && roleArn) {
       // Read the token here instead of using `fromTokenFile`, so that it can be redacted from errors.
-      const webIdentityToken = await this.#readToken(tokenFile, signal);
+      const subject = `the token file "${tokenFile}"`;
+      const webIdentityToken = (await readConfigFile(tokenFile, subject, this.options, signal)).trim();
       const call = new Call("info", signal, undefined, [webIdentityToken]);
       const roleSessionName = env("AWS_ROLE_SESSION_NAME") || SESSION_NAME;
       const load = fromWebToken({
@@ -114,10 +115,6 @@ export class CredentialCache {
         })`,
       );
     });
-  }
-
-  async #readToken(path: string, signal: AbortSignal): Promise<string> {
-    return (await readConfigFile(path, `the token file "${path}"`, this.options, signal)).trim();
   }
 
   async #assumeRole(keys: AwsKeys, signal: AbortSignal): Promise<AwsKeys> {
