@@ -3,10 +3,9 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { sleep } from "../../src/util/wait.ts";
-import { inWorld } from "../support/world.ts";
+import { fleet, MINUTE } from "../support/fleet.ts";
+import { inWorld, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
-
-const MINUTE = 60_000;
 
 const throttledFor = (retryAfterSeconds: number) => ({
   status: 429,
@@ -16,8 +15,8 @@ const throttledFor = (retryAfterSeconds: number) => ({
 });
 
 /** Returns the successive values of the Ready condition. */
-function readyHistory(world: Parameters<Parameters<typeof inWorld>[1]>[0]): string[] {
-  const values = world.cluster.writes.map(({ object }) => {
+function readyHistory(world: World, name = "orders"): string[] {
+  const values = world.cluster.writes.filter(({ key }) => key.name === name).map(({ object }) => {
     const ready = object.status?.conditions?.find((c) => c.type === "Ready");
     return `${ready?.status}/${ready?.reason}`;
   });
@@ -51,18 +50,21 @@ for (const deleted of [false, true]) {
   );
 }
 
-Deno.test("During a long account mismatch, Ready turns Unknown once and does not flap", () =>
+Deno.test("After a restart with credentials for another account, nothing changes and Ready turns Unknown once", () =>
   inWorld({}, async (world) => {
     const first = world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+    const names = await fleet(world, 3);
     first.crash();
+    const mark = world.cloud.ledger.mark();
     world.cloud.configure({ account: "another" });
     world.cluster.writes.length = 0;
     world.start({ pollIntervalMs: MINUTE });
     await world.run(30 * MINUTE);
-    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
-    assertEquals(readyHistory(world), ["True/Available", "Unknown/ProviderUnavailable"]);
+    for (const name of names) {
+      assertEquals(world.condition(name, "Synced"), "False/Conflict");
+      assertEquals(readyHistory(world, name), ["True/Available", "Unknown/ProviderUnavailable"]);
+    }
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
   }));
 
 Deno.test("Ready does not flap if polls still show a database that is recorded under another account", () =>
@@ -119,20 +121,6 @@ Deno.test("A resource that looks new in a stale list still has its database dele
     assertEquals(world.cloud.databases().length, 0, "an orphan is left behind");
   }));
 
-Deno.test("A deletion that is blocked by an unowned database finishes when the database is gone", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0, pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
-    const id = world.get("orders")?.status?.providerId ?? "";
-    const { [TAG.uid]: _uid, ...tags } = world.cloud.get(id)?.tags ?? {};
-    world.cloud.edit(id, { tags });
-    world.cluster.delete("default", "orders");
-    await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
-    world.cloud.remove(id);
-    await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
-  }));
-
 Deno.test("A status patch that was based on a stale version is completed on the current version", () =>
   inWorld({}, async (world) => {
     const first = world.start({ pollIntervalMs: MINUTE });
@@ -155,26 +143,6 @@ Deno.test("A status patch that was based on a stale version is completed on the 
     assertEquals(world.get("orders")?.status?.observed?.sizeGb, 30);
     assertEquals(world.condition("orders", "Synced"), "True/Available");
   }));
-
-for (
-  const [what, change] of Object.entries({
-    "a pause": { paused: true },
-    "an invalid edit": { sizeGb: -1 },
-  })
-) {
-  Deno.test(`The ID is recorded despite ${what} during the create`, () =>
-    inWorld({ latencyMs: 2_000 }, async (world) => {
-      world.start();
-      world.cluster.create("default", "orders");
-      await world.until(
-        "the create is sent",
-        () => world.cloud.ledger.calls({ verb: "create" }).length === 1,
-      );
-      world.cluster.edit("default", "orders", change);
-      await world.until("the ID is recorded", () => world.get("orders")?.status?.providerId !== undefined);
-      world.assertSafe();
-    }));
-}
 
 Deno.test("An absence caused by a brief account switch does not recreate the database", () =>
   inWorld({}, async (world) => {

@@ -63,6 +63,7 @@ Deno.test("a missing adopted database is reported and never recreated", () =>
     world.cloud.remove(id);
     await world.reaches("orders", "Synced", "False/ExternalMissing", 2 * POLL_INTERVAL);
     await world.run(5 * POLL_INTERVAL);
+    await world.delete("orders");
     assertEquals(world.cloud.ledger.createEffects(), []);
   }));
 
@@ -289,28 +290,6 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
       }));
   }
 }
-
-Deno.test("ObserveOnly databases never count toward a mass absence", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start({ allowAdoption: true });
-    const names = [..."abcdef"];
-    const ids = names.map((name) => world.cloud.insert({ name }).id);
-    names.forEach((name, n) =>
-      world.cluster.create("default", name, { managementPolicy: "ObserveOnly", providerId: ids[n] })
-    );
-    await world.available(...names);
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals(operator.shorthand!.breaker.isOpen, false, "while the databases exist");
-    await assertQuiet(world, 3 * POLL_INTERVAL);
-    for (const id of ids) world.cloud.remove(id);
-    await world.waitFor(
-      () => names.every((name) => world.condition(name, "Synced") === "False/ExternalMissing"),
-      3 * POLL_INTERVAL,
-    );
-    assertEquals(operator.shorthand!.breaker.isOpen, false, "after the databases are deleted");
-    assertEquals(world.cloud.ledger.mutatingCalls(), []);
-    assertEquals(world.lines.filter((l) => l.level === "error"), []);
-  }));
 
 Deno.test("switching from ObserveOnly to Full adopts the database without waiting for the consistency window", () =>
   inWorld({ readLagMs: 60_000 }, async (world) => {

@@ -8,9 +8,10 @@ import { NotSentError } from "../../../src/account/client.ts";
 import { ANNOTATION, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { GOLD, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
-import { message, provision } from "../../support/fleet.ts";
+import { GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
+import { message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 
 Deno.test("rotated class credentials are used immediately, even during backoff", () =>
   withAccounts(async (accounts) => {
@@ -171,6 +172,32 @@ Deno.test("each account has its own circuit breaker", () =>
     await world.available("x", "y");
     assertEquals(accounts.names("gold"), [], "nothing is recreated while the breaker is open");
   }));
+
+for (const problem of ["an outage", "the removal"]) {
+  Deno.test(`${problem} of one class does not delay work in another`, () =>
+    withAccounts(async (accounts) => {
+      const { world, classes } = accounts;
+      classes.apply("silver", SILVER);
+      await ordersInGold(accounts);
+      for (const name of ["x", "y"]) await provision(world, name, { className: "silver" });
+      if (problem === "an outage") accounts.cloud("gold").faults.outage(API_ERRORS.unavailable);
+      else classes.remove("gold");
+      await world.run(5_000);
+      world.cluster.create("default", "late", { className: "gold" });
+      await world.waitFor(() => world.condition("late", "Synced").startsWith("False"));
+      world.cluster.create("default", "z", { className: "silver" });
+      await world.reaches("z", "Ready", "True/Available", 5_000);
+      world.cluster.edit("default", "y", { sizeGb: 50 });
+      await world.delete("x", 10_000);
+      await world.waitFor(() => world.get("y")?.status?.observed?.sizeGb === 50, 10_000);
+      await world.run(POLL_INTERVAL);
+      for (const name of ["y", "z"]) assertEquals(world.condition(name, "Synced"), "True/Available");
+      assertEquals([accounts.names("gold"), accounts.names("silver")], [["orders"], ["y", "z"]]);
+      accounts.cloud("gold").faults.clear();
+      classes.apply("gold", GOLD);
+      await world.available("orders", "late");
+    }));
+}
 
 Deno.test("each account has its own rate limit", () =>
   withAccounts(async (accounts) => {

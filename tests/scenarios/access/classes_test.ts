@@ -87,6 +87,45 @@ Deno.test("a database stays in its class if the default changes during an interr
     assertEquals(world.get("a")?.status?.className, "gold");
   }));
 
+Deno.test("databases stay in their accounts if the default class changes and the operator crashes at any write", async () => {
+  for (let n = 1, crashed = true; crashed; n++) {
+    await withAccounts(async (accounts) => {
+      const { world, classes } = accounts;
+      classes.apply("gold", GOLD, { isDefault: true });
+      let process = accounts.start();
+      await world.run(1_000);
+      let left = n;
+      world.cluster.fault = ({ verb, phase }) => {
+        if (!verb.startsWith("patch") || phase === "before" || --left !== 0) return;
+        process.crash();
+        process = accounts.start();
+      };
+      world.cluster.create("default", "a");
+      await world.waitFor(() => world.get("a")?.metadata.finalizers !== undefined, 5_000, 1);
+      classes.apply("silver", SILVER, { isDefault: true });
+      await world.run(1_000);
+      await provision(world, "b");
+      classes.apply("gold", GOLD, { isDefault: false });
+      classes.apply("silver", SILVER, { isDefault: false });
+      await world.run(1_000);
+      await provision(world, "c");
+      world.cluster.edit("default", "a", { sizeGb: 40 });
+      await world.waitFor(() => world.get("a")?.status?.observed?.sizeGb === 40);
+      await world.available("a", "b", "c");
+      assertEquals(world.cluster.all().map(({ status }) => status?.className), [
+        "gold",
+        "silver",
+        "simulated",
+      ]);
+      assertEquals([accounts.names("gold"), accounts.names("silver")], [["a"], ["b"]], `write ${n}`);
+      for (const name of ["a", "b", "c"]) await world.delete(name, 4 * MINUTE);
+      assertEquals(world.clouds.flatMap((cloud) => cloud.databases()), [], `write ${n}`);
+      crashed = left <= 0;
+      assert(crashed || n > 12, `only ${n} writes`);
+    });
+  }
+});
+
 Deno.test("changing spec.className during a create is reported as a conflict", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;

@@ -172,24 +172,30 @@ Deno.test("a missing key, a wrong URI and a missing label are repaired without c
     await assertQuiet(world, 5 * POLL_INTERVAL);
   }));
 
-Deno.test("an unrelated Secret with the same name is reported and left unchanged", () =>
-  inWorld({}, async (world) => {
-    world.start();
-
-    world.secrets.store.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
-    const { data } = world.secrets.store.get(KEY);
-    world.cluster.create("default", "orders", { connectionSecretRef: {} });
-    await world.reaches("orders", "Ready", "False/SecretConflict");
-    assertStringIncludes(message(world, "orders", "Ready"), NAME);
-    await world.run(30 * MINUTE);
-    assertEquals([world.secrets.store.get(KEY).data, world.effects()], [data, []]);
-    const reads = world.secrets.calls.filter((c) => c === `get ${NAME}`).length;
-    assert(reads < 12, `${reads} reads in half an hour`);
-    world.cluster.edit("default", "orders", { connectionSecretRef: { name: "orders-login" } });
-    await world.available("orders");
-    assert(logsIn(world, "orders-login"));
-    assertEquals(world.secrets.store.get(KEY).data, data);
-  }));
+for (const fix of ["the spec names another", "it is deleted"]) {
+  Deno.test(`an unrelated Secret with the same name is reported and left unchanged until ${fix}`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      const { store, calls } = world.secrets;
+      const { data } = store.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
+      world.cluster.create("default", "orders", { connectionSecretRef: {} });
+      await world.reaches("orders", "Ready", "False/SecretConflict");
+      assertStringIncludes(message(world, "orders", "Ready"), NAME);
+      await world.run(30 * MINUTE);
+      assertEquals([store.get(KEY).data, world.cloud.ledger.mutatingCalls()], [data, []]);
+      const reads = calls.filter((c) => c === `get ${NAME}`).length;
+      assert(reads < 12, `${reads} reads in half an hour`);
+      if (fix === "it is deleted") {
+        store.delete(KEY, undefined, "user");
+        await world.reaches("orders", "Ready", "True/Available", 12 * MINUTE, 1_000);
+        assert(logsIn(world));
+      } else {
+        world.cluster.edit("default", "orders", { connectionSecretRef: { name: "orders-login" } });
+        await world.available("orders");
+        assertEquals([logsIn(world, "orders-login"), store.get(KEY).data], [true, data]);
+      }
+    }));
+}
 
 Deno.test("resolving a Secret conflict emits a Normal Event", () =>
   inWorld({}, async (world) => {

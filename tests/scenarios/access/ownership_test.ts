@@ -5,13 +5,13 @@
  */
 import { assert, assertEquals, assertNotEquals, assertNotMatch } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, fleet, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { CLOUDS } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const recordedId = (world: World, name: string) => world.get(name)?.status?.providerId;
@@ -40,12 +40,16 @@ for (const clientTokens of [true, false]) {
     }));
 }
 
+function conditionOf(world: World, namespace: string, name: string, type = "Synced") {
+  const found = world.cluster.read(namespace, name)?.status?.conditions?.find((c) => c.type === type);
+  return { state: `${found?.status}/${found?.reason}`, message: found?.message ?? "" };
+}
+
 async function assertAdoptionRefused(world: World, namespace: string, providerId: string): Promise<void> {
   const before = world.effects();
   world.cluster.create(namespace, "adopter", { providerId });
   await world.run(3 * MINUTE);
-  const conditions = world.cluster.read(namespace, "adopter")?.status?.conditions;
-  assertEquals(conditions?.find(({ type }) => type === "Synced")?.reason, "Conflict");
+  assertEquals(conditionOf(world, namespace, "adopter").state, "False/Conflict");
   assertEquals(world.effects(), before);
 }
 
@@ -64,11 +68,40 @@ Deno.test("a copy cannot be adopted without a grant, even in the same namespace"
     await assertAdoptionRefused(world, "default", copy.id);
   }));
 
-Deno.test("a grant does not override a live owner", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    await assertAdoptionRefused(world, "other", await createOrders(world));
-  }));
+/** Ways in which the resource "orders" comes to own a database. */
+const OWNERS: Record<string, (world: World) => Promise<unknown>> = {
+  "created its database": (world) => provision(world),
+  "adopted its database": (world) => provision(world, "orders", { providerId: world.cloud.insert().id }),
+  // This happens if the resource is deleted with the Retain policy and then restored from a cluster backup.
+  "has a stale retained tag": async (world) => {
+    await provision(world);
+    const { id, tags } = databaseOf(world, "orders");
+    world.cloud.edit(id, { tags: { ...tags, [TAG.retained]: tags[TAG.uid]! } });
+  },
+};
+
+for (const [how, own] of Object.entries(OWNERS)) {
+  for (const namespace of ["default", "other"]) {
+    Deno.test(`a grant to namespace ${namespace} neither overrides nor reveals a live owner that ${how}`, () =>
+      inWorld({}, async (world) => {
+        world.start({ allowAdoption: true });
+        await own(world);
+        const { id, tags } = databaseOf(world, "orders");
+        const mark = world.cloud.ledger.mark();
+        world.cluster.create(namespace, "thief", { providerId: id, deletionPolicy: "Delete", sizeGb: 99 });
+        await world.run(30 * MINUTE);
+        for (const type of ["Ready", "Synced"]) {
+          const { state, message } = conditionOf(world, namespace, "thief", type);
+          assertEquals(state, "False/Conflict");
+          assertNotMatch(message, new RegExp(`${tags[TAG.uid]}|orders`));
+        }
+        world.cluster.delete(namespace, "thief");
+        await world.waitFor(() => world.cluster.read(namespace, "thief") === undefined);
+        assertEquals([world.cloud.ledger.mutatingCalls(mark), databaseOf(world, "orders").tags], [[], tags]);
+        await world.available("orders");
+      }));
+  }
+}
 
 const UNMANAGED = { name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20, tags: {} };
 
@@ -138,53 +171,18 @@ Deno.test("a delayed retained tag does not let a third resource take the databas
     assertEquals(world.cloud.get(id)?.tags[TAG.uid], uid, "the database must stay with its owner");
   }));
 
-Deno.test("a stale retained tag does not let another namespace take a database from its owner", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world);
-    const { uid } = world.get("orders")!.metadata;
-    const id = world.get("orders")!.status!.providerId!;
-    // Tag the database as retained although its resource exists. This happens if the resource is deleted with
-    // the Retain policy and then restored from a cluster backup.
-    world.cloud.edit(id, { tags: { ...world.cloud.get(id)!.tags, [TAG.retained]: uid } });
-    world.cluster.create("other", "thief", { providerId: id });
-    await world.run(120_000);
-    assertEquals(world.cloud.get(id)?.tags[TAG.uid], uid);
-  }));
-
-function synced(world: World, namespace: string, name: string) {
-  const found = world.cluster.read(namespace, name)?.status?.conditions?.find((c) => c.type === "Synced");
-  return { state: `${found?.status}/${found?.reason}`, message: found?.message ?? "" };
-}
-
-Deno.test("an annotation cannot take another namespace's database, and the error does not reveal the owner", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world, "team-db");
-    const { id, tags } = databaseOf(world, "team-db");
-    world.cluster.create("attacker", "thief", { providerId: id, deletionPolicy: "Delete" }, {
-      annotations: { "db.my.domain/adopt-from": tags[TAG.uid]! },
-    });
-    await world.waitFor(() => synced(world, "attacker", "thief").state === "False/Conflict");
-    const { message } = synced(world, "attacker", "thief");
-
-    assertNotMatch(message, new RegExp(`${tags[TAG.uid]}|team-db`));
-    await world.run(2 * POLL_INTERVAL);
-    world.cluster.delete("attacker", "thief");
-    await world.waitFor(() => world.cluster.read("attacker", "thief") === undefined);
-    assertEquals(databaseOf(world, "team-db").tags, tags);
-    assertEquals(world.condition("team-db", "Synced"), "True/Available");
-  }));
-
 Deno.test("another namespace can adopt a database after its owner releases it", () =>
   inWorld({}, async (world) => {
     world.start({ allowAdoption: true });
     await provision(world, "team-db", { deletionPolicy: "Retain" });
     const { id } = databaseOf(world, "team-db");
     world.cluster.create("heirs", "heir", { providerId: id });
-    await world.waitFor(() => synced(world, "heirs", "heir").state === "False/Conflict");
+    await world.waitFor(() => conditionOf(world, "heirs", "heir").state === "False/Conflict");
     world.cluster.delete("default", "team-db");
-    await world.waitFor(() => synced(world, "heirs", "heir").state === "True/Available", 2 * POLL_INTERVAL);
+    await world.waitFor(
+      () => conditionOf(world, "heirs", "heir").state === "True/Available",
+      2 * POLL_INTERVAL,
+    );
     assertEquals(world.cluster.read("heirs", "heir")?.status?.providerId, id);
   }));
 
@@ -203,7 +201,7 @@ Deno.test("adopting from another cluster requires a grant", () =>
     });
     world.cluster.create("default", "heir", { providerId: id });
     await world.reaches("heir", "Synced", "False/Conflict");
-    assertNotMatch(synced(world, "default", "heir").message, new RegExp(`away|${DELETED_UID}`));
+    assertNotMatch(conditionOf(world, "default", "heir").message, new RegExp(`away|${DELETED_UID}`));
     await first.stop();
     world.start({ allowAdoption: true });
     await world.available("heir");
@@ -324,35 +322,12 @@ Deno.test("a spec restored into another cluster creates a database only with ifE
     ]]);
   }));
 
-Deno.test("a database with an owner cannot be adopted, and the error does not reveal the owner", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world, "owner");
-    const { id, tags } = databaseOf(world, "owner");
-    world.cluster.create("default", "thief", { providerId: id });
-    await world.reaches("thief", "Synced", "False/Conflict");
-    assertNotMatch(message(world, "thief"), new RegExp(`default/owner|${tags[TAG.uid]}`));
-    assertEquals(world.condition("thief", "Ready"), "False/Conflict");
-    await world.run(1_800_000);
-    assertEquals(databaseOf(world, "owner").tags, tags);
-    assertEquals(world.condition("owner", "Synced"), "True/Available");
-  }));
-
-/** Provisions a resource, deletes it with the Retain policy, and returns the database ID. */
-async function provisionAndRetain(world: World, name = "orders", spec: Partial<ExternalDatabaseSpec> = {}) {
-  await provision(world, name, { deletionPolicy: "Retain", ...spec });
-  const { id } = databaseOf(world, name);
-  world.cluster.delete("default", name);
-  await world.gone(name);
-  assert(world.cloud.get(id)?.tags[TAG.retained] !== undefined);
-  return id;
-}
-
 Deno.test("an orphan from this cluster can be adopted, but an orphan from another cluster cannot", () =>
   inWorld({}, async (world) => {
     world.waive(["ownership", "credentials"], "The orphan is made by hand, so it has no known owner");
     world.start();
-    const { tags } = world.cloud.get(await provisionAndRetain(world))!;
+    await provision(world);
+    const { tags } = databaseOf(world, "orders");
     const orphan = (cluster: string) =>
       world.cloud.insert({
         clientToken: cluster === "cluster-1" ? "00000000-0000-4000-8000-00000000dead-1" : undefined,
@@ -397,67 +372,35 @@ Deno.test("an adoption waits while the previous owner cannot be read", () =>
     await world.available("finder");
   }));
 
-Deno.test("a resource that lost an adoption conflict never changes or deletes the database", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    const { id } = world.cloud.insert();
-    await provision(world, "first", { providerId: id });
-    const { tags } = databaseOf(world, "first");
-    world.cluster.create("default", "second", { providerId: id, deletionPolicy: "Delete", sizeGb: 99 });
-    await world.reaches("second", "Synced", "False/Conflict");
-    assertNotMatch(message(world, "second"), /default\/first/);
-    const mark = world.cloud.ledger.mark();
-    await world.run(1_800_000);
-    await world.delete("second");
-    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-    assertEquals(databaseOf(world, "first").tags, tags);
-    assertEquals(world.condition("first", "Ready"), "True/Available");
-  }));
-
-Deno.test("exactly one of two concurrent adopters wins, even across a restart", async () => {
-  for (let at = 0; at < 1_000; at += 100) {
-    await inWorld({ latencyMs: 200 }, async (world) => {
-      const process = world.start({ allowAdoption: true });
-      await world.run(500);
-      const { id } = world.cloud.insert();
-      for (const name of ["a", "b"]) {
-        world.cluster.create("default", name, { providerId: id, deletionPolicy: "Delete" });
-      }
-      await world.run(at);
-      process.crash();
-      world.start({ allowAdoption: true });
-      const settled = (name: string) => world.condition(name, "Synced");
-      await world.waitFor(
-        () => [settled("a"), settled("b")].toSorted().join() === "False/Conflict,True/Available",
-        3 * POLL_INTERVAL,
-      );
-      const loser = settled("a") === "False/Conflict" ? "a" : "b";
-      world.cluster.delete("default", loser);
-      await world.run(2 * POLL_INTERVAL);
-      assert(world.cloud.get(id) !== undefined, "the loser's deletion touches nothing");
-      assertEquals(world.cloud.databases().length, 1);
-    });
-  }
-});
-
-Deno.test("resources restored into a new cluster with ifExists Create leave the old databases untouched", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    const names = await fleet(world, 10);
-    const before = world.cloud.databases().map((d) => [d.id, JSON.stringify(d.tags)]);
-    await first.stop();
-    for (const name of names) {
-      // Restored resources have new UIDs and no status.
-      const { spec } = world.get(name)!;
-      world.cluster.meta("default", name, { finalizers: [] });
-      world.cluster.delete("default", name);
-      world.cluster.create("default", name, { ...spec, ifExists: "Create" });
+for (const { label, settings } of CLOUDS) {
+  Deno.test(`exactly one of two concurrent adopters wins, even across a restart (${label})`, async () => {
+    for (let at = 0; at < 1_000; at += 100) {
+      await inWorld({ ...settings, latencyMs: 200 }, async (world) => {
+        const process = world.start({ allowAdoption: true });
+        await world.run(500);
+        const { id } = world.cloud.insert();
+        for (const name of ["a", "b"]) {
+          world.cluster.create("default", name, { providerId: id, deletionPolicy: "Delete" });
+        }
+        await world.run(at);
+        process.crash();
+        world.start({ allowAdoption: true });
+        const synced = () => ["a", "b"].map((name) => world.condition(name, "Synced"));
+        await world.waitFor(() => synced().sort().join() === "False/Conflict,True/Available", 4 * MINUTE);
+        const [loser, winner] = synced()[0] === "False/Conflict" ? ["a", "b"] as const : ["b", "a"] as const;
+        assertEquals(world.cloud.get(id)?.tags[TAG.uid], world.get(winner)?.metadata.uid);
+        const mark = world.cloud.ledger.mark();
+        await world.delete(loser);
+        await world.run(2 * POLL_INTERVAL);
+        assertEquals(world.cloud.ledger.mutatingCalls(mark), [], "the loser's deletion touches nothing");
+        assertEquals([world.cloud.databases().length, world.condition(winner, "Synced")], [
+          1,
+          "True/Available",
+        ]);
+      });
     }
-    world.start({ clusterId: "cluster-2" });
-    await world.available(...names);
-    for (const [id, tags] of before) assertEquals(JSON.stringify(world.cloud.get(id!)?.tags), tags);
-    assertEquals(world.cloud.databases().length, 20);
-  }));
+  });
+}
 
 Deno.test("a resource restored into a new cluster cannot take over a database through spec.providerId", () =>
   inWorld({}, async (world) => {

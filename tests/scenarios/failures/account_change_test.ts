@@ -65,19 +65,6 @@ Deno.test("a deleted resource keeps its finalizer until the original account is 
   }
 });
 
-Deno.test("a restart with credentials for another account changes nothing", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    const names = await fleet(world, 3);
-    await first.stop();
-    const mark = world.cloud.ledger.mark();
-    world.cloud.configure({ account: "another" });
-    world.start();
-    await world.run(3 * POLL_INTERVAL);
-    for (const name of names) assertEquals(world.condition(name, "Synced"), "False/Conflict");
-    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-  }));
-
 Deno.test("nothing is recreated or finalized while the account cannot be verified", () =>
   inWorld({}, async (world) => {
     world.start();

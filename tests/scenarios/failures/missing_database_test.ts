@@ -348,29 +348,6 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
-Deno.test("a manually deleted database is confirmed missing, reported and recreated once", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
-    await provision(world);
-    const { id } = databaseOf(world, "orders");
-    world.cloud.remove(id);
-    await world.waitFor(() => world.events.some((e) => e.reason === "ExternalMissing"), 2 * POLL_INTERVAL);
-    await world.waitFor(() => {
-      const now = world.get("orders")?.status?.providerId;
-      return now !== undefined && now !== id;
-    });
-    await world.available("orders");
-    assertEquals(world.get("orders")?.status?.incarnation, 2);
-    assertEquals(world.cloud.ledger.createEffects().length, 2);
-    assertEquals(databaseOf(world, "orders").tags[TAG.incarnation], "2");
-    const reads = world.cloud.ledger.calls({ verb: "get" }).filter((c) => c.id === id);
-    assert(reads.some((c) => c.outcome === "NotFound"), "the absence must be confirmed by ID");
-    const lookups = world.cloud.ledger.calls({ verb: "list" }).filter((c) => c.tags?.[TAG.uid] !== undefined);
-    assert(lookups.length > 0, "the absence must be confirmed by tag");
-    world.assertSafe();
-    await assertQuiet(world, TWENTY_POLLS);
-  }));
-
 Deno.test("after a restart, recreation waits for the consistency window", () =>
   inWorld({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world) => {
     const first = world.start();

@@ -5,67 +5,10 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Database, DatabaseProvider, UnreadableDatabase } from "../../../src/providers/provider.ts";
-import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
-
-const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
-  "401": { fault: { response: API_ERRORS.unauthenticated, effect: "none" }, reason: "Unauthorized" },
-  "403": { fault: { response: API_ERRORS.forbidden, effect: "none" }, reason: "Unauthorized" },
-  "500": { fault: { response: API_ERRORS.internalError, effect: "none" }, reason: "ObserveFailed" },
-  "503": { fault: { response: API_ERRORS.unavailable, effect: "none" }, reason: "ObserveFailed" },
-  "timeouts": { fault: { response: "stall", effect: "none" }, reason: "ObserveFailed" },
-  "broken connections": { fault: { response: "lost", effect: "none" }, reason: "ObserveFailed" },
-};
-
-for (const [label, { fault, reason }] of Object.entries(OUTAGES)) {
-  Deno.test(`a ten-minute outage (${label}) is reported, keeps endpoints and changes no database`, () =>
-    inWorld({}, async (world) => {
-      world.start({ pollIntervalMs: 60_000 });
-      const names = await fleet(world, 10);
-      await world.run(2.5 * MINUTE); // Start the outage between two polls.
-      const endpoints = names.map((n) => world.get(n)?.status?.endpoint);
-      const mark = world.cloud.ledger.mark();
-      const writes = world.cluster.writes.length;
-      const startedAt = world.clock.monotonic();
-      const endFault = world.cloud.faults.add({ fault });
-      await world.waitFor(
-        () => names.every((n) => world.condition(n, "Synced") === `Unknown/${reason}`),
-        3 * MINUTE,
-      );
-      for (const name of names) assertEquals(world.condition(name, "Ready"), "True/Available");
-      const ready = () => names.map((n) => world.condition(n, "Ready"));
-      await world.waitFor(() => ready().every((r) => r.startsWith("Unknown/")), 5 * MINUTE);
-      const after = world.clock.monotonic() - startedAt;
-      assert(after >= 2 * MINUTE && after <= 4 * MINUTE, `Ready unknown after ${after} ms`);
-      await world.run(10 * MINUTE - after);
-      assertEquals(names.map((n) => world.get(n)?.status?.endpoint), endpoints);
-      assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-      assert(world.cluster.writes.length - writes <= 2 * names.length, "one write for Synced, one for Ready");
-      endFault();
-      await world.waitFor(() =>
-        names.every((n) =>
-          world.condition(n, "Synced") === "True/Available" &&
-          world.condition(n, "Ready") === "True/Available"
-        ), 62_000 // One backoff plus the timeout of the request in flight.
-      );
-      world.assertSafe();
-    }));
-}
-
-Deno.test("both conditions become Unknown when throttling blocks three polls", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 60_000 });
-    await provision(world, "orders");
-    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 290 }, 1);
-    const before = world.cluster.writes.length;
-    const reported = () => (["Ready", "Synced"] as const).map((type) => world.condition("orders", type));
-    await world.waitFor(() => reported()[0] === "Unknown/ProviderUnavailable", 5 * MINUTE);
-    assertEquals(reported()[1], "Unknown/ProviderUnavailable");
-    assertEquals(world.cluster.writes.length, before + 1);
-    await world.waitFor(() => reported().every((s) => s === "True/Available"), 6 * MINUTE);
-  }));
 
 Deno.test("Ready stays True for three of the resource's own poll intervals", () =>
   inWorld({}, async (world) => {
@@ -128,46 +71,6 @@ Deno.test("a single failed list causes no status write", () =>
       await world.run(1.2 * POLL_INTERVAL);
     }
     assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
-  }));
-
-Deno.test("a 429 with Retry-After pauses the whole account, and work resumes afterward", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await fleet(world, 20);
-    await world.run(MINUTE);
-    world.cloud.faults.refuse("modify", { ...API_ERRORS.throttled, retryAfterSeconds: 40 }, 1);
-    const names = world.cluster.all().map((o) => o.metadata.name);
-    world.cluster.edit("default", names[0]!, { sizeGb: 50 });
-    await world.run(1_000);
-    const mark = world.cloud.ledger.mark();
-    for (const name of names.slice(1)) world.cluster.edit("default", name, { sizeGb: 50 });
-    for (let i = 0; i < 10; i++) world.cluster.create("default", `new-${i}`);
-    await world.run(38_000);
-    assertEquals(world.cloud.ledger.calls({ since: mark }), [], "no calls are allowed during the pause");
-    await world.waitFor(() =>
-      names.every((n) => databaseOf(world, n).sizeGb === 50) &&
-      Array.from({ length: 10 }, (_, i) => world.condition(`new-${i}`, "Ready")).every((c) =>
-        c === "True/Available"
-      )
-    );
-    world.assertSafe();
-  }));
-
-Deno.test("all databases are created under a provider rate limit, with few rejected calls", () =>
-  inWorld({ ratePerSecond: 10, burst: 10 }, async (world) => {
-    world.start();
-    for (let i = 0; i < 100; i++) world.cluster.create("default", `db-${i}`);
-    const names = Array.from({ length: 100 }, (_, i) => `db-${i}`);
-    await world.waitFor(
-      () => names.every((n) => world.condition(n, "Ready") === "True/Available"),
-      600_000,
-      1_000,
-    );
-    const refused = world.cloud.ledger.calls().filter((c) => c.outcome === "Throttled").length;
-    const all = world.cloud.ledger.calls().length;
-    assert(refused < all / 2, `${refused} of ${all} calls were refused`);
-    assertEquals(world.cloud.ledger.createEffects().length, 100);
-    world.assertSafe();
   }));
 
 Deno.test("a hundred failing resources do not slow down healthy ones", () =>

@@ -13,10 +13,11 @@ Deno.test("successful repairs do not count toward the limit on updates", () =>
   inWorld({}, async (world) => {
     world.start();
     await provision(world, "orders", { pollInterval: "10s" });
-    for (let repair = 1; repair <= 4; repair++) {
+    for (let repair = 1; repair <= 40; repair++) {
       world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 10 });
       await world.run(MINUTE);
       assertEquals(databaseOf(world, "orders").sizeGb, 20, `repair ${repair}`);
+      assertEquals(world.cloud.ledger.calls({ verb: "modify" }).length, repair);
     }
   }));
 

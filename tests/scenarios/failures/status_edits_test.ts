@@ -4,9 +4,10 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { FINALIZER, TAG } from "../../../src/api/constants.ts";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { assertWithin } from "../../support/crash_points.ts";
 import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle, assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -368,28 +369,37 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
       assertEquals(world.effects(), [`create ${own}`]);
       assertUntouched(world, foreign, tags);
     }));
+}
 
-  for (const end of ["is gone", "has its tags again"] as const) {
+/** Changes to a database's tags that end its resource's ownership. Without any tags, polls omit it. */
+const DISOWNED: Record<string, (tags: Record<string, string>) => Record<string, string>> = {
+  "no tags": () => ({}),
+  "no UID": ({ [TAG.uid]: _, ...tags }) => tags,
+  "another UID": (tags) => ({ ...tags, ...FOREIGN["another UID"] }),
+};
+
+for (const [tagging, disown] of Object.entries(DISOWNED)) {
+  for (const end of ["is gone", "has its tags again", "is abandoned"] as const) {
     Deno.test(`a deletion blocked by a database with ${tagging} continues once the database ${end}`, () =>
       inWorld({}, async (world) => {
         world.start();
         await provision(world);
-        const { id, tags: before } = databaseOf(world, "orders");
-        // Remove the database's tags, which also hides it from the operator's polls, or change its owner
-        // tags.
-        world.cloud.edit(id, { tags: tagging === "no tags" ? {} : { ...before, ...tags } });
+        const { id, tags } = databaseOf(world, "orders");
+        world.cloud.edit(id, { tags: disown(tags) });
         world.cluster.delete("default", "orders");
         await world.reaches("orders", "Synced", "False/Conflict");
         await assertQuiet(world, 4 * POLL_INTERVAL);
-        const { length } = world.cloud.ledger.calls({ verb: "get" });
+        const since = world.cloud.ledger.mark();
         await world.run(4 * POLL_INTERVAL);
-        const reads = world.cloud.ledger.calls({ verb: "get" }).length - length;
+        const reads = world.cloud.ledger.calls({ verb: "get", since }).length;
         assert(reads <= 8, `${reads} reads in 20 minutes`);
+        assertWithin(world, { writes: 8, calls: 100, mutations: 1 });
         if (end === "is gone") world.cloud.remove(id);
-        else world.cloud.edit(id, { tags: before });
-        // The next read, the grace period and the read that confirms the absence.
-        await world.gone("orders", 3 * POLL_INTERVAL);
-        assertEquals(world.cloud.get(id), undefined);
+        else if (end === "has its tags again") world.cloud.edit(id, { tags });
+        else world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: tags[TAG.uid]! });
+        // An absence takes the next read, the grace period and the read that confirms it.
+        await world.gone("orders", end === "is abandoned" ? 5_000 : 3 * POLL_INTERVAL);
+        assertEquals(world.cloud.get(id)?.state, end === "is abandoned" ? "Available" : undefined);
       }));
   }
 }

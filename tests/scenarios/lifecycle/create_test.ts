@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { TAG } from "../../../src/api/constants.ts";
+import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
@@ -164,29 +164,30 @@ Deno.test("a queued create uses the latest spec", () =>
     ]);
   }));
 
-async function pausedDuringCreate(world: World): Promise<void> {
+async function editDuringCreate(world: World, spec: Partial<ExternalDatabaseSpec>): Promise<void> {
   world.cluster.create("default", "orders");
   await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 1);
-  world.cluster.edit("default", "orders", { paused: true });
+  world.cluster.edit("default", "orders", spec);
 }
 
-Deno.test("pausing during a create still records the database ID", () =>
-  inWorld({ latencyMs: 2_000 }, async (world) => {
-    world.start();
-    await pausedDuringCreate(world);
-    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 10_000);
-    await world.reaches("orders", "Synced", "False/Paused", 10_000);
-    const { id } = world.cloud.databases()[0]!;
-    assertEquals(world.get("orders")?.status?.providerId, id);
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
-  }));
+for (const [reason, spec] of Object.entries({ Paused: { paused: true }, InvalidSpec: { sizeGb: -1 } })) {
+  Deno.test(`an edit during a create that results in ${reason} still records the database ID`, () =>
+    inWorld({ latencyMs: 2_000 }, async (world) => {
+      world.start();
+      await editDuringCreate(world, spec);
+      await recorded(world, "orders", 10_000);
+      await world.reaches("orders", "Synced", `False/${reason}`, 10_000);
+      assertEquals(world.get("orders")?.status?.providerId, world.cloud.databases()[0]!.id);
+      assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
+    }));
+}
 
 for (const end of ["resumed", "deleted"] as const) {
   Deno.test(`a paused create can be ${end} after a crash at any point`, async () => {
     for (let at = 0; at < 5_000; at += 500) {
       await inWorld({ latencyMs: 2_000 }, async (world) => {
         const first = world.start();
-        await pausedDuringCreate(world);
+        await editDuringCreate(world, { paused: true });
         await world.run(at);
         first.crash();
         world.start();
@@ -296,24 +297,6 @@ for (const { what, refused } of CANCELLATIONS) {
     }));
 }
 
-/**
- * Returns the idempotency tokens of all create requests, grouped by resource UID and incarnation (a number
- * that increases each time the resource's database is replaced).
- */
-function tokens(world: World): Map<string, Set<string | undefined>> {
-  const sent = new Map<string, Set<string | undefined>>();
-  for (const { verb, tags, clientToken } of world.cloud.ledger.mutatingCalls()) {
-    if (verb !== "create") continue;
-    const key = `${tags?.[TAG.uid]}, incarnation ${tags?.[TAG.incarnation]}`;
-    sent.set(key, (sent.get(key) ?? new Set()).add(clientToken));
-  }
-  return sent;
-}
-
-function tries(world: World): number {
-  return world.cloud.ledger.mutatingCalls().filter((c) => c.verb === "create").length;
-}
-
 Deno.test("every create attempt uses the same client token, across failures, edits and restarts", () =>
   inWorld({ effectBoundMs: 2_000, readLagMs: 1_000 }, async (world) => {
     const first = world.start();
@@ -322,24 +305,12 @@ Deno.test("every create attempt uses the same client token, across failures, edi
     world.cluster.create("default", "orders");
     await world.run(1_000);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => tries(world) > 3, 300_000);
+    const creates = () => world.cloud.ledger.calls({ verb: "create" });
+    await world.waitFor(() => creates().length > 3, 300_000);
     first.crash();
     world.start();
     await world.available("orders");
-    assert(tries(world) > 3, "the create was not retried");
-    assertEquals([...tokens(world).values()].map((t) => t.size), [1]);
-  }));
-
-Deno.test("each incarnation has its own client token", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
-    await provision(world);
-    world.cloud.remove(world.get("orders")!.status!.providerId!);
-    await world.waitFor(() => world.condition("orders", "Ready") !== "True/Available", 700_000);
-    await world.available("orders");
-    const sent = [...tokens(world).values()];
-    assertEquals(sent.map((t) => t.size), [1, 1]);
-    assertEquals(new Set(sent.flatMap((t) => [...t])).size, 2);
+    assertEquals(new Set(creates().map(({ clientToken }) => clientToken)).size, 1);
   }));
 
 Deno.test("failed provisioning is attempted three times with backoff and then reported", () =>

@@ -131,32 +131,16 @@ Deno.test("pausing and resuming a deletion does not repeat the delete request", 
     assert(world.cloud.ledger.mutatingCalls().length <= 2);
   }));
 
-Deno.test("deletion protection at the provider is reported and retried slowly until it is disabled", () =>
-  withFinalizerCheck({ deletionProtection: true }, async (world) => {
-    world.start();
-    await provision(world);
-    world.cluster.delete("default", "orders");
-    const mark = world.cloud.ledger.mark();
-    await world.run(3_600_000);
-    assertEquals(world.condition("orders", "Synced"), "False/DeletionProtected");
-    const tries = world.cloud.ledger.mutatingCalls(mark).length;
-    assert(tries >= 5 && tries <= 15, `${tries} attempts in an hour`);
-    world.cloud.edit(world.cloud.databases()[0]!.id, { protected: false });
-    await world.gone("orders", 700_000);
-    await assertNothingLeft(world);
-    assertWithin(world, { writes: 24, calls: 150, mutations: 17 });
-  }));
-
 Deno.test("switching to Retain unblocks the deletion of a protected database's resource", () =>
   inWorld({ deletionProtection: true }, async (world) => {
     world.start();
     await provision(world);
     world.cluster.delete("default", "orders");
     await world.run(1_800_000);
-    const { uid } = world.get("orders")!.metadata;
-    world.cluster.edit("default", "orders", { deletionPolicy: "Retain" });
+    const { uid } = world.cluster.edit("default", "orders", { deletionPolicy: "Retain" }).metadata;
     await world.gone("orders", 10_000);
     assertEquals(world.cloud.databases()[0]?.tags[TAG.retained], uid);
+    assertEquals(world.events.at(-1)?.reason, "Retained");
   }));
 
 Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
@@ -357,23 +341,6 @@ Deno.test("deletion leaves copies and unrelated databases untouched", async () =
   }
 });
 
-Deno.test("a database tagged for another resource blocks deletion until it is abandoned", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
-    const { metadata, status } = world.get("orders")!;
-    const id = status!.providerId!;
-    world.cloud.edit(id, { tags: { ...world.cloud.get(id)!.tags, [TAG.uid]: "someone-else" } });
-    world.cluster.delete("default", "orders");
-    await world.run(1_200_000);
-    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
-    world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: metadata.uid });
-    await world.gone("orders", 5_000);
-    assertEquals(world.cloud.get(id)?.state, "Available");
-    assertWithin(world, { writes: 8, calls: 60, mutations: 1 });
-  }));
-
 Deno.test("a delete that is accepted but has no effect is reported and retried with backoff", () =>
   inWorld({}, async (world) => {
     world.start();
@@ -464,19 +431,6 @@ Deno.test("resources deleted within two seconds of creation leave no databases",
     });
   }
 });
-
-Deno.test("deleting a namespace deletes both new and established databases", () =>
-  inWorld({ latencyMs: 100 }, async (world) => {
-    world.cluster.latencyMs = 10;
-    world.start();
-    for (let i = 0; i < 25; i++) world.cluster.create("team", `old-${i}`);
-    await world.run(20_000);
-    for (let i = 0; i < 25; i++) world.cluster.create("team", `new-${i}`);
-    await world.run(130);
-    for (const { metadata } of world.cluster.all()) world.cluster.delete("team", metadata.name);
-    await world.waitFor(() => world.cluster.all().length === 0);
-    assertEquals(world.cloud.databases(), []);
-  }));
 
 Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>
   inWorld({ protectable: true }, async (world) => {

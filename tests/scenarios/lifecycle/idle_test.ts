@@ -76,21 +76,6 @@ Deno.test("a resource is idle while paused and after it is resumed", () =>
     await assertQuiet(world, TWENTY_POLLS, "released");
   }));
 
-Deno.test("an idle fleet needs one list per poll interval and no individual reads", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    const names = Array.from({ length: 40 }, (_, i) => `db-${i}`);
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
-    await world.run(POLL_INTERVAL);
-    const mark = world.cloud.ledger.mark();
-    await world.run(10 * POLL_INTERVAL);
-    const calls = world.cloud.ledger.calls({ since: mark });
-    assertEquals(calls.filter((c) => c.verb === "get").length, 0);
-    const lists = calls.filter((c) => c.verb === "list").length;
-    assert(lists >= 9 && lists <= 11, `${lists} lists in ten periods`);
-  }));
-
 function runnerOf(operator: Operator, name: string): ActorRunner {
   for (const runner of operator.supervisor.runners) {
     if (runner.object.metadata.name === name) return runner;
@@ -305,8 +290,12 @@ Deno.test("a hibernating actor reports that polls have stalled", () =>
     // This 429 makes the operator pause all provider calls for five minutes. It must report the outage
     // although it receives no further errors.
     world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
+    const writes = world.cluster.writes.length;
     await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 2 * MINUTE);
-    await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);
+    assertEquals(world.condition("orders", "Synced"), "Unknown/ProviderUnavailable");
+    assertEquals(world.cluster.writes.length, writes + 1);
+    await world.reaches("orders", "Ready", "True/Available", 6 * MINUTE);
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
   }));
 
 Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =>

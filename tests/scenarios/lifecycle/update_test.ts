@@ -283,6 +283,9 @@ Deno.test("a rejected update reports the provider's error, backs off, and is ret
     await world.run(3_600_000);
     const tries = world.cloud.ledger.calls({ verb: "modify" }).length;
     assert(tries <= 20, `${tries} attempts in an hour`);
+    const writes = world.cluster.writes.length;
+    await world.run(2 * 3_600_000);
+    assert(world.cluster.writes.length - writes <= 9, "the status was written on every retry");
     endFault();
     world.cluster.edit("default", "orders", { version: "15.9" });
     await world.waitFor(() => databaseOf(world, "orders").version === "15.9", 5_000);

@@ -6,7 +6,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { parseQuantity } from "../../../src/api/quantity.ts";
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
@@ -18,7 +17,6 @@ const statusWrites = (world: World, name: string) =>
 
 /** A failure and the condition that reports it. */
 interface Failure {
-  readonly spec?: Partial<ExternalDatabaseSpec>;
   /**
    * Causes the failure and returns a function that fixes it. The resource `orders` is created before this
    * runs, or afterward if `fresh` is set.
@@ -44,29 +42,6 @@ const refused =
     });
 
 const FAILURES: Readonly<Record<string, Failure>> = {
-  "a rejected create": {
-    fresh: true,
-    inject: (w) => {
-      w.cloud.configure({ engines: { postgres: ["15"] } });
-      return () => void w.cluster.edit("default", "orders", { version: "15.1" });
-    },
-    shows: ["Ready", "False/CreateFailed"],
-    mentions: /14\.2/,
-    within: [2_000, 10_000],
-  },
-  "a rejected update": {
-    inject: (w) => {
-      const endFault = refused(["modify"], "The plan allows 40 GiB")(w);
-      w.cluster.edit("default", "orders", { sizeGb: 50 });
-      return () => {
-        endFault();
-        w.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "again" });
-      };
-    },
-    shows: ["Synced", "False/UpdateFailed"],
-    mentions: /The plan allows 40 GiB/,
-    within: [2_000, 10_000],
-  },
   "an invalid spec": {
     inject: (w) => {
       w.cluster.replaceSpec("default", "orders", { ...w.get("orders")!.spec, sizeGb: 0 });
@@ -74,15 +49,6 @@ const FAILURES: Readonly<Record<string, Failure>> = {
     },
     shows: ["Synced", "False/InvalidSpec"],
     mentions: /spec\.sizeGb/,
-    within: [1_000, 1_000],
-  },
-  "a pause": {
-    inject: (w) => {
-      w.cluster.edit("default", "orders", { paused: true });
-      return () => void w.cluster.edit("default", "orders", { paused: false });
-    },
-    shows: ["Synced", "False/Paused"],
-    mentions: /spec\.paused/,
     within: [1_000, 1_000],
   },
   "throttling of a new resource": {
@@ -109,26 +75,6 @@ const FAILURES: Readonly<Record<string, Failure>> = {
     mentions: new RegExp(API_ERRORS.unavailable.message),
     within: [10_000, 70_000],
   },
-  "a failed database": {
-    inject: (w) => {
-      const { id } = databaseOf(w, "orders");
-      w.cloud.edit(id, { state: "Failed" });
-      return () => void w.cloud.edit(id, { state: "Available" });
-    },
-    shows: ["Ready", "False/DatabaseFailed"],
-
-    within: [1.1 * POLL_INTERVAL, 1.1 * POLL_INTERVAL],
-  },
-  "drift that is only reported": {
-    spec: { driftPolicy: "Report" },
-    inject: (w) => {
-      w.cluster.edit("default", "orders", { sizeGb: 50 });
-      return () => void w.cluster.edit("default", "orders", { driftPolicy: "Repair" });
-    },
-    shows: ["Synced", "False/DriftReported"],
-    mentions: /sizeGb.*50/,
-    within: [1_000, 10_000],
-  },
   "repeated provisioning failure": {
     fresh: true,
     inject: (w) => {
@@ -146,15 +92,15 @@ const FAILURES: Readonly<Record<string, Failure>> = {
 };
 
 for (const [label, failure] of Object.entries(FAILURES)) {
-  const { spec, inject, fresh, mentions, isFinal, within = [5_000, 5_000], times = 1 } = failure;
+  const { inject, fresh, mentions, isFinal, within = [5_000, 5_000], times = 1 } = failure;
   const [type, expected] = failure.shows;
   Deno.test(`${label} is reported in a condition and an Event, and cleared when it ends`, () =>
     inWorld({}, async (world) => {
       world.start();
       await world.run(1_000);
-      if (!fresh) await provision(world, "orders", spec);
+      if (!fresh) await provision(world);
       const fix = await inject(world);
-      if (fresh) world.cluster.create("default", "orders", spec);
+      if (fresh) world.cluster.create("default", "orders");
       await world.waitFor(
         () =>
           world.condition("orders", type) === expected &&

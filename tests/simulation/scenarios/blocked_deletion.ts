@@ -47,8 +47,12 @@ each(
           4 * HOUR,
           10 * SECOND,
         );
-        const tries = sim.calls("delete", mark).length;
-        assert(tries >= 10 && tries <= 80, `${tries} deletes in four hours`); // The backoff is up to 10 minutes.
+        const tries = sim.calls("delete", mark);
+        const early = tries.filter(({ at }) => at < tries[0]!.at + HOUR).length;
+        assert(early >= 5 && early <= 15, `${early} deletes in the first hour`);
+        // The backoff is up to 10 minutes.
+        assert(tries.length >= 10 && tries.length <= 80, `${tries.length} deletes in four hours`);
+        assert(sim.cloud.ledger.calls({ since: mark }).length <= 4 * 150, "a hot loop");
         assert(sim.writes("a", rv) <= 9, "the status was written on every retry");
         sim.cloud.edit(id, { protected: false });
         await sim.gone("a", 10 * MINUTE + 10 * SECOND);
@@ -101,16 +105,6 @@ each(
       if (kept) assertEquals(sim.effects("delete", mark), []);
     }, 8),
 );
-
-Deno.test("Retain on a protected, terminating resource tags the database and records an Event", () =>
-  runScenario({ plan: { cloud: PROTECTED } }, async (sim) => {
-    const id = await refused(sim);
-    const { uid } = sim.get("a").metadata;
-    sim.edit("a", { deletionPolicy: "Retain" });
-    await sim.gone("a", 10 * SECOND);
-    assertEquals(sim.cloud.get(id)?.tags[TAG.retained], uid);
-    assertEquals(sim.eventReasons("a").at(-1), "Retained");
-  }));
 
 Deno.test("Protection that is enabled between the read and the delete is reported", async () => {
   await runWithCrashes({
@@ -270,12 +264,6 @@ const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
     sim.cloud.edit(sim.id("a"), { sizeGb: 10 });
     await sim.advance(70 * SECOND);
   },
-  "just before the deletion": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
-    sim.edit("a", { paused: true });
-    sim.remove("a");
-  },
 };
 
 each(
@@ -284,7 +272,7 @@ each(
   (paused) =>
     runWithCrashes({ minutes: 15 }, async (sim) => {
       await paused(sim);
-      if (sim.get("a").metadata.deletionTimestamp === undefined) sim.remove("a");
+      sim.remove("a");
       const from = sim.mark();
       await sim.until(
         "Paused is reported",
@@ -300,8 +288,7 @@ each(
       assertEquals(sim.mutations(from), [], "changed while paused");
       // Allow two writes, because the status still reports changes in the database's state during the pause.
       assert(sim.writes("a", rv) <= 2, "too many status writes");
-      // Events are best effort, so a crash may lose them.
-      if (sim.world.processes[0]?.name === "p1") assert(sim.eventReasons("a").includes("Paused"), "no Event");
+      if (!sim.crashes) assert(sim.eventReasons("a").includes("Paused"), "no Event");
       sim.edit("a", { paused: false });
       await sim.gone("a", 10 * SECOND + MINUTE);
       assertEquals(sim.effects("delete").length, 1);
@@ -361,22 +348,3 @@ each(
       assertEquals([sim.effects("create"), sim.effects("delete")], [[], []]);
     }, 6),
 );
-
-Deno.test("Retain deletes nothing when the database is missing or the account is wrong", () =>
-  runScenario({ minutes: 30 }, async (sim) => {
-    const { id } = sim.cloud.insert({ name: "legacy" });
-    sim.create("a", { ...WATCHING, providerId: id });
-    sim.create("b", WATCHING);
-    await sim.available(["a", "b"]);
-    sim.cloud.remove(id);
-    await sim.reports("a", "False/ExternalMissing", 3 * MINUTE);
-    sim.remove("a");
-    await sim.gone("a");
-    sim.do({ do: "switchAccount", ms: 5 * MINUTE });
-    const kept = sim.id("b");
-    sim.remove("b");
-    await sim.advance(4 * MINUTE);
-    assertEquals(sim.condition("b", "Synced"), "False/Conflict");
-    await sim.gone("b", 3 * MINUTE);
-    assertEquals(sim.cloud.get(kept)?.state, "Available");
-  }));

@@ -218,23 +218,6 @@ each(
     }, 4),
 );
 
-Deno.test("Repeated restores of the same specs leave the original databases unchanged", () =>
-  runScenario({ minutes: 20 }, async (sim) => {
-    const old = new OldCluster(sim);
-    await old.ready();
-    const before = fingerprint(old);
-    for (let n = 0; n < 3; n++) {
-      sim.create(NAMES, { ifExists: "Create" });
-      await sim.available(NAMES);
-      assertEquals(own(sim).length, NAMES.length);
-      for (const name of NAMES) sim.remove(name);
-      await sim.gone(NAMES);
-      assertEquals(own(sim), []);
-    }
-    assertEquals(fingerprint(old), before);
-    old.stop();
-  }));
-
 const BUMPS: Readonly<Record<string, number>> = {
   "with a revision bump": 1_000_000,
   "without a revision bump": 0,

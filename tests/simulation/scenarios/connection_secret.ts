@@ -77,19 +77,6 @@ Deno.test("A delayed password change never overwrites a newer password", () =>
     assertEquals(sim.effects("modify").length, 3);
   }));
 
-Deno.test("An unowned Secret is never overwritten, and its name is used once it is deleted", () =>
-  runScenario({ minutes: 40 }, async (sim) => {
-    const { secrets } = sim.world.kube;
-    secrets.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
-    sim.create("a", { connectionSecretRef: {} });
-    await sim.until("reported", () => sim.condition("a", "Ready") === "False/SecretConflict");
-    await sim.advance(10 * MINUTE);
-    assertEquals([secrets.get(KEY).data, sim.mutations()], [{ key: btoa("mine") }, []]);
-    secrets.delete(KEY, undefined, "user");
-    await sim.available("a", 12 * MINUTE);
-    assertLogsIn(sim);
-  }));
-
 each(
   EXTREMES,
   (label) => `Switching to ObserveOnly and back keeps the Secret (${label})`,

@@ -4,13 +4,13 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { Database, DatabaseProvider } from "../../../src/providers/provider.ts";
 import {
   assertOneEach,
   each,
   EXTREMES,
-  HOUR,
   MINUTE,
   runScenario,
   runWithCrashes,
@@ -101,21 +101,6 @@ each(
   },
 );
 
-Deno.test("A size that keeps being reverted is repaired at most once per change", () =>
-  runScenario({ minutes: 400, plan: { pollMs: 5 * MINUTE } }, async (sim) => {
-    sim.create("a", { sizeGb: 40, pollInterval: "30s" });
-    await sim.available("a");
-    const mark = sim.mark();
-    // Another controller keeps shrinking the database.
-    for (let n = 0; n < 40; n++) {
-      sim.cloud.edit(sim.id("a"), { sizeGb: 20, state: "Available" });
-      await sim.advance(2 * MINUTE);
-    }
-    const sent = sim.calls("modify", mark).length;
-    assert(sent <= 40, `${sent} modifies for 40 manual changes`);
-    await sim.available("a", 5 * HOUR);
-  }));
-
 each(
   EXTREMES,
   (label) => `A database deleted in the console is reported and recreated once (${label})`,
@@ -129,6 +114,11 @@ each(
       await sim.until("recreated", () => sim.id("a") !== id && sim.inSync("a"), 4 * MINUTE);
       assertEquals(sim.effects("create").length, 2);
       assertOneEach(sim, "a");
+      assertEquals([sim.get("a").status?.incarnation, sim.database("a").tags[TAG.incarnation]], [2, "2"]);
+      assertEquals(new Set(sim.calls("create").map((c) => c.clientToken)).size, 2);
+      assert(sim.calls("get").some((c) => c.id === id && c.outcome === "NotFound"), "not confirmed by ID");
+      assert(sim.calls("list").some((c) => c.tags?.[TAG.uid] !== undefined), "not confirmed by tag");
+      if (!sim.crashes) assert(sim.eventReasons("a").includes("ExternalMissing"), "no Event");
     }, 8),
 );
 

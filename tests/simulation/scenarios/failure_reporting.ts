@@ -139,9 +139,8 @@ each(
   (label) => `The status reports ${label} until it is fixed`,
   ({ fail, mentions = "", reason, fix, reportMs = 5 * SECOND, recoverMs = 5 * SECOND, first }) =>
     runWithCrashes({ minutes: 15 }, async (sim) => {
-      const killed = sim.world.plan.crashes.length > 0;
       // Allow extra time in runs with a crash, because a restarted operator waits for its first poll.
-      const more = killed ? LIST_MS : 0;
+      const more = sim.crashes ? LIST_MS : 0;
       if (first) fail(sim);
       sim.create("a");
       if (!first) {
@@ -155,7 +154,13 @@ each(
         reportMs + more,
       );
       assert(sim.message("a").includes(mentions), sim.message("a"));
-      assertEquals(sim.get("a").status?.observedGeneration, sim.get("a").metadata.generation);
+      const { status, metadata: { generation } } = sim.get("a");
+      assertEquals(status?.observedGeneration, generation);
+      for (const c of status?.conditions ?? []) {
+        assert(c.observedGeneration === generation && c.message, c.type);
+      }
+      await sim.advance(100); // The Event follows the status write.
+      if (!sim.crashes) assertEquals(sim.eventReasons("a").filter((r) => r === reason).length, 1);
       // observedGeneration advances even while the failure persists.
       sim.edit("a", { pollInterval: "1m" });
       await sim.until(

@@ -3,7 +3,6 @@ import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
-import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { finalSnapshotName } from "../../../src/statechart/model/snapshot.ts";
 import { OUTSIDER } from "../harness/oracles/provenance.ts";
@@ -53,23 +52,6 @@ Deno.test("Repeating a delete of unknown outcome takes only one snapshot", async
     }
   }
 });
-
-Deno.test("The provider rejects a delete whose snapshot fails, and keeps the database", () =>
-  runScenario({}, async (sim) => {
-    const provider = caller(sim);
-    const { id } = sim.cloud.insert({ name: "orders" });
-    sim.cloud.faults.refuse("delete", API_ERRORS.snapshotFailed);
-    assertEquals(await outcome(provider.delete(id, options("orders-1"))), "rejected SnapshotFailed");
-    await sim.advance(MINUTE);
-    assertEquals([sim.cloud.get(id)?.state, sim.cloud.snapshots().length], ["Available", 0]);
-    assertEquals(await outcome(provider.delete(id, options("orders-1"))), "ok");
-    assertEquals(sim.cloud.snapshots().length, 1);
-    // The provider also rejects the delete and keeps the database if the snapshot name is already in use.
-    const other = sim.cloud.insert({ name: "orders" });
-    assertEquals(await outcome(provider.delete(other.id, options("orders-1"))), "rejected SnapshotExists");
-    await sim.advance(MINUTE);
-    assertEquals(sim.cloud.get(other.id)?.state, "Available");
-  }));
 
 Deno.test("An unknown deletionPolicy is reported and blocks deletion", () =>
   runWithCrashes({ minutes: 20 }, async (sim) => {

@@ -102,6 +102,9 @@ Deno.test("Missing observed databases do not block the recreation of a managed d
       5 * MINUTE,
     );
     for (const name of names) assertEquals(sim.condition(name, "Synced"), "False/ExternalMissing");
+    assertEquals(sim.world.lines.filter(({ level }) => level === "error"), []);
+    assertEquals(sim.world.logged("CircuitBreakerOpened"), []);
+    assertEquals(sim.mutations().filter(({ id = "" }) => ids.includes(id)), []);
   }));
 
 each(
@@ -122,7 +125,7 @@ each(
       assertEquals(sim.condition("a", "Synced"), "False/DriftReported"); // Adoption defaults to driftPolicy Report.
       assertEquals(sim.effects("modify").length, 1, "only the tags may change");
       assertEquals([sim.effects("create"), sim.cloud.get(id)?.sizeGb], [[], 10]);
-      if (sim.world.processes[0]?.name === "p1") {
+      if (!sim.crashes) {
         assertEquals(sim.eventReasons("a").filter((r) => r === "Adopted").length, 1);
         assertEquals(sim.eventReasons("a").filter((r) => r === "Observing").length, 1);
       }

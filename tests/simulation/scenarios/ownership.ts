@@ -1,16 +1,7 @@
 /** Resources compete for one database, or are repointed to another database. @module */
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import {
-  each,
-  EXTREMES,
-  MINUTE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Simulation,
-  sweep,
-} from "./support.ts";
+import { MINUTE, runScenario, runWithCrashes, SECOND, type Simulation, sweep } from "./support.ts";
 
 function legacy(sim: Simulation): string {
   return sim.cloud.insert({ name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20 }).id;
@@ -21,46 +12,6 @@ async function lost(sim: Simulation, loser: string, owner: string): Promise<void
   assertEquals(sim.condition(loser, "Ready"), "False/Conflict");
   assert(!sim.message(loser).includes(`default/${owner}`), `reveals the owner: ${sim.message(loser)}`);
 }
-
-each(
-  EXTREMES,
-  (label) => `One of two simultaneous adoptions wins, and either resource can be deleted first (${label})`,
-  async (cloud) => {
-    for (const first of ["winner", "loser"]) {
-      for (const seed of sweep(1, 3)) {
-        await runWithCrashes({ minutes: 20, plan: { seed, cloud } }, async (sim) => {
-          const id = legacy(sim);
-          sim.create(["a", "b"], { providerId: id });
-          const state = () => ["a", "b"].map((n) => sim.condition(n, "Synced")).toSorted();
-          await sim.until(
-            "one wins",
-            () => state().join() === "False/Conflict,True/Available",
-            4 * MINUTE,
-          );
-          const winner = sim.inSync("a") ? "a" : "b";
-          const loser = winner === "a" ? "b" : "a";
-          await lost(sim, loser, winner);
-          assertEquals(sim.cloud.get(id)?.tags[TAG.uid], sim.get(winner).metadata.uid);
-          const mark = sim.mark();
-          if (first === "loser") {
-            sim.remove(loser);
-            await sim.gone(loser, 2 * MINUTE);
-            assertEquals(sim.mutations(mark), []);
-            assert(sim.inSync(winner));
-          } else {
-            // The database remains, because the deletionPolicy of an adopted database defaults to Retain.
-            sim.remove(winner);
-            await sim.gone(winner, 2 * MINUTE);
-            // The other resource adopts the database at its next retry.
-            await sim.available(loser, 11 * MINUTE);
-            assertEquals(sim.id(loser), id);
-          }
-          assertEquals([sim.effects("create"), sim.effects("delete")], [[], []]);
-        }, 2);
-      }
-    }
-  },
-);
 
 Deno.test("If the owner deletes the database, the refused resource reports that it is gone", () =>
   runWithCrashes({ minutes: 25 }, async (sim) => {
@@ -123,22 +74,6 @@ Deno.test("Deleting a competing resource during adoption leaves the owner's tags
     });
   }
 });
-
-Deno.test("Neither a grant nor an annotation takes a database from a live owner", () =>
-  runWithCrashes({ minutes: 15 }, async (sim) => {
-    const id = legacy(sim);
-    sim.create("a", { providerId: id, deletionPolicy: "Delete" });
-    await sim.available("a");
-    sim.create("b", { providerId: id });
-    await lost(sim, "b", "a");
-    const { uid } = sim.get("a").metadata;
-    const mark = sim.mark();
-    sim.do({ do: "annotate", name: "b", key: "db.my.domain/adopt-from", value: uid });
-    await sim.advance(2 * MINUTE);
-    await lost(sim, "b", "a");
-    assertEquals(sim.mutations(mark), []);
-    assert(sim.inSync("a"));
-  }, 5));
 
 Deno.test("Concurrent adoptions of an owned database are all reported as refused, never as busy", () =>
   runScenario({}, async (sim) => {

@@ -14,6 +14,7 @@ const NAMES = ["a", "b", "c"];
 /** Each fault, with the expected reason of the Synced condition. */
 const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
   "401": { fault: { response: API_ERRORS.unauthenticated }, reason: "Unauthorized" },
+  "403": { fault: { response: API_ERRORS.forbidden }, reason: "Unauthorized" },
   "404 for the account": {
     fault: { response: { status: 404, code: "AccountNotFound", message: "No such account" } },
     reason: "ObserveFailed",
@@ -25,6 +26,8 @@ const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason:
   },
   "500": { fault: { response: API_ERRORS.internalError }, reason: "ObserveFailed" },
   "timeouts": { fault: { response: "stall" }, reason: "ObserveFailed" },
+  "503": { fault: { response: API_ERRORS.unavailable }, reason: "ObserveFailed" },
+  "broken connections": { fault: { response: "lost" }, reason: "ObserveFailed" },
 };
 
 async function outage(sim: Simulation, fault: Fault, reason: string): Promise<void> {
@@ -50,20 +53,18 @@ async function outage(sim: Simulation, fault: Fault, reason: string): Promise<vo
     () => kept() && NAMES.every((n) => sim.condition(n, "Synced") === `Unknown/${reason}`),
     3 * MINUTE,
   );
+  for (const name of NAMES) assertEquals(sim.condition(name, "Ready"), "True/Available");
   await sim.until(
     "Ready is Unknown after three periods",
     () => kept() && NAMES.every((n) => sim.condition(n, "Ready") === "Unknown/ProviderUnavailable"),
     3 * MINUTE,
   );
-  assert(sim.time - from > 115 * SECOND, "Ready turned Unknown too early");
+  const after = sim.time - from;
+  assert(after >= 2 * MINUTE && after <= 4 * MINUTE, `Ready turned Unknown after ${after} ms`);
   await sim.always("nothing changes", kept, from + 10 * MINUTE - sim.time);
-  for (const name of NAMES) {
-    const writes = sim.writes(name, rv);
-    // Allow several writes, because Ready and Synced both change, and a restarted operator may rewrite them.
-    assert(writes <= 6, `${writes} status writes in an outage`);
-  }
+  for (const name of NAMES) assert(sim.writes(name, rv) <= 2, "one write for Synced, one for Ready");
   // Allow for a 30 s backoff, a call in flight, and the one-minute pause after a 429 without Retry-After.
-  await sim.until("all are in sync", () => NAMES.every((n) => sim.inSync(n)), 95 * SECOND);
+  await sim.available(NAMES, (reason === "Throttled" ? 95 : 62) * SECOND);
   assertEquals(sim.mutations(mark), []);
 }
 

@@ -181,6 +181,8 @@ Deno.test("An idle operator only lists databases and checks its account", () =>
       await sim.advance(HOUR);
       const calls = sim.cloud.ledger.calls({ since: mark });
       assertEquals(calls.filter((c) => c.verb !== "list" && c.verb !== "info"), []);
+      const polls = sim.calls("list", mark).length / 2;
+      assert(polls >= 11 && polls <= 13, `${polls} polls of two pages in an hour`);
       const limit = steadyCalls(120, 5 * MINUTE);
       assert(calls.length <= limit, `${calls.length} calls in an hour, more than ${limit}`);
     }

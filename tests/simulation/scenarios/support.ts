@@ -82,6 +82,11 @@ export class Simulation {
     return this.world.time;
   }
 
+  /** Whether this run crashes the operator. Events are best effort, so a crash may lose them. */
+  get crashes(): boolean {
+    return this.world.plan.crashes.length > 0;
+  }
+
   advance(ms: number): Promise<void> {
     return this.world.run(ms);
   }
