@@ -36,6 +36,7 @@ async function assertIdle(world: World, proxy: CloudProxy): Promise<void> {
 const VARIANTS: Record<string, Quirks> = {
   "with nulls and empty pages": { nulls: true, emptyPages: true },
   "with small pages that overlap": { pageSize: 2, repeats: true },
+  "with numeric page tokens": { pageSize: 1, numericPageTokens: true },
   "with read lag and no client tokens or account name": {
     settings: { clientTokens: false, readLagMs: 20_000 },
     info: { account: null },
@@ -185,15 +186,6 @@ Deno.test("an adoption waits on an unrecognized state and reports its name", () 
     assertEquals(proxy.mutations(), 0);
   }));
 
-Deno.test("numeric page tokens are accepted", () =>
-  withQuirks({ pageSize: 1, numericPageTokens: true }, async (world, proxy, start) => {
-    start();
-    const names = ["a", "b", "c"];
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
-    await assertIdle(world, proxy);
-  }));
-
 Deno.test("an ObserveOnly resource reports drift while another change is pending", () =>
   withQuirks({}, async (world, proxy, start) => {
     const { id } = world.cloud.insert({ pending: { sizeGb: 50 } });
@@ -269,51 +261,29 @@ function count(proxy: CloudProxy, kind: RegExp, from = 0): number {
   return proxy.calls.slice(from).filter((call) => kind.test(`${call.method} ${call.path}`)).length;
 }
 
-const withoutEndpoint: Quirks = { override: () => ({ endpoint: null }) };
-
-Deno.test("an adopted database without an endpoint is not replaced when it fails", () =>
-  withQuirks(withoutEndpoint, async (world, proxy, start) => {
-    const record = world.cloud.insert({});
-    start({ allowAdoption: true });
-    world.cluster.create("default", "orders", { providerId: record.id, deletionPolicy: "Delete" });
-    await world.waitFor(() => world.get("orders")?.status?.providerId === record.id, MINUTE);
-    world.cloud.edit(record.id, { state: "Failed" });
-    await world.reaches("orders", "Ready", "False/DatabaseFailed", 10 * MINUTE);
-    await world.run(20 * MINUTE);
-    assert(world.cloud.get(record.id));
-    assertEquals(count(proxy, /^DELETE/), 0);
-  }));
-
-Deno.test("a failed adopted database without an endpoint is not replaced after a status wipe", () =>
-  withQuirks(withoutEndpoint, async (world, proxy, start) => {
-    const record = world.cloud.insert({});
-    const first = start({ allowAdoption: true });
-    world.cluster.create("default", "orders", { providerId: record.id });
-    await world.waitFor(() => world.get("orders")?.status?.providerId === record.id, MINUTE);
-    first.crash();
-    world.cluster.setStatus("default", "orders", {});
-    world.cloud.edit(record.id, { state: "Failed" });
-    start();
-    await world.run(30 * MINUTE);
-    assert(world.cloud.get(record.id));
-    assertEquals(count(proxy, /^DELETE/), 0);
-  }));
-
-for (const restarted of [false, true]) {
-  Deno.test(`a database that was available without an endpoint is not replaced when it fails (restart: ${restarted})`, () =>
-    withQuirks(withoutEndpoint, async (world, proxy, start) => {
-      const first = start();
-      world.cluster.create("default", "orders");
+for (
+  const [origin, then] of [
+    ["created", "nothing"],
+    ["created", "a restart"],
+    ["adopted", "nothing"],
+    ["adopted", "a status wipe"],
+  ]
+) {
+  Deno.test(`a database without an endpoint is not replaced when it fails (${origin}, then ${then})`, () =>
+    withQuirks({ override: () => ({ endpoint: null }) }, async (world, proxy, start) => {
+      const providerId = origin === "adopted" ? world.cloud.insert().id : undefined;
+      const first = start({ allowAdoption: true });
+      world.cluster.create("default", "orders", { providerId, deletionPolicy: "Delete" });
       await world.waitFor(() => world.get("orders")?.status?.providerState === "Available", MINUTE);
-      const [record] = world.cloud.databases();
-      world.cloud.edit(record!.id, { state: "Failed" });
-      await world.reaches("orders", "Ready", "False/DatabaseFailed", 10 * MINUTE);
-      if (restarted) {
+      const { id } = world.cloud.edit(databaseOf(world, "orders").id, { state: "Failed" });
+      if (then === "a status wipe") world.cluster.setStatus("default", "orders", {});
+      else await world.reaches("orders", "Ready", "False/DatabaseFailed", 10 * MINUTE);
+      if (then !== "nothing") {
         first.crash();
         start();
       }
-      await world.run(20 * MINUTE);
-      assertEquals([world.cloud.databases().map((d) => d.id), count(proxy, /^DELETE/)], [[record!.id], 0]);
+      await world.run(30 * MINUTE);
+      assertEquals([world.cloud.databases().map((d) => d.id), count(proxy, /^DELETE/)], [[id], 0]);
     }));
 }
 

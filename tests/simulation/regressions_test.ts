@@ -2,17 +2,11 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
+import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
 import { sleep } from "../../src/util/wait.ts";
-import { fleet, MINUTE } from "../support/fleet.ts";
+import { fleet, MINUTE, provision } from "../support/fleet.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
-
-const throttledFor = (retryAfterSeconds: number) => ({
-  status: 429,
-  code: "Throttled",
-  message: "Too many requests",
-  retryAfterSeconds,
-});
 
 /** Returns the successive values of the Ready condition. */
 function readyHistory(world: World, name = "orders"): string[] {
@@ -144,32 +138,36 @@ Deno.test("A status patch that was based on a stale version is completed on the 
     assertEquals(world.condition("orders", "Synced"), "True/Available");
   }));
 
-Deno.test("An absence caused by a brief account switch does not recreate the database", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 5 * MINUTE });
-    world.cluster.create("default", "orders", { pollInterval: "10s" });
-    await world.available("orders");
-    await world.run(2 * MINUTE);
-    // Fail the calls that report which cloud account the credentials point to, so that the operator cannot
-    // notice the switch to another account.
-    world.cloud.faults.add({
-      verbs: ["info"],
-      forMs: 20_000,
-      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
-    });
-    world.cloud.configure({ account: "another" });
-    await world.until(
-      "the absence is reported",
-      () => world.condition("orders", "Synced") === "False/ExternalMissing",
-      30_000,
-      10,
-    );
-    world.cloud.configure({ account: "simulated" });
-    await world.run(5 * MINUTE);
-    world.assertSafe();
-    assertEquals(world.cloud.databases().length, 1, "a duplicate database was created");
-    assertEquals(world.condition("orders", "Synced"), "True/Available");
-  }));
+const QUICK = { readLagMs: 0, effectBoundMs: 1_000, provisionMs: 100 };
+
+// When its database becomes available, the operator has just verified which cloud account it uses.
+for (
+  const [cloud, afterMs, blindMs, stayMs] of [[{}, 2 * MINUTE, 20_000, 0], [QUICK, 0, 14_000, 2_000]] as const
+) {
+  Deno.test(`A brief account switch ${afterMs} ms after an account check does not recreate the database`, () =>
+    inWorld(cloud, async (world) => {
+      world.start();
+      await world.run(1_000);
+      await provision(world, "orders", { pollInterval: "10s" });
+      const { id } = world.cloud.databases()[0]!;
+      await world.run(afterMs);
+      // Fail the calls that report which cloud account the credentials point to, so that the operator cannot
+      // notice the switch to another account.
+      world.cloud.faults.add({
+        verbs: ["info"],
+        forMs: blindMs,
+        fault: { response: API_ERRORS.unavailable },
+      });
+      world.cloud.configure({ account: "another" });
+      await world.reaches("orders", "Synced", "False/ExternalMissing", blindMs, 10);
+      await world.run(stayMs); // If the switch lasts, a poll finds the database missing too.
+      world.cloud.configure({ account: "simulated" });
+      await world.run(5 * MINUTE);
+      assertEquals(world.cloud.databases().map((d) => d.id), [id], "a duplicate database was created");
+      const { incarnation, providerId } = world.get("orders")!.status!;
+      assertEquals([incarnation, providerId, world.condition("orders", "Synced")], [1, id, "True/Available"]);
+    }));
+}
 
 Deno.test("An actor that hibernates while the watch is stalled keeps its own status writes", () =>
   inWorld({}, async (world) => {
@@ -265,35 +263,6 @@ for (const late of [false, true]) {
   );
 }
 
-Deno.test("A brief account switch right after an account check does not recreate the database", () =>
-  inWorld({ readLagMs: 0, effectBoundMs: 1_000, provisionMs: 100 }, async (world) => {
-    world.start({ pollIntervalMs: 5 * MINUTE });
-    await world.run(1_000);
-    world.cluster.create("default", "orders", { pollInterval: "10s" });
-    // By the time the database is available, the operator has just verified which cloud account it uses.
-    await world.available("orders");
-    const { id } = world.cloud.databases()[0]!;
-    world.cloud.faults.add({
-      verbs: ["info"],
-      forMs: 14_000,
-      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
-    });
-    world.cloud.configure({ account: "another" });
-    await world.until(
-      "the absence is reported",
-      () => world.condition("orders", "Synced") === "False/ExternalMissing",
-      14_000,
-      10,
-    );
-    await world.run(2_000); // Give a poll time to find the database missing too.
-    world.cloud.configure({ account: "simulated" });
-    await world.run(5 * MINUTE);
-    world.assertSafe();
-    assertEquals(world.get("orders")?.status?.incarnation, 1, "an existing database was replaced");
-    assertEquals(world.get("orders")?.status?.providerId, id);
-    assertEquals(world.condition("orders", "Synced"), "True/Available");
-  }));
-
 Deno.test("The resource is read again before a create if the finalizer was added minutes ago", () =>
   inWorld({}, async (world) => {
     const watch = world.cluster.watch.bind(world.cluster);
@@ -345,7 +314,7 @@ Deno.test("A queued create waits until a stripped finalizer is added again", () 
   inWorld({ latencyMs: 100 }, async (world) => {
     world.start({ pollIntervalMs: 10 * MINUTE });
     await world.run(1_000);
-    world.cloud.faults.refuse("info", throttledFor(120), 1);
+    world.cloud.faults.refuse("info", { ...API_ERRORS.throttled, retryAfterSeconds: 120 }, 1);
     await world.until("throttled", () => world.cloud.ledger.calls({ verb: "info" }).length > 1, 2 * MINUTE);
     await world.run(1_000); // Wait for the response.
     world.cluster.create("default", "orders");
@@ -411,7 +380,7 @@ Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled pr
     const names = ["a", "b", "c", "d"];
     for (const name of names) world.cluster.create("default", name);
     await world.available(...names);
-    world.cloud.faults.refuse("list", throttledFor(600), 1);
+    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 600 }, 1);
     await world.until("throttled", () => process.operator.shorthand!.limiter.pauses > 0, 2 * MINUTE);
     for (const name of names) world.cluster.delete("default", name);
     // The deletes now wait for the throttling to end. Each has a timer that rechecks whether the CRD exists.

@@ -99,15 +99,17 @@ Deno.test("orphans are detected in class accounts", () =>
     assertEquals(accounts.names("gold"), ["a"]);
   }));
 
-Deno.test("without a default class, a resource waits for a class", () =>
+Deno.test("without a default class, a resource waits for a class and can be deleted", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
     classes.apply("gold", GOLD);
     accounts.start({ provider: undefined });
-    world.cluster.create("default", "a");
+    for (const name of ["a", "deleted"]) world.cluster.create("default", name);
     await provision(world, "b", { className: "gold" });
     await world.reaches("a", "Synced", "False/ClassMissing");
-    assertMatch(message(world, "a"), /class/i);
+    assertMatch(message(world, "a"), /spec\.className/);
+    assertEquals(world.get("a")?.status?.className, undefined);
+    await world.delete("deleted", 5_000);
     assertEquals(world.get("a")?.metadata.finalizers ?? [], []);
     classes.apply("gold", GOLD, { isDefault: true });
     await world.available("a");

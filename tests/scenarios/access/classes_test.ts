@@ -191,37 +191,18 @@ Deno.test("deleting a class blocks updates and deletions until it is recreated",
     assertEquals(accounts.cloud("gold").databases().find((d) => d.name === "a")?.sizeGb, 50);
   }));
 
-Deno.test("a refusal by a class states the values that it allows", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
-    classes.apply("gold", {
-      ...GOLD,
-      allowed: { sizeGb: { min: 10, max: 40 }, deletionPolicies: ["Delete"] },
-    });
-    accounts.start();
-    const asked = {
-      small: [{ sizeGb: 9 }, /10.*40/],
-      large: [{ sizeGb: 41 }, /10.*40/],
-      kept: [{ deletionPolicy: "Retain" }, /Delete/],
-    } as const;
-    for (const [name, [spec, values]] of Object.entries(asked)) {
-      world.cluster.create("default", name, { className: "gold", ...spec });
-      await world.reaches(name, "Synced", "False/NotAllowed");
-      assertMatch(message(world, name), values);
-    }
-  }));
-
-Deno.test("class limits block creates and updates, and leave existing databases unchanged", () =>
+Deno.test("class limits block creates and updates, state the allowed values, and leave existing databases unchanged", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
     const allowed = { engines: ["postgres"], versions: ["14", "15.2"], sizeGb: { min: 10, max: 40 } };
-    classes.apply("gold", { ...GOLD, allowed });
+    classes.apply("gold", { ...GOLD, allowed: { ...allowed, deletionPolicies: ["Delete"] } });
     accounts.start();
     const asked = {
       engine: [{ engine: "mysql" }, /spec\.engine.*postgres/],
       version: [{ version: "15.3" }, /spec\.version.*15\.2/],
-      small: [{ sizeGb: 9 }, /spec\.sizeGb.*10/],
-      large: [{ sizeGb: 41 }, /spec\.sizeGb.*40/],
+      small: [{ sizeGb: 9 }, /spec\.sizeGb.*10.*40/],
+      large: [{ sizeGb: 41 }, /spec\.sizeGb.*10.*40/],
+      kept: [{ deletionPolicy: "Retain" }, /Delete/],
     } as const;
     for (const [name, [spec]] of Object.entries(asked)) {
       world.cluster.create("default", name, { className: "gold", ...spec });

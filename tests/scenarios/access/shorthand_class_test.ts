@@ -6,7 +6,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { CLASS_FINALIZER, FINALIZER, PINNED_CLASS, TAG } from "../../../src/api/constants.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
-import { message, MINUTE, provision } from "../../support/fleet.ts";
+import { MINUTE, provision } from "../../support/fleet.ts";
 
 const NO_SHORTHAND = { provider: undefined };
 
@@ -129,17 +129,6 @@ Deno.test("a stored class with the name of the shorthand class is refused, and h
     assertEquals(accounts.names("gold"), ["second"]);
     await world.delete("first");
     assertEquals(world.cloud.databases(), []);
-  }));
-
-Deno.test("a resource that gets no class says so, and can be deleted", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
-    accounts.start(NO_SHORTHAND);
-    world.cluster.create("default", "orders");
-    await world.reaches("orders", "Synced", "False/ClassMissing");
-    assertStringIncludes(message(world, "orders"), "spec.className");
-    assertEquals(world.get("orders")?.status?.className, undefined);
-    await world.delete("orders", 5_000);
   }));
 
 Deno.test("a resource that brings its own finalizer gets the default class", () =>

@@ -7,6 +7,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
@@ -168,53 +169,32 @@ Deno.test("a stale resource does not let a copy in another account replace the r
   assert(late > 5, `only ${late} runs hit the race`);
 });
 
-Deno.test("a wiped status during a brief account change does not cause a duplicate database", () =>
-  inWorld({ provisionMs: 500 }, async (world) => {
-    const first = world.start();
-    await provision(world);
-    first.crash();
-    const down = world.cloud.faults.add({
-      verbs: ["list"],
-      fault: { response: { status: 503, code: "Unavailable", message: "later" } },
-    });
-    world.start();
-    await world.run(70_000);
-    const own = world.cloud.settings.account;
-    const asked = () => world.cloud.ledger.calls({ verb: "info" }).length;
-    const before = asked();
-    await world.waitFor(() => asked() > before, 120_000, 10).catch(() => {});
-    await world.run(1_000);
-    world.cloud.settings.account = "another";
-    world.cluster.setStatus("default", "orders", {});
-    down();
-    await world.run(40_000);
-    world.cloud.settings.account = own;
-    await world.run(300_000);
-    assertEquals(world.cloud.ledger.createEffects().length, 1, world.describe());
-  }));
-
-Deno.test("a wiped status during a brief account change does not skip the retained tag", () =>
-  inWorld({ provisionMs: 500 }, async (world) => {
-    const first = world.start();
-    await provision(world, "orders", { deletionPolicy: "Retain" });
-    const { uid } = world.get("orders")!.metadata;
-    first.crash();
-    const down = world.cloud.faults.add({
-      verbs: ["list"],
-      fault: { response: { status: 503, code: "Unavailable", message: "later" } },
-    });
-    world.start();
-    await world.run(71_000);
-    const own = world.cloud.settings.account;
-    world.cloud.settings.account = "another";
-    world.cluster.setStatus("default", "orders", {});
-    world.cluster.delete("default", "orders");
-    down();
-    await world.run(40_000);
-    world.cloud.settings.account = own;
-    await world.run(600_000);
-    assertEquals(world.cloud.databases().map((d) => d.tags[TAG.retained]), [uid], world.describe());
-  }));
+for (const deleted of [false, true]) {
+  const harm = deleted ? "skip the retained tag" : "cause a duplicate database";
+  Deno.test(`a wiped status during a brief account change does not ${harm}`, () =>
+    inWorld({ provisionMs: 500 }, async (world) => {
+      const first = world.start();
+      await provision(world, "orders", { deletionPolicy: "Retain" });
+      const { uid } = world.get("orders")!.metadata;
+      first.crash();
+      const down = world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
+      world.start();
+      await world.run(70_000);
+      // Change the account just after the operator has checked it.
+      const since = world.cloud.ledger.mark();
+      await world.waitFor(() => world.cloud.ledger.calls({ verb: "info", since }).length > 0, 120_000, 10);
+      await world.run(1_000);
+      world.cloud.configure({ account: "another" });
+      world.cluster.setStatus("default", "orders", {});
+      if (deleted) world.cluster.delete("default", "orders");
+      down();
+      await world.run(40_000);
+      world.cloud.configure({ account: "simulated" });
+      await world.run(600_000);
+      assertEquals(world.cloud.ledger.createEffects().length, 1, world.describe());
+      assertEquals(world.cloud.databases().map((d) => d.tags[TAG.retained]), [deleted ? uid : undefined]);
+    }));
+}
 
 Deno.test("an actor crash and a wiped status do not cause a duplicate in another account", () =>
   inWorld({ provisionMs: 500 }, async (world) => {

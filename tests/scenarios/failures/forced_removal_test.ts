@@ -7,36 +7,47 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { CLOUDS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
-Deno.test("an orphaned database is reported once and never deleted", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
-    const { id, tags } = databaseOf(world, "orders");
-    const mark = world.cloud.ledger.mark();
-    world.cluster.meta("default", "orders", { finalizers: [] });
-    world.cluster.delete("default", "orders");
-    await world.run(1_000);
-    assert(
-      world.lines.some((l) => l.level === "error" && l.fields.providerId === id),
-      "the ID must be logged immediately",
-    );
-    assertEquals(operator.orphans.orphans, []);
-    await world.waitFor(() => operator.orphans.orphans.length === 1, 3 * POLL_INTERVAL);
-    assertEquals(operator.orphans.orphans[0]?.id, id);
-    await world.run(5 * POLL_INTERVAL);
-    const lines = world.logged("OrphanFound");
-    assertEquals(lines.length, 1, "the orphan must be logged once");
-    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-    assertEquals(world.cloud.get(id)?.tags, tags);
-    world.cloud.remove(id);
-    await world.waitFor(() => operator.orphans.orphans.length === 0, 2 * POLL_INTERVAL);
-  }));
+const errors = (world: World) => world.lines.filter((line) => line.level === "error");
+
+const REMOVALS: Record<string, (cluster: World["cluster"]) => void> = {
+  "vanishes": (cluster) => cluster.vanish("default", "orders"),
+  "loses its finalizer before the deletion": (cluster) => {
+    cluster.meta("default", "orders", { finalizers: [] });
+    cluster.delete("default", "orders");
+  },
+  "loses its finalizer after the deletion": (cluster) => {
+    cluster.delete("default", "orders");
+    cluster.meta("default", "orders", { finalizers: [] });
+  },
+};
+
+for (const [how, remove] of Object.entries(REMOVALS)) {
+  Deno.test(`the database of a resource that ${how} is reported once as an orphan and never deleted`, () =>
+    inWorld({}, async (world) => {
+      const { operator } = world.start();
+      await provision(world);
+      const { id, tags } = databaseOf(world, "orders");
+      const mark = world.cloud.ledger.mark();
+      remove(world.cluster);
+      await world.run(1_000);
+      assert(errors(world).some((l) => l.fields.providerId === id), "the ID must be logged immediately");
+      assertEquals(operator.orphans.orphans, []);
+      await world.waitFor(() => operator.orphans.orphans.length === 1, 3 * POLL_INTERVAL);
+      assertEquals(operator.orphans.orphans[0]?.id, id);
+      await world.run(5 * POLL_INTERVAL);
+      assertEquals([world.logged("PossibleOrphan").length, world.logged("OrphanFound").length], [1, 1]);
+      assertEquals([world.cloud.ledger.mutatingCalls(mark), world.cloud.get(id)?.tags], [[], tags]);
+      world.cloud.remove(id);
+      await world.waitFor(() => operator.orphans.orphans.length === 0, 2 * POLL_INTERVAL);
+    }));
+}
 
 Deno.test("an orphan is reported only after two polls", () =>
   inWorld({}, async (world) => {
@@ -161,20 +172,24 @@ Deno.test("creating and removing many resources leaks no runners or timers", () 
     assert(world.clock.pending <= timers + 1, `${world.clock.pending} timers, ${timers} at first`);
   }));
 
-/** Creates `orders` and removes it `ms` milliseconds after its finalizer is added. */
-async function vanishAfter(world: World, ms: number, spec: Parameters<World["cluster"]["create"]>[2] = {}) {
+/** Starts an operator and creates `orders`. Requests to the API server take 10 ms. */
+async function createOrders(world: World, spec: Partial<ExternalDatabaseSpec> = {}) {
   world.cluster.latencyMs = 10;
   const process = world.start({ pollIntervalMs: 30_000 });
   await world.run(1_000);
-  world.cluster.create("default", "orders", spec);
+  const { uid } = world.cluster.create("default", "orders", spec).metadata;
+  return { process, uid };
+}
+
+/** Creates `orders` and removes it `ms` milliseconds after its finalizer is added. */
+async function vanishAfter(world: World, ms: number, spec: Partial<ExternalDatabaseSpec> = {}) {
+  const { process } = await createOrders(world, spec);
   await world.waitFor(() => world.get("orders")?.metadata.finalizers !== undefined, 1_000, 1);
   await world.run(ms);
   const recorded = world.get("orders")?.status?.providerId;
   world.cluster.vanish("default", "orders");
   return { process, recorded };
 }
-
-const errors = (world: World) => world.lines.filter((line) => line.level === "error");
 
 for (const { label, settings } of CLOUDS) {
   Deno.test(`a resource that vanishes before its ID is recorded leaves no database (${label})`, async () => {
@@ -225,66 +240,44 @@ Deno.test("a vanished resource's database is kept if the write of its ID had an 
       world.cluster.vanish("default", "orders");
       throw new KubeError("network", "the connection was closed");
     };
-    world.cluster.latencyMs = 10;
-    const process = world.start({ pollIntervalMs: 30_000 });
-    await world.run(1_000);
-    world.cluster.create("default", "orders");
+    const { process } = await createOrders(world);
     await world.waitFor(() => records === 1, 5_000, 1);
     await world.run(180_000);
     assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
     assertEquals([process.operator.orphans.orphans.length, process.operator.supervisor.size], [1, 0]);
   }));
 
-Deno.test("a vanished resource's database is kept if a rejected write of its ID cannot be verified", () =>
-  inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
-    let reads = 0;
-    world.cluster.fault = ({ verb, phase }) => {
-      if (phase !== "before") return;
-      if (verb === "patchStatus" && reads === 0) {
-        world.cluster.vanish("default", "orders");
-        world.cluster.create("default", "orders"); // The new resource has another UID, so the patch fails.
-      }
-      if (verb === "get" && reads++ === 0) throw new KubeError("network", "the connection was reset");
-    };
-    world.cluster.latencyMs = 10;
-    const process = world.start({ pollIntervalMs: 30_000 });
-    await world.run(1_000);
-    const first = world.cluster.create("default", "orders").metadata.uid;
-    await world.run(180_000);
-    assert(reads > 0, "the resource must be read again");
-    const made = world.cloud.ledger.createEffects().filter((e) => e.uid === first).map((e) => e.id);
-    assertEquals(made.length, 1);
-    assertEquals(world.cloud.databases().filter((d) => made.includes(d.id)).length, 1);
-    assertEquals(process.operator.orphans.orphans.map((o) => o.id), made);
-    assert(errors(world).length > 0);
-  }));
-
-Deno.test("a vanished resource's database is deleted if a read confirms that its ID was never recorded", () =>
-  inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
-    let writes = 0;
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb !== "patchStatus" || phase !== "before" || writes++ > 0) return;
-      world.cluster.vanish("default", "orders");
-      world.cluster.create("default", "orders"); // The new resource has another UID, so the patch fails.
-    };
-    world.cluster.latencyMs = 10;
-    const process = world.start({ pollIntervalMs: 30_000 });
-    await world.run(1_000);
-    const first = world.cluster.create("default", "orders").metadata.uid;
-    await world.run(180_000);
-    const made = world.cloud.ledger.createEffects().filter((e) => e.uid === first).map((e) => e.id);
-    assertEquals(made.length, 1);
-    assertEquals(world.cloud.databases().filter((d) => made.includes(d.id)), []);
-    assertEquals([process.operator.orphans.orphans, errors(world)], [[], []]);
-  }));
+for (const kept of [true, false]) {
+  const outcome = kept
+    ? "kept if a rejected write of its ID cannot be verified"
+    : "deleted if a read confirms that its ID was never recorded";
+  Deno.test(`a vanished resource's database is ${outcome}`, () =>
+    inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+      let writes = 0, reads = 0;
+      world.cluster.fault = ({ verb, phase }) => {
+        if (phase !== "before") return;
+        if (verb === "patchStatus" && writes++ === 0) {
+          world.cluster.vanish("default", "orders");
+          world.cluster.create("default", "orders"); // The new resource has another UID, so the patch fails.
+        }
+        if (verb === "get" && reads++ === 0 && kept) {
+          throw new KubeError("network", "the connection was reset");
+        }
+      };
+      const { process, uid } = await createOrders(world);
+      await world.run(180_000);
+      assert(reads > 0, "the resource must be read again");
+      const made = world.cloud.ledger.createEffects(uid).map((e) => e.id);
+      assertEquals(made.length, 1);
+      assertEquals([world.cloud.get(made[0]!) !== undefined, errors(world).length > 0], [kept, kept]);
+      assertEquals(process.operator.orphans.orphans.map((o) => o.id), kept ? made : []);
+    }));
+}
 
 for (const ms of [0, 15, 2_000]) {
   Deno.test(`a vanished resource's database is kept if its recorded ID was wiped after ${ms} ms`, () =>
     inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
-      world.cluster.latencyMs = 10;
-      const process = world.start({ pollIntervalMs: 30_000 });
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
+      const { process } = await createOrders(world);
       const recorded = () => world.get("orders")?.status?.providerId !== undefined;
       await world.waitFor(recorded, 5_000, 1);
       await world.run(ms);
@@ -354,10 +347,7 @@ Deno.test("a vanished resource's database is kept while the CRD is being deleted
 
 Deno.test("a database is not deleted because a stale list omitted its resource", async () => {
   await inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
-    world.cluster.latencyMs = 10;
-    const process = world.start({ pollIntervalMs: 30_000 });
-    await world.run(1_000);
-    world.cluster.create("default", "orders");
+    const { process } = await createOrders(world);
     await world.waitFor(() => world.get("orders")?.metadata.finalizers !== undefined, 1_000, 1);
     // Imitates a list from a lagging API server.
     process.operator.supervisor.onGone(world.get("orders")!);
@@ -383,42 +373,27 @@ Deno.test("cleanup after a vanished resource stops if the database loses its UID
     assert(world.logged("UnrecordedDatabaseDeleted").length > 0, "the cleanup must be logged");
   }));
 
-Deno.test("cleanup after a vanished resource survives a temporary account change", () =>
-  inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
-    const { process, recorded } = await vanishAfter(world, 30);
-    assertEquals(recorded, undefined);
-    await world.run(8_000);
-    const { account } = world.cloud.settings;
-    world.cloud.configure({ account: "another" });
-    await world.run(65_000);
-    assertEquals(process.operator.supervisor.size, 1, "cleanup must wait for the original account");
-    world.cloud.configure({ account });
-    await world.run(240_000);
-    assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
-  }));
-
-Deno.test("cleanup after a vanished resource survives rejected status writes and an account change", () =>
-  inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
-    let records = 0;
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb !== "patchStatus" || phase !== "before") return;
-      records++;
-      throw new KubeError("throttled", "too many requests");
-    };
-    const process = world.start({ pollIntervalMs: 30_000 });
-    await world.run(1_000);
-    world.cluster.create("default", "orders");
-    await world.waitFor(() => records > 0, 5_000, 1);
-    world.cluster.vanish("default", "orders");
-    await world.run(8_000);
-    const { account } = world.cloud.settings;
-    world.cloud.configure({ account: "another" });
-    await world.run(65_000);
-    assertEquals(process.operator.supervisor.size, 1, "cleanup must wait for the original account");
-    world.cloud.configure({ account });
-    await world.run(240_000);
-    assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
-  }));
+for (const rejects of [false, true]) {
+  const when = rejects ? "after the write of its ID was rejected" : "during the create";
+  Deno.test(`cleanup after a resource that vanished ${when} survives a temporary account change`, () =>
+    inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+      let rejected = false;
+      world.cluster.fault = ({ verb, phase }) => {
+        if (!rejects || verb !== "patchStatus" || phase !== "before") return;
+        rejected = true;
+        throw new KubeError("throttled", "too many requests");
+      };
+      const { process, recorded } = await vanishAfter(world, rejects ? 400 : 30);
+      assertEquals([recorded, rejected], [undefined, rejects]);
+      await world.run(8_000);
+      world.cloud.configure({ account: "another" });
+      await world.run(65_000);
+      assertEquals(process.operator.supervisor.size, 1, "cleanup must wait for the original account");
+      world.cloud.configure({ account: "simulated" });
+      await world.run(240_000);
+      assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
+    }));
+}
 
 for (const returns of [true, false]) {
   const outcome = returns ? "the databases return" : "a user confirms the loss";
@@ -478,21 +453,6 @@ for (const vanishes of [true, false]) {
       }),
   );
 }
-
-Deno.test("removing the finalizer by force leaves the database and reports it as an orphan", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
-    const id = world.get("orders")!.status!.providerId!;
-    world.cluster.delete("default", "orders");
-    world.cluster.meta("default", "orders", { finalizers: [] });
-    assertEquals(world.get("orders"), undefined);
-    await world.run(1_200_000);
-    assertEquals(operator.orphans.orphans.map((d) => d.id), [id]);
-    assert(world.lines.some((l) => l.level === "error" && l.fields.providerId === id));
-    assertEquals(world.cloud.get(id)?.state, "Available");
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
-  }));
 
 Deno.test("an abandoned resource that vanishes during its create keeps its database", () =>
   inWorld({}, async (world) => {

@@ -7,7 +7,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Database, DatabaseProvider, UnreadableDatabase } from "../../../src/providers/provider.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("Ready stays True for three of the resource's own poll intervals", () =>
@@ -73,7 +73,7 @@ Deno.test("a single failed list causes no status write", () =>
     assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
   }));
 
-Deno.test("a hundred failing resources do not slow down healthy ones", () =>
+Deno.test("a hundred failing resources are retried slowly and do not slow down healthy ones", () =>
   inWorld({ engines: { postgres: ["14", "15"] } }, async (world) => {
     world.start({ concurrency: 8 });
     await world.run(1_000);
@@ -83,6 +83,8 @@ Deno.test("a hundred failing resources do not slow down healthy ones", () =>
     }
     for (let i = 0; i < 20; i++) world.cluster.create("default", `invalid-${i}`, { sizeGb: 0 });
     await world.run(30_000);
+    assertEquals(world.condition("bad-0", "Ready"), "False/CreateFailed");
+    assertMatch(message(world, "bad-0", "Ready"), /99/);
     const startedAt = world.clock.monotonic();
     const names = await fleet(world, 50);
     const took = world.clock.monotonic() - startedAt;
@@ -92,9 +94,10 @@ Deno.test("a hundred failing resources do not slow down healthy ones", () =>
     const mark = world.cloud.ledger.mark();
     await world.run(3_600_000);
     const creates = world.cloud.ledger.calls({ verb: "create", since: mark }).length;
-    assert(creates <= 60 * 13, `${creates} rejected creates in an hour`);
+    assert(creates >= 60 * 5 && creates <= 60 * 13, `${creates} rejected creates in an hour`);
     world.cluster.edit("default", "bad-0", { version: "15.1" });
-    await world.available("bad-0");
+    await world.reaches("bad-0", "Synced", "True/Available", 15_000);
+    assertEquals(world.cloud.ledger.createEffects().length, 51);
   }));
 
 /** Returns a provider whose lists report the databases in `bad` as unreadable. */
@@ -121,8 +124,7 @@ Deno.test("an unreadable database affects only its own resource and is not treat
     const mark = world.cloud.ledger.mark();
     bad.set(id, { id, message: `invalid database "${id}" (sizeGb: not a number)` });
     await world.reaches(first, "Synced", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
-    const reported = world.get(first)?.status?.conditions?.find((c) => c.type === "Synced")?.message ?? "";
-    assertMatch(reported, new RegExp(`"${id}".*sizeGb`));
+    assertMatch(message(world, first), new RegExp(`"${id}".*sizeGb`));
     world.cloud.edit(databaseOf(world, second).id, { sizeGb: 5 }); // Other databases are still reconciled.
     await world.waitFor(() => databaseOf(world, second).sizeGb === 20, 2 * POLL_INTERVAL);
     await world.run(3 * POLL_INTERVAL);
@@ -182,8 +184,7 @@ Deno.test("a lookup that finds an unreadable database is retried and creates not
     world.start({ provider: withUnreadable(world, bad) });
     await world.run(3 * POLL_INTERVAL);
     assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-    const reported = world.get("orders")?.status?.conditions?.find((c) => c.type === "Synced")?.message ?? "";
-    assertMatch(reported, new RegExp(`"${id}".*sizeGb`));
+    assertMatch(message(world, "orders"), new RegExp(`"${id}".*sizeGb`));
     bad.clear();
     await world.waitFor(() => world.get("orders")?.status?.providerId === id, 2 * POLL_INTERVAL);
     world.assertSafe();

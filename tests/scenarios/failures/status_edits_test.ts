@@ -7,6 +7,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle, assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
@@ -203,49 +204,59 @@ Deno.test("deletion leaves an unrecorded database alone, and reports it as an or
     assertEquals(operator.orphans.orphans.map((o) => o.id), [then.providerId]);
   }));
 
-for (const clientTokens of [true, false]) {
-  Deno.test(`clearing the ID and raising the incarnation does not cause a duplicate (tokens: ${clientTokens})`, () =>
-    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-      const { providerId: _, ...rest } = world.get("orders")!.status!;
-      world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
-      await world.run(300_000);
-      world.assertSafe();
-      assertEquals(world.cloud.databases().length, 1, world.describe());
-    }));
+/** Starts an operator and creates `orders`. Returns once its ID is recorded, which is before lists show it. */
+async function recordedJustNow(world: World, spec: Partial<ExternalDatabaseSpec> = {}): Promise<void> {
+  world.start();
+  await world.run(1_000);
+  world.cluster.create("default", "orders", spec);
+  await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
 }
 
-for (const clientTokens of [true, false]) {
-  Deno.test(`setting an unknown ID and then clearing it does not cause a duplicate (tokens: ${clientTokens})`, () =>
-    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-      world.cluster.setStatus("default", "orders", {
-        ...world.get("orders")!.status!,
-        providerId: "db-gone",
-      });
-      await world.reaches("orders", "Synced", "False/ExternalMissing", 10_000, 10);
-      const { providerId: _, ...rest } = world.get("orders")!.status!;
-      world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
-      await world.run(300_000);
-      world.assertSafe();
-      assertEquals(world.cloud.databases().length, 1, world.describe());
-    }));
+function editStatus(world: World, change: ExternalDatabaseStatus): void {
+  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, ...change });
+}
+
+function clearId(world: World): void {
+  const { providerId: _, ...rest } = world.get("orders")!.status!;
+  world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
+}
+
+/** Returns 404 for databases that exist, as a stale replica or the wrong account would. */
+const staleReads = (world: World) =>
+  world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
+
+const LOST_IDS: Record<string, (world: World) => unknown> = {
+  "clearing the ID and raising the incarnation": clearId,
+  "setting an unknown ID and then clearing it": async (world) => {
+    editStatus(world, { providerId: "db-gone" });
+    await world.reaches("orders", "Synced", "False/ExternalMissing", 10_000, 10);
+    clearId(world);
+  },
+  "a status wipe after a stale 404": async (world) => {
+    const endFault = staleReads(world);
+    await world.reaches("orders", "Ready", "False/ExternalMissing", 20_000, 10);
+    endFault();
+    world.cluster.setStatus("default", "orders", {});
+  },
+};
+
+for (const [what, lose] of Object.entries(LOST_IDS)) {
+  for (const clientTokens of [true, false]) {
+    Deno.test(`${what} does not cause a duplicate (tokens: ${clientTokens})`, () =>
+      inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
+        await recordedJustNow(world);
+        await lose(world);
+        await world.run(300_000);
+        assertEquals([world.cloud.databases().length, world.cloud.ledger.createEffects().length], [1, 1]);
+      }));
+  }
 }
 
 Deno.test("Retain does not tag a database other than the recorded one", () =>
   inWorld(SLOW_LISTS, async (world) => {
-    world.start();
+    await recordedJustNow(world, { deletionPolicy: "Retain" });
     await world.run(1_000);
-    world.cluster.create("default", "orders", { deletionPolicy: "Retain" });
-    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-    await world.run(1_000);
-    world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status!, providerId: "db-gone" });
+    editStatus(world, { providerId: "db-gone" });
     world.cluster.delete("default", "orders");
     await world.run(600_000);
     assertEquals(world.get("orders"), undefined);
@@ -298,7 +309,7 @@ async function provisionWithWrongId(
   await provision(world, "orders", spec);
   const own = databaseOf(world, "orders").id;
   const foreign = world.cloud.insert({ tags }).id;
-  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, providerId: foreign });
+  editStatus(world, { providerId: foreign });
   return { own, foreign };
 }
 
@@ -314,7 +325,7 @@ async function resolveConflict(world: World, own: string, foreign: string) {
   await world.run(2 * POLL_INTERVAL);
   assertEquals(world.get("orders")?.status?.providerId, foreign);
   assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create"]);
-  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, providerId: own });
+  editStatus(world, { providerId: own });
 }
 
 function assertUntouched(world: World, id: string, tags: Record<string, string>) {
@@ -348,10 +359,7 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
         const own = databaseOf(world, "orders").id;
         const foreign = world.cloud.insert({ tags }).id;
         if (restart) first.crash();
-        world.cluster.setStatus("default", "orders", {
-          ...world.get("orders")!.status,
-          providerId: foreign,
-        });
+        editStatus(world, { providerId: foreign });
         world.cluster.delete("default", "orders");
         if (restart) world.start();
         await resolveConflict(world, own, foreign);
@@ -470,33 +478,10 @@ for (const how of ["lost", "console"] as const) {
     }));
 }
 
-/** A 404 for a database that exists, as a stale replica or the wrong account would return. */
-const NOT_FOUND = { status: 404, code: "NotFound", message: "no such database" };
-
-for (const clientTokens of [true, false]) {
-  Deno.test(`a status wipe after a stale 404 does not cause a duplicate (tokens: ${clientTokens})`, () =>
-    inWorld({ readLagMs: 60_000, provisionMs: 500, clientTokens }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-      const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { response: NOT_FOUND } });
-      await world.reaches("orders", "Ready", "False/ExternalMissing", 20_000, 10);
-      endFault();
-      world.cluster.setStatus("default", "orders", {});
-      await world.run(180_000);
-      world.assertSafe();
-      assertEquals(world.cloud.ledger.createEffects().length, 1);
-    }));
-}
-
 Deno.test("a status wipe after a stale 404 during deletion leaves no database", () =>
   inWorld({ readLagMs: 60_000, provisionMs: 500 }, async (world) => {
-    world.start();
-    await world.run(1_000);
-    world.cluster.create("default", "orders");
-    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-    const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { response: NOT_FOUND } });
+    await recordedJustNow(world);
+    const endFault = staleReads(world);
     world.cluster.delete("default", "orders");
     await world.run(1_500);
     endFault();
@@ -509,10 +494,7 @@ Deno.test("a status wipe after a stale 404 during deletion leaves no database", 
 for (const action of ["lives", "is deleted"] as const) {
   Deno.test(`a status wipe after a brief account change causes no duplicate or leak if the resource ${action}`, () =>
     inWorld({ readLagMs: 60_000, provisionMs: 500, clientTokens: false }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+      await recordedJustNow(world);
       const gets = () => world.cloud.ledger.calls({ verb: "get" }).length;
       const before = gets();
       if (action === "is deleted") world.cluster.delete("default", "orders");

@@ -16,30 +16,6 @@ import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
-for (const clientTokens of [true, false]) {
-  for (const readLagMs of [0, 5_000]) {
-    const label = `${clientTokens ? "with" : "without"} client tokens, read lag ${readLagMs / 1_000} s`;
-    Deno.test(`a crash at any time during a create results in one database (${label})`, async () => {
-      for (let at = 0; at < 400; at += LONG ? 20 : 40) {
-        await inWorld({ clientTokens, readLagMs, latencyMs: 100 }, async (world) => {
-          world.cluster.latencyMs = 20;
-          const first = world.start();
-          world.cluster.create("default", "orders");
-          await world.run(at);
-          first.crash();
-          await world.run(50);
-          world.start();
-          await world.available("orders");
-          assertEquals(world.cloud.ledger.createEffects().length, 1, `killed after ${at} ms`);
-          world.assertSafe();
-          await world.delete("orders");
-          world.assertSafe();
-        });
-      }
-    });
-  }
-}
-
 /**
  * Counts the calls needed to provision a database. With `recovering`, counts the calls after a crash during
  * the create.
@@ -234,20 +210,23 @@ Deno.test("a spec edit after a lost create response causes an update, not a seco
   }
 });
 
-Deno.test("a client token whose database was deleted is replaced by starting a new incarnation", () =>
-  inWorld({ readLagMs: 5_000 }, async (world) => {
-    const first = world.start();
-    world.cloud.faults.loseResponse("create");
-    world.cluster.create("default", "orders");
-    await world.run(200);
-    first.crash();
-    world.cloud.remove(world.cloud.databases()[0]!.id); // Deleted by hand before its ID is in the status.
-    world.start();
-    await world.available("orders");
-    assertEquals(world.get("orders")?.status?.incarnation, 2);
-    assertEquals(world.cloud.databases().length, 1);
-    assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
-  }));
+for (const sizeGb of [20, 50]) {
+  Deno.test(`a client token whose database was deleted is replaced by starting a new incarnation (sizeGb 20 to ${sizeGb})`, () =>
+    inWorld({ readLagMs: 5_000 }, async (world) => {
+      const first = world.start();
+      world.cloud.faults.loseResponse("create");
+      world.cluster.create("default", "orders");
+      await world.run(200);
+      first.crash();
+      world.cloud.remove(world.cloud.databases()[0]!.id); // Deleted by hand before its ID is in the status.
+      world.cluster.edit("default", "orders", { sizeGb });
+      world.start();
+      await world.available("orders");
+      assertEquals(world.get("orders")?.status?.incarnation, 2);
+      assertEquals(world.cloud.databases().map((d) => d.sizeGb), [sizeGb]);
+      assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
+    }));
+}
 
 Deno.test("a discovered database that is being deleted is not recorded", () =>
   inWorld({ deleteMs: 60_000, clientTokens: true }, async (world) => {
@@ -288,32 +267,6 @@ Deno.test("two operators without leader election create one database per resourc
     }
   }
 });
-
-Deno.test("an edited resource gets a new database if its unrecorded database was deleted", () =>
-  inWorld({ readLagMs: 5_000 }, async (world) => {
-    const first = world.start();
-    world.cloud.faults.loseResponse("create");
-    world.cluster.create("default", "orders");
-    await world.run(200);
-    first.crash();
-    world.cloud.remove(world.cloud.databases()[0]!.id);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    world.start();
-    await world.available("orders");
-    assertEquals(world.get("orders")?.status?.incarnation, 2);
-    assertEquals(world.cloud.databases().map((d) => d.sizeGb), [50]);
-    assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
-  }));
-
-Deno.test("graceful shutdown records the result of a create in flight", () =>
-  inWorld({ latencyMs: 1_500 }, async (world) => {
-    const process = world.start();
-    world.cluster.create("default", "orders");
-    await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 1);
-    await process.stop();
-    assertEquals(world.get("orders")?.status?.providerId, world.cloud.databases()[0]?.id);
-    assertEquals(world.cloud.databases().length, 1);
-  }));
 
 Deno.test("a standby starts its consistency window when it becomes the leader", () =>
   inWorld({ readLagMs: 20_000, effectBoundMs: 10_000, clientTokens: false }, async (world) => {

@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -101,26 +101,6 @@ Deno.test("a failed status write is retried", async () => {
     });
   }
 });
-
-Deno.test("a rejected spec is reported, retried slowly, and retried immediately after an edit", () =>
-  inWorld({ engines: { postgres: ["14"] } }, async (world) => {
-    world.start();
-    await world.run(500);
-    const bad = Array.from({ length: 20 }, (_, i) => `bad-${i}`);
-    const good = Array.from({ length: 50 }, (_, i) => `good-${i}`);
-    for (const name of bad) world.cluster.create("default", name, { version: "99.1" });
-    for (const name of good) world.cluster.create("default", name);
-    await world.waitFor(() => good.every((n) => world.condition(n, "Synced") === "True/Available"), 20_000);
-    assertEquals(world.condition("bad-0", "Ready"), "False/CreateFailed");
-    assertStringIncludes(message(world, "bad-0", "Ready"), "99.1");
-    const mark = world.cloud.ledger.mark();
-    await world.run(3_600_000);
-    const tries = world.cloud.ledger.mutatingCalls(mark).length / bad.length;
-    assert(tries >= 5 && tries <= 15, `${tries} attempts per hour`);
-    world.cluster.edit("default", "bad-0", { version: "14.1" });
-    await world.reaches("bad-0", "Synced", "True/Available", 15_000);
-    assertEquals(world.cloud.ledger.createEffects().length, 51);
-  }));
 
 Deno.test("permission, quota and availability errors are reported and retried until the create succeeds", async () => {
   for (

@@ -63,22 +63,7 @@ Deno.test("an ineffective update stops after three attempts and is retried every
     assert(tries >= 9 && tries <= 11, `${tries} tries in some thirty hours`);
   }));
 
-Deno.test("the update attempt count survives restarts", () =>
-  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
-    let process = world.start();
-    await provision(world);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.reaches("orders", "Synced", "False/DriftNotRepairable");
-    for (let n = 0; n < 10; n++) {
-      process.crash();
-      process = world.start();
-      await world.run(60_000);
-      assertEquals(world.condition("orders", "Synced"), "False/DriftNotRepairable");
-    }
-    assertEquals(updates(world).length, 3);
-  }));
-
-Deno.test("a crash between update attempts does not reset the count", () =>
+Deno.test("the update attempt count survives restarts between and after the attempts", () =>
   inWorld({ stubborn: ["sizeGb"], modifyMs: 4_000 }, async (world) => {
     let process = world.start();
     await provision(world);
@@ -87,6 +72,12 @@ Deno.test("a crash between update attempts does not reset the count", () =>
     process.crash();
     process = world.start();
     await world.reaches("orders", "Synced", "False/DriftNotRepairable");
+    for (let n = 0; n < 10; n++) {
+      process.crash();
+      process = world.start();
+      await world.run(60_000);
+      assertEquals(world.condition("orders", "Synced"), "False/DriftNotRepairable");
+    }
     assertEquals(updates(world).length, 3);
   }));
 

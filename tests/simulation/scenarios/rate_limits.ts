@@ -20,15 +20,20 @@ import {
 
 const NAMES = Array.from({ length: 30 }, (_, n) => `db-${n}`);
 
-/** Throttles every call from `at` for `forMs` milliseconds, with the given Retry-After header. */
+/**
+ * Throttles every call from `at` for `forMs` milliseconds, with the given Retry-After header. `callTimes`
+ * receives the time of each call, throttled or not.
+ */
 function throttling(
   header: string | ((wallMs: number) => string) | null,
   at: number,
   forMs: number,
+  callTimes: number[] = [],
 ): Setup["wrap"] {
   return (inner, sim): DatabaseProvider => {
     const check = (verb: "info" | "get" | "list" | "create" | "modify" | "delete") => {
       const { time, world } = sim();
+      callTimes.push(time);
       if (time < at || time >= at + forMs) return;
       const now = world.clock.now();
       const retryAfter = typeof header === "function" ? header(now) : header;
@@ -67,28 +72,8 @@ const HEADERS: Readonly<
 for (const [label, { header, pauseMs }] of Object.entries(HEADERS)) {
   Deno.test(`A 429 pauses the whole account and no burst follows (Retry-After: ${label})`, async () => {
     const at = 60_500;
-    const outage = throttling(header, at, 200);
-    // The times of all calls, including throttled calls.
     const callTimes: number[] = [];
-    await runScenario({
-      minutes: 15,
-      wrap: (inner, sim) => {
-        const inside = outage?.(inner, sim) ?? inner;
-        const count = <A extends unknown[], R>(fn: (...args: A) => R) => (...args: A): R => {
-          callTimes.push(sim().time);
-          return fn(...args);
-        };
-        return {
-          name: inside.name,
-          info: count(inside.info),
-          get: count(inside.get),
-          list: count(inside.list),
-          create: count(inside.create),
-          modify: count(inside.modify),
-          delete: count(inside.delete),
-        };
-      },
-    }, async (sim) => {
+    await runScenario({ minutes: 15, wrap: throttling(header, at, 200, callTimes) }, async (sim) => {
       sim.create(NAMES);
       await sim.available(NAMES, 50 * SECOND);
       await sim.advance(at - sim.time + 10);

@@ -127,18 +127,6 @@ Deno.test("a stale watch event for a finalized resource is not reported as a pos
     world.cloud.databases().forEach((d) => world.cloud.remove(d.id));
   }));
 
-Deno.test("a force-deleted resource is reported as a possible orphan", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await world.run(1_000);
-    world.cluster.create("default", "orders");
-    await world.available("orders");
-    world.cluster.vanish("default", "orders");
-    await world.run(10_000);
-    const reported = world.lines.filter((line) => line.fields["code"] === "PossibleOrphan");
-    assertEquals(reported.length, 1);
-  }));
-
 Deno.test("a relist removes the actor of a finalized resource whose delete event was missed", () =>
   inWorld({}, async (world) => {
     const { operator } = world.start();
