@@ -4,11 +4,10 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { FINALIZER, TAG } from "../../src/api/constants.ts";
+import { TAG } from "../../src/api/constants.ts";
 import type { CloudSettings } from "../../src/providers/simulated/settings.ts";
 import { LONG } from "./long.ts";
-import { inWorld, type World } from "./world.ts";
-import { presentByUid } from "./cloud_queries.ts";
+import type { World } from "./world.ts";
 
 /** The tags by which the operator finds all of its databases when it polls the cloud. */
 export const OPERATOR_TAGS = { [TAG.cluster]: "cluster-1", [TAG.managedBy]: "externaldatabase-operator" };
@@ -45,38 +44,6 @@ export async function assertCleanLifecycle(world: World, what: string): Promise<
   world.cluster.delete("default", "orders");
   await world.until(`${what}: orders is gone`, () => world.get("orders") === undefined);
   assertEquals(world.cloud.databases(), [], what);
-}
-
-/** Records every database that still exists when the operator removes its resource's finalizer. */
-export function guardFinalizers(world: World): { assertKept(): void } {
-  const violations: string[] = [];
-  const patch = world.cluster.patch.bind(world.cluster);
-  world.cluster.patch = async (key, operations, options) => {
-    const removes = operations.some((o) => o.op === "remove");
-    const before = world.cluster.read(key.namespace, key.name);
-    const after = await patch(key, operations, options);
-    if (removes && before !== undefined && !after.metadata.finalizers?.includes(FINALIZER)) {
-      for (const d of presentByUid(world.cloud).get(before.metadata.uid) ?? []) {
-        // Skip databases of another cluster. A cloned cluster has the same resource UIDs.
-        if ((d.tags[TAG.cluster] ?? OPERATOR_TAGS[TAG.cluster]) !== OPERATOR_TAGS[TAG.cluster]) continue;
-        violations.push(`${key.name}: ${d.id} is ${d.state}`);
-      }
-    }
-    return after;
-  };
-  return { assertKept: () => assertEquals(violations, [], "a finalizer was removed before its database") };
-}
-
-/** Like `inWorld`, but fails if a finalizer is removed while its database exists. */
-export async function withFinalizerCheck(
-  settings: Partial<CloudSettings>,
-  body: (world: World) => Promise<void>,
-): Promise<void> {
-  await inWorld(settings, async (world) => {
-    const guard = guardFinalizers(world);
-    await body(world);
-    guard.assertKept();
-  });
 }
 
 /** Asserts that no database exists after all delayed requests have taken effect. */

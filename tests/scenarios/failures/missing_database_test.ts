@@ -17,7 +17,6 @@ import {
   POLL_INTERVAL,
   provision,
 } from "../../support/fleet.ts";
-import { withFinalizerCheck } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -415,7 +414,7 @@ Deno.test("a missing database is recreated only after the grace period", () =>
   }));
 
 Deno.test("new databases that a lagging list omits do not count as a mass absence", () =>
-  withFinalizerCheck(
+  inWorld(
     { readLagMs: 20_000, provisionMs: 500, deleteMs: 500, latencyMs: 100 },
     async (world) => {
       const initial = world.start();

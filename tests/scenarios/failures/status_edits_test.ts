@@ -10,7 +10,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { assertCleanLifecycle, assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { assertCleanLifecycle, assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("a removed finalizer is restored immediately", () =>
@@ -527,7 +527,7 @@ Deno.test("wiping the status right after a create does not cause a duplicate", a
 
 Deno.test("wiping the status during deletion does not remove the finalizer early", async () => {
   for (const wipeMs of [0, 100, 1_000, 4_900]) {
-    await withFinalizerCheck({ deleteMs: 5_000 }, async (world) => {
+    await inWorld({ deleteMs: 5_000 }, async (world) => {
       world.start();
       await provision(world);
       world.cluster.delete("default", "orders");

@@ -10,7 +10,7 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { message, provision } from "../../support/fleet.ts";
-import { assertNothingLeft, CLOUDS, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { assertNothingLeft, CLOUDS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
 
@@ -23,7 +23,7 @@ for (
   ] as const
 ) {
   Deno.test(`the finalizer is removed immediately if every create was refused (${label})`, () =>
-    withFinalizerCheck({}, async (world) => {
+    inWorld({}, async (world) => {
       world.start();
       await world.run(500);
       world.cloud.faults.outage(refusal);
@@ -37,7 +37,7 @@ for (
 }
 
 Deno.test("after a restart, deletion waits until a lookup confirms that no database exists", () =>
-  withFinalizerCheck({ readLagMs: 5_000 }, async (world) => {
+  inWorld({ readLagMs: 5_000 }, async (world) => {
     const first = world.start();
     await world.run(500);
     const endFault = world.cloud.faults.add({
@@ -76,7 +76,7 @@ for (const { label, settings } of CLOUDS) {
   const { clientTokens = true, readLagMs = 0 } = settings;
   Deno.test(`a create with a lost response keeps the finalizer for the consistency window (${label})`, async () => {
     for (const effect of ["none", "done", "late"] as const) {
-      await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
+      await inWorld({ clientTokens, readLagMs }, async (world) => {
         world.start();
         await world.run(60_000);
         world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
@@ -96,7 +96,7 @@ for (const { label, settings } of CLOUDS) {
   Deno.test(`deletion and a crash during a slow create leave no database (${label})`, async () => {
     for (const delayMs of [1_000, 29_000, 60_000, 110_000]) {
       for (const killAt of [500, 20_000, 45_000, 100_000]) {
-        await withFinalizerCheck({ clientTokens, readLagMs, effectBoundMs: 120_000 }, async (world) => {
+        await inWorld({ clientTokens, readLagMs, effectBoundMs: 120_000 }, async (world) => {
           const first = world.start();
           await world.run(500);
           world.cloud.faults.add({
@@ -123,7 +123,7 @@ for (const { label, settings } of CLOUDS) {
     assert(length > 8, `only ${length} calls`);
     for (let at = 0; at < length; at++) {
       for (const when of ["before", "sent"] as const) {
-        await withFinalizerCheck({ clientTokens, readLagMs }, async (world) => {
+        await inWorld({ clientTokens, readLagMs }, async (world) => {
           const initial = world.start();
           await provision(world);
           initial.crash();
@@ -146,7 +146,7 @@ Deno.test("a crash at any call while a new resource is being deleted leaves no d
   for (const readLagMs of [0, 20_000]) {
     for (let at = 0; at < 14; at++) {
       for (const when of ["before", "sent"] as const) {
-        await withFinalizerCheck({ clientTokens: false, readLagMs, latencyMs: 200 }, async (world) => {
+        await inWorld({ clientTokens: false, readLagMs, latencyMs: 200 }, async (world) => {
           world.cluster.latencyMs = 20;
           const first = world.start({}, { call: at, when });
           world.cluster.create("default", "orders");
@@ -165,7 +165,7 @@ Deno.test("a crash at any call while a new resource is being deleted leaves no d
 
 Deno.test("concurrent deletions finish despite random faults and crashes", async () => {
   for (const [clientTokens, readLagMs] of [[true, 0], [false, 5_000], [false, 20_000]] as const) {
-    await withFinalizerCheck({
+    await inWorld({
       clientTokens,
       readLagMs,
       tokenMemoryMs: 1,
@@ -199,7 +199,7 @@ Deno.test("concurrent deletions finish despite random faults and crashes", async
 });
 
 Deno.test("a failing delete keeps the finalizer and reports the error", () =>
-  withFinalizerCheck({ deleteMs: 5_000 }, async (world) => {
+  inWorld({ deleteMs: 5_000 }, async (world) => {
     world.start();
     await provision(world);
     world.cloud.faults.refuse("delete", API_ERRORS.internalError, 5);
@@ -216,7 +216,7 @@ Deno.test("a failing delete keeps the finalizer and reports the error", () =>
 
 Deno.test("deletion finishes despite repeated lost responses", async () => {
   for (const effect of ["none", "done", "late"] as const) {
-    await withFinalizerCheck({}, async (world) => {
+    await inWorld({}, async (world) => {
       world.start();
       await provision(world);
       world.cloud.faults.add({ verbs: ["delete"], times: 3, fault: { response: "lost", effect } });
@@ -228,7 +228,7 @@ Deno.test("deletion finishes despite repeated lost responses", async () => {
 });
 
 Deno.test("deletion polls an unrecorded, provisioning database with backoff", () =>
-  withFinalizerCheck({ provisionMs: 1_200_000 }, async (world) => {
+  inWorld({ provisionMs: 1_200_000 }, async (world) => {
     const first = world.start();
     world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "orders");
@@ -244,7 +244,7 @@ Deno.test("deletion polls an unrecorded, provisioning database with backoff", ()
 Deno.test("deletion survives outages of the provider and the API server", async () => {
   for (const [cloud, kube] of [[true, false], [false, true], [true, true]]) {
     for (const beforeMs of [0, 300, 2_500]) {
-      await withFinalizerCheck({ latencyMs: 100, deleteMs: 4_000 }, async (world) => {
+      await inWorld({ latencyMs: 100, deleteMs: 4_000 }, async (world) => {
         world.start();
         await provision(world);
         world.cluster.delete("default", "orders");

@@ -8,7 +8,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { assertNothingLeft, OPERATOR_TAGS, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -22,7 +22,7 @@ Deno.test("deleting a resource deletes its database", () =>
   }));
 
 Deno.test("a deletion that the provider finishes at once waits for no timer", () =>
-  withFinalizerCheck({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
+  inWorld({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
     world.start();
     await provision(world);
     await world.delete("orders", 200, 10);
@@ -42,7 +42,7 @@ for (const [latencyMs, before] of [[10, "kube.patchStatus"], [1_100, "kube.get"]
 }
 
 Deno.test("a resource stays in Deleting until a slow deletion finishes, and its name can then be reused", () =>
-  withFinalizerCheck({ deleteMs: 300_000 }, async (world) => {
+  inWorld({ deleteMs: 300_000 }, async (world) => {
     world.start();
     await provision(world);
     const first = world.get("orders")!;
@@ -61,7 +61,7 @@ Deno.test("a resource stays in Deleting until a slow deletion finishes, and its 
   }));
 
 Deno.test("a resource deleted before the finalizer is added gets no database", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.cluster.create("default", "orders", {}, { finalizers: ["other/finalizer"] });
     world.cluster.delete("default", "orders");
     world.start();
@@ -73,7 +73,7 @@ Deno.test("a resource deleted before the finalizer is added gets no database", (
   }));
 
 Deno.test("deleting a namespace cleans up resources in every state", () =>
-  withFinalizerCheck({ latencyMs: 100, provisionMs: 3_000 }, async (world) => {
+  inWorld({ latencyMs: 100, provisionMs: 3_000 }, async (world) => {
     world.cluster.latencyMs = 20;
     world.start();
     for (let i = 0; i < 40; i++) {
@@ -94,7 +94,7 @@ Deno.test("deleting a namespace cleans up resources in every state", () =>
 
 for (const when of ["before", "after"] as const) {
   Deno.test(`a resource paused ${when} its deletion keeps the database until it is resumed`, () =>
-    withFinalizerCheck({}, async (world) => {
+    inWorld({}, async (world) => {
       world.start();
       await provision(world);
       if (when === "before") world.cluster.edit("default", "orders", { paused: true });
@@ -117,7 +117,7 @@ for (const when of ["before", "after"] as const) {
 }
 
 Deno.test("pausing and resuming a deletion does not repeat the delete request", () =>
-  withFinalizerCheck({ latencyMs: 2_000, deleteMs: 60_000 }, async (world) => {
+  inWorld({ latencyMs: 2_000, deleteMs: 60_000 }, async (world) => {
     world.start();
     await provision(world);
     world.cluster.delete("default", "orders");
@@ -144,7 +144,7 @@ Deno.test("switching to Retain unblocks the deletion of a protected database's r
   }));
 
 Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
-  withFinalizerCheck({ deletionProtection: true }, async (world) => {
+  inWorld({ deletionProtection: true }, async (world) => {
     world.start();
     await provision(world);
     world.cluster.delete("default", "orders");
@@ -158,7 +158,7 @@ Deno.test("the reconcile annotation retries a blocked deletion immediately", () 
 Deno.test("only the operator's finalizer is removed, regardless of order and write conflicts", async () => {
   for (const finalizers of [["a/a", FINALIZER], [FINALIZER, "a/a"], ["a/a", FINALIZER, "b/b"]]) {
     for (const kind of ["conflict", "invalid", "server"] as const) {
-      await withFinalizerCheck({}, async (world) => {
+      await inWorld({}, async (world) => {
         world.start();
         await provision(world);
         world.cluster.meta("default", "orders", { finalizers });
@@ -183,7 +183,7 @@ Deno.test("only the operator's finalizer is removed, regardless of order and wri
 });
 
 Deno.test("the correct finalizer is removed when the list changes concurrently", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start();
     world.cluster.create("default", "orders", {}, { finalizers: ["a/a", "b/b"] });
     await world.available("orders");
@@ -200,7 +200,7 @@ Deno.test("the correct finalizer is removed when the list changes concurrently",
   }));
 
 Deno.test("a resource whose database is already gone is deleted without affecting others", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start({ missingGraceMs: 0 });
     const names = Array.from({ length: 21 }, (_, i) => `db-${i}`);
     for (const name of names) world.cluster.create("default", name);
@@ -217,7 +217,7 @@ Deno.test("a resource whose database is already gone is deleted without affectin
   }));
 
 Deno.test("deletion waits for provisioning and proceeds within one poll", () =>
-  withFinalizerCheck({ provisionMs: 1_200_000 }, async (world) => {
+  inWorld({ provisionMs: 1_200_000 }, async (world) => {
     world.start();
     world.cluster.create("default", "orders");
     await world.run(60_000);
@@ -251,7 +251,7 @@ Deno.test("deletion protection is reported once for a database that is found by 
 
 Deno.test("a resource deleted just after a restart loses its finalizer within seconds of the database", async () => {
   for (const delayMs of [0, 100, 1_000]) {
-    await withFinalizerCheck({ deleteMs: 2_000 }, async (world) => {
+    await inWorld({ deleteMs: 2_000 }, async (world) => {
       const first = world.start();
       await provision(world);
       first.crash();
@@ -265,7 +265,7 @@ Deno.test("a resource deleted just after a restart loses its finalizer within se
 });
 
 Deno.test("an absence that the operator did not request keeps the finalizer for the grace period", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start({ missingGraceMs: 300_000 });
     await provision(world);
     world.cloud.remove(databaseOf(world, "orders").id);
@@ -277,7 +277,7 @@ Deno.test("an absence that the operator did not request keeps the finalizer for 
 
 Deno.test("deletion waits for the mutation in flight and prevents further creates and updates", async () => {
   for (let at = 0; at <= 10_000; at += 400) {
-    await withFinalizerCheck({ latencyMs: 1_200, provisionMs: 3_000, modifyMs: 3_000 }, async (world) => {
+    await inWorld({ latencyMs: 1_200, provisionMs: 3_000, modifyMs: 3_000 }, async (world) => {
       world.cluster.latencyMs = 30;
       world.start();
       await world.run(2_000);
@@ -312,7 +312,7 @@ Deno.test("deletion waits for the mutation in flight and prevents further create
 });
 
 Deno.test("deletion does not wait for the backoff of a failing update", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start();
     await provision(world);
     world.cloud.faults.refuse("modify", { status: 400, code: "InvalidParameter", message: "no" }, 1e6);

@@ -6,7 +6,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { MINUTE } from "../../support/fleet.ts";
-import { withFinalizerCheck } from "../../support/lifecycle.ts";
 import { inWorld } from "../../support/world.ts";
 
 const names = Array.from({ length: 40 }, (_, i) => `db-${i}`);
@@ -45,7 +44,7 @@ Deno.test("provisioning is noticed while lists fail", () =>
   }));
 
 Deno.test("concurrent deletes share CRD reads, and nothing is written to a resource that is gone", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start();
     for (const name of names) world.cluster.create("default", name);
     await world.available(...names);

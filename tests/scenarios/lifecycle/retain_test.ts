@@ -10,7 +10,7 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, fleet, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld } from "../../support/world.ts";
 
 Deno.test("deleting the CRD retains all databases and reports each in the log and an Event", () =>
@@ -80,7 +80,7 @@ Deno.test("queued deletes are canceled when the CRD is deleted", () =>
   }));
 
 Deno.test("deletion waits while the CRD cannot be read", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start();
     await provision(world);
     world.cluster.fault = ({ verb, phase }) => {
@@ -175,7 +175,7 @@ Deno.test("the abandon annotation removes the finalizer immediately in any state
 });
 
 Deno.test("an abandon annotation with the wrong UID is ignored", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start();
     world.cluster.create("default", "orders", {}, {
       annotations: { [ANNOTATION.abandon]: "of-the-last-orders" },

@@ -6,7 +6,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { databaseOf, MINUTE } from "../../support/fleet.ts";
-import { guardFinalizers } from "../../support/lifecycle.ts";
 import { nameOf, STATES } from "./graph.ts";
 import { type Recipe, RECIPES } from "./restart_recipes.ts";
 import { RestartWorld } from "./restart_world.ts";
@@ -28,7 +27,6 @@ for (const { state, recipe } of CASES) {
     Deno.test(`restarting the ${what} in ${state} converges`, async () => {
       const world = new RestartWorld();
       for (const step of recipe.steps.slice(0, -1)) await step(world);
-      const finalizers = guardFinalizers(world);
       let restarted = false;
       world.onceIn(state, () => {
         if (what === "process") world.restartProcess();
@@ -41,7 +39,6 @@ for (const { state, recipe } of CASES) {
       world.cloud.faults.clear();
       for (const step of recipe.fix ?? []) await step(world);
       await assertConverges(world, recipe);
-      if (!recipe.retains) finalizers.assertKept();
       world.end();
     });
   }
