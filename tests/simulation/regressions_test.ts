@@ -4,7 +4,7 @@ import { ANNOTATION, TAG } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
 import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
 import { sleep } from "../../src/util/wait.ts";
-import { fleet, MINUTE, provision } from "../support/fleet.ts";
+import { fleet, MINUTE, provision, withOrders } from "../support/fleet.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
 
@@ -21,21 +21,14 @@ for (const deleted of [false, true]) {
   Deno.test(
     `A paused${deleted ? ", deleted" : ""} resource reports a missing database within one poll`,
     () =>
-      inWorld({}, async (world) => {
-        world.start({ pollIntervalMs: MINUTE });
-        world.cluster.create("default", "orders");
-        await world.available("orders");
+      withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world) => {
         world.cluster.edit("default", "orders", { paused: true });
-        await world.until("paused", () => world.condition("orders", "Synced") === "False/Paused");
+        await world.reaches("orders", "Synced", "False/Paused");
         if (deleted) world.cluster.delete("default", "orders");
         await world.run(1_000);
         const before = world.cluster.writes.length;
         world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
-        await world.until(
-          "the absence is reported",
-          () => world.condition("orders", "Ready") === "False/ExternalMissing",
-          2 * MINUTE,
-        );
+        await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * MINUTE);
         await world.run(30 * MINUTE);
         assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
         assertEquals(world.condition("orders", "Synced"), "False/Paused");
@@ -62,27 +55,21 @@ Deno.test("After a restart with credentials for another account, nothing changes
   }));
 
 Deno.test("Ready does not flap if polls still show a database that is recorded under another account", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders", { pollInterval: "10s" });
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE }, spec: { pollInterval: "10s" } }, async (world) => {
     // Put the wrong account in the status, as happens if the credentials change during a create.
     const { status } = world.get("orders") ?? {};
     world.cluster.setStatus("default", "orders", { ...status, account: "another" });
-    await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
+    await world.reaches("orders", "Synced", "False/Conflict");
     world.cluster.writes.length = 0;
     await world.run(30 * MINUTE);
     assertEquals(readyHistory(world), [], "too many status writes");
   }));
 
 Deno.test("A deletion whose status was wiped waits for the account that holds the database", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world) => {
     world.cloud.configure({ account: "another" });
     world.cluster.delete("default", "orders");
-    await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
+    await world.reaches("orders", "Synced", "False/Conflict");
     world.cluster.setStatus("default", "orders", {});
     await world.run(10 * MINUTE);
     assertEquals(
@@ -91,7 +78,7 @@ Deno.test("A deletion whose status was wiped waits for the account that holds th
       "the finalizer was removed under the wrong account",
     );
     world.cloud.configure({ account: "simulated" });
-    await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
+    await world.gone("orders", 5 * MINUTE);
     assertEquals(world.cloud.databases().length, 0);
   }));
 
@@ -111,15 +98,12 @@ Deno.test("A resource that looks new in a stale list still has its database dele
     world.start();
     await world.run(3_000);
     world.cluster.fault = () => {};
-    await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
+    await world.gone("orders", 5 * MINUTE);
     assertEquals(world.cloud.databases().length, 0, "an orphan is left behind");
   }));
 
 Deno.test("A status patch that was based on a stale version is completed on the current version", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world, first) => {
     const stale = world.get("orders");
     assert(stale !== undefined);
     first.crash();
@@ -180,8 +164,7 @@ Deno.test("An actor that hibernates while the watch is stalled keeps its own sta
       }
     };
     world.start({ hibernateAfterMs: MINUTE, reflector: { bookmarkLimitMs: 60 * MINUTE } });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+    await provision(world);
     await world.run(4 * MINUTE);
     const { status } = world.get("orders") ?? {};
     // Switch accounts, which makes the operator restart the actor that it had stopped for being idle.
@@ -280,19 +263,16 @@ Deno.test("The resource is read again before a create if the finalizer was added
     world.start({ reflector: { bookmarkLimitMs: 60 * MINUTE } });
     await world.run(1_000);
     world.cluster.create("default", "orders");
-    await world.until("reported", () => world.condition("orders", "Ready") === "Unknown/Unauthorized");
+    await world.reaches("orders", "Ready", "Unknown/Unauthorized");
     world.cluster.delete("default", "orders");
-    await world.until("orders is gone", () => world.get("orders") === undefined, 8 * MINUTE);
+    await world.gone("orders", 8 * MINUTE);
     assertEquals(world.cloud.ledger.mutatingCalls(), [], "a create was sent for a deleted resource");
   }));
 
 Deno.test("A restart during an outage keeps reporting a paused resource's database as missing", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world, first) => {
     world.cluster.edit("default", "orders", { paused: true });
-    await world.until("paused", () => world.condition("orders", "Synced") === "False/Paused");
+    await world.reaches("orders", "Synced", "False/Paused");
     world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
     const missing = () => world.condition("orders", "Ready") === "False/ExternalMissing";
     await world.until("the absence is reported", missing, 2 * MINUTE);
@@ -405,7 +385,7 @@ Deno.test("An adopter sets no password while the previous owner's password chang
     await world.run(1_500);
     cluster.annotate("default", "orders", { [ANNOTATION.abandon]: world.get("orders")?.metadata.uid ?? "" });
     cluster.delete("default", "orders");
-    await world.until("abandoned", () => world.get("orders") === undefined);
+    await world.gone("orders");
     cluster.create("default", "taken", { providerId: id, connectionSecretRef: {} });
     const isReady = () => world.condition("taken", "Ready") === "True/Available";
     await world.until("adopted", isReady, 5 * MINUTE);
@@ -442,10 +422,7 @@ for (const named of [true, false]) {
 }
 
 Deno.test("A condition is corrected when a write based on a stale copy reveals that it is wrong", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 10_000 });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: 10_000 } }, async (world) => {
     await world.run(1_000);
     world.cluster.silenceWatches();
     const status = world.get("orders")!.status!;

@@ -5,7 +5,8 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
-import type { ConditionType, World } from "./world.ts";
+import { type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
+import { type ConditionType, inWorld, type Process, type ProcessDeps, type World } from "./world.ts";
 
 /** The operator's default poll interval, in milliseconds. */
 export const POLL_INTERVAL = 300_000;
@@ -19,6 +20,24 @@ export async function provision(
 ): Promise<void> {
   world.cluster.create("default", name, spec);
   await world.available(name);
+}
+
+/** The cloud's settings, and overrides for the operator and for the spec of `orders`. */
+interface OrdersSetup extends Partial<SimulatedCloudOptions> {
+  readonly operator?: ProcessDeps;
+  readonly spec?: Partial<ExternalDatabaseSpec>;
+}
+
+/** Like `inWorld`, but first starts an operator and provisions the resource `orders`. */
+export function withOrders(
+  { spec, operator, ...cloud }: OrdersSetup,
+  body: (world: World, process: Process) => Promise<void>,
+): Promise<void> {
+  return inWorld(cloud, async (world) => {
+    const process = world.start(operator);
+    await provision(world, "orders", spec);
+    await body(world, process);
+  });
 }
 
 /** Provisions `n` resources and returns their names. */

@@ -14,8 +14,7 @@ import { inWorld, type World } from "../../support/world.ts";
 async function provisionAndRetain(world: World, name = "orders", spec: Partial<ExternalDatabaseSpec> = {}) {
   await provision(world, name, { deletionPolicy: "Retain", ...spec });
   const { id } = databaseOf(world, name);
-  world.cluster.delete("default", name);
-  await world.gone(name);
+  await world.delete(name);
   assert(world.cloud.get(id)?.tags[TAG.retained] !== undefined);
   return id;
 }

@@ -23,6 +23,7 @@ import {
   POLL_INTERVAL,
   provision,
   updates,
+  withOrders,
 } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
@@ -31,14 +32,7 @@ const NAME = "orders-connection";
 
 const KEY = { namespace: "default", name: NAME };
 
-/** Provisions `orders` with a connection Secret. */
-async function provisionWithSecret(
-  world: World,
-  spec: Parameters<World["cluster"]["create"]>[2] = {},
-): Promise<void> {
-  world.cluster.create("default", "orders", { connectionSecretRef: {}, ...spec });
-  await world.available("orders");
-}
+const WITH_SECRET = { connectionSecretRef: {} };
 
 /** Returns whether the database accepts the password in the Secret. */
 function logsIn(world: World, name = NAME): boolean {
@@ -47,9 +41,7 @@ function logsIn(world: World, name = NAME): boolean {
 }
 
 Deno.test("the Secret has all Service Binding keys and needs no provider call besides the create", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const { id, endpoint = "" } = databaseOf(world, "orders");
     const [host = "", port = ""] = endpoint.split(":");
     const secret = world.secrets.store.get(KEY);
@@ -83,9 +75,7 @@ Deno.test("the Secret has all Service Binding keys and needs no provider call be
   }));
 
 Deno.test("the operator never accesses Secrets if no resource requests one", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     await world.run(2 * POLL_INTERVAL);
     assertEquals([world.secrets.calls, world.cluster.writes.length], [[], 3]);
     assertEquals(world.get("orders")?.status?.binding, undefined);
@@ -122,7 +112,7 @@ Deno.test("the password works after the create response is lost", () =>
     world.cloud.faults.add(
       { verbs: ["create"], times: 1, fault: { response: "lost", effect: "done" } },
     );
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     assert(logsIn(world));
     assertEquals(world.effects().filter((e) => e.startsWith("create")).length, 1);
   }));
@@ -137,9 +127,7 @@ for (
   })
 ) {
   Deno.test(`a Secret that is ${damage} is rebuilt within seconds with a new, working password`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provisionWithSecret(world);
+    withOrders({ spec: WITH_SECRET }, async (world) => {
       const before = world.secrets.read(NAME)?.["password"];
       act(world);
       await world.waitFor(
@@ -153,9 +141,7 @@ for (
 }
 
 Deno.test("a missing key, a wrong URI and a missing label are repaired without changing the password", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const before = world.secrets.read(NAME);
     for (const key of ["host", "type", "uri"]) {
       world.secrets.store.edit(KEY, { [key]: undefined });
@@ -198,9 +184,7 @@ for (const fix of ["the spec names another", "it is deleted"]) {
 }
 
 Deno.test("resolving a Secret conflict emits a Normal Event", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const { uid } = world.secrets.store.get(KEY).metadata;
     world.secrets.store.patch(KEY, [{ op: "remove", path: "/metadata/labels" }, {
       op: "remove",
@@ -220,7 +204,7 @@ Deno.test("resolving a Secret conflict emits a Normal Event", () =>
 Deno.test("if two resources request the same Secret, the second reports its owner and waits", () =>
   inWorld({}, async (world) => {
     world.start();
-    await provisionWithSecret(world, { connectionSecretRef: { name: "login" } });
+    await provision(world, "orders", { connectionSecretRef: { name: "login" } });
     const before = world.secrets.read("login");
     world.cluster.create("default", "bills", { connectionSecretRef: { name: "login" } });
     await world.reaches("bills", "Ready", "False/SecretConflict");
@@ -239,9 +223,7 @@ function copyOf({ metadata, type, data }: StoredSecret): NewSecret {
 }
 
 Deno.test("a deleted Secret is rebuilt even if another namespace has a copy", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const secret = world.secrets.store.get(KEY);
     const copy = world.secrets.store.create(copyOf(secret), "user");
     await world.run(10_000);
@@ -253,9 +235,7 @@ Deno.test("a deleted Secret is rebuilt even if another namespace has a copy", ()
   }));
 
 Deno.test("creating, editing or deleting a copy of the Secret in another namespace has no effect", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world, first) => {
     const old = world.secrets.store.get(KEY);
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.run(MINUTE);
@@ -280,9 +260,7 @@ Deno.test("creating, editing or deleting a copy of the Secret in another namespa
   }));
 
 Deno.test("an owner reference to another resource does not cause the Secret to be deleted", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     await provision(world, "other");
     const { metadata } = world.secrets.store.get(KEY);
     const { apiVersion, kind } = world.get("other")!;
@@ -300,9 +278,7 @@ Deno.test("an owner reference to another resource does not cause the Secret to b
   }));
 
 Deno.test("a new endpoint reaches the status and the Secret within one poll", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const before = world.secrets.read(NAME);
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { endpoint: "standby.example:6432" });
@@ -316,9 +292,7 @@ Deno.test("a new endpoint reaches the status and the Secret within one poll", ()
   }));
 
 Deno.test("each value of the rotation annotation rotates the password once", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const before = world.secrets.read(NAME)?.["password"] ?? "";
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1", 10_000);
@@ -331,9 +305,7 @@ Deno.test("each value of the rotation annotation rotates the password once", () 
   }));
 
 Deno.test("a slow password change is sent once and published only after it takes effect", () =>
-  inWorld({ modifyMs: 60_000 }, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ modifyMs: 60_000, spec: WITH_SECRET }, async (world) => {
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.reaches("orders", "Ready", "False/SecretPending", 10_000);
     assert(logsIn(world), "the previous password stays published");
@@ -343,9 +315,7 @@ Deno.test("a slow password change is sent once and published only after it takes
   }));
 
 Deno.test("a password change with a lost response is retried only after it can no longer take effect", () =>
-  inWorld({ effectBoundMs: 20_000 }, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ effectBoundMs: 20_000, spec: WITH_SECRET }, async (world) => {
     const sent: number[] = [];
     world.cloud.faults.add(
       { verbs: ["modify"], times: 2, fault: { response: "lost", effect: "done" } },
@@ -359,9 +329,7 @@ Deno.test("a password change with a lost response is retried only after it can n
   }));
 
 Deno.test("renaming the Secret moves the password, and removing the reference archives it", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const password = world.secrets.read(NAME)?.["password"];
     world.cluster.edit("default", "orders", { connectionSecretRef: { name: "login" } });
     await world.waitFor(() => world.get("orders")?.status?.binding?.name === "login", 10_000);
@@ -379,9 +347,7 @@ Deno.test("renaming the Secret moves the password, and removing the reference ar
   }));
 
 Deno.test("a restart only lists Secrets and changes no password or status", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world, first) => {
     const { resourceVersion } = world.get("orders")?.metadata ?? {};
     first.crash();
     world.secrets.calls.length = 0;
@@ -392,9 +358,7 @@ Deno.test("a restart only lists Secrets and changes no password or status", () =
   }));
 
 Deno.test("a Secret deleted while the operator was down is rebuilt", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world, first) => {
     first.crash();
     world.secrets.store.delete(KEY, undefined, "user");
     world.start();
@@ -403,9 +367,7 @@ Deno.test("a Secret deleted while the operator was down is rebuilt", () =>
   }));
 
 Deno.test("a Secret deleted during a password change is rebuilt", () =>
-  inWorld({ latencyMs: 400 }, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ latencyMs: 400, spec: WITH_SECRET }, async (world) => {
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.waitFor(() => updates(world).length > 0, POLL_INTERVAL, 5);
     world.secrets.store.delete(KEY, undefined, "user");
@@ -426,7 +388,7 @@ Deno.test("a Secret deleted before the first Secret list succeeds is rebuilt", (
   inWorld({}, async (world) => {
     const allowLists = refuseLists(world);
     world.start();
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     world.secrets.store.delete(KEY, undefined, "user");
     await world.run(1_000);
     allowLists();
@@ -438,7 +400,7 @@ Deno.test("a Secret rolled back by a cluster restore before the first list is re
   inWorld({}, async (world) => {
     const allowLists = refuseLists(world);
     world.start();
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     world.cloud.edit(databaseOf(world, "orders").id, { endpoint: "standby.example:6432" });
     const hasMoved = () => world.secrets.read(NAME)?.["host"] === "standby.example";
     await world.waitFor(hasMoved, 2 * POLL_INTERVAL);
@@ -457,9 +419,7 @@ for (const paused of [false, true]) {
       paused ? "paused " : ""
     }resource with a Secret conflict stays unready after a restart during an outage`,
     () =>
-      inWorld({ passwords: "always" }, async (world) => {
-        const first = world.start();
-        await provision(world);
+      withOrders({ passwords: "always" }, async (world, first) => {
         world.secrets.store.delete(KEY, undefined, "user");
         world.secrets.store.create({ metadata: KEY, type: "Opaque", data: {} }, "user");
         const reported = () => world.condition("orders", "Ready");
@@ -502,9 +462,7 @@ Deno.test("an adopted database keeps its password unless a Secret is requested",
   }));
 
 Deno.test("deletion finishes when the operator has lost its permissions on Secrets", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     world.secrets.calls.length = 0;
     world.secrets.fault = () => {
       throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
@@ -565,7 +523,7 @@ Deno.test("passwords never appear in logs, Events, status or the call ledger", (
       const password = object.data?.["password"];
       if (password !== undefined) known.add(atob(password));
     });
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1");
     world.secrets.store.delete(KEY, undefined, "user");
@@ -590,8 +548,7 @@ Deno.test("passwords never appear in logs, Events, status or the call ledger", (
 /** Provisions `orders`, makes its Secret immutable and returns the password. */
 async function immutable(world: World): Promise<string> {
   world.start();
-  world.cluster.create("default", "orders", { connectionSecretRef: {} });
-  await world.available("orders");
+  await provision(world, "orders", { connectionSecretRef: {} });
   world.secrets.store.patch(KEY, [{ op: "add", path: "/immutable", value: true }], "user");
   await world.run(5_000);
   return world.secrets.read(KEY.name)?.password ?? "";

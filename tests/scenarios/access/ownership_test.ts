@@ -10,7 +10,7 @@ import { createSimulatedProvider } from "../../../src/providers/simulated/provid
 import { sleep } from "../../../src/util/wait.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { CLOUDS } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -137,9 +137,7 @@ Deno.test("a database tagged for another cluster is not recorded, even with the 
   }));
 
 Deno.test("a delayed delete never removes a database that another resource has adopted", () =>
-  inWorld({ effectBoundMs: 60_000 }, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world);
+  withOrders({ effectBoundMs: 60_000, operator: { allowAdoption: true } }, async (world) => {
     const id = world.get("orders")!.status!.providerId!;
     world.cloud.faults.lateEffect("delete", 1, 45_000);
     world.cluster.delete("default", "orders");
@@ -300,9 +298,7 @@ Deno.test("a new resource does not adopt an instance that a switchover retired",
   }));
 
 Deno.test("a spec restored into another cluster creates a database only with ifExists Create", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ clusterId: "first" });
-    await provision(world);
+  withOrders({ operator: { clusterId: "first" } }, async (world, first) => {
     const old = world.get("orders")!;
     first.crash();
     world.cluster.meta("default", "orders", { finalizers: [] });
@@ -403,9 +399,7 @@ for (const { label, settings } of CLOUDS) {
 }
 
 Deno.test("a resource restored into a new cluster cannot take over a database through spec.providerId", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world);
+  withOrders({}, async (world, first) => {
     const { id, tags } = databaseOf(world, "orders");
     await first.stop();
     world.cluster.meta("default", "orders", { finalizers: [] });
@@ -457,9 +451,7 @@ Deno.test("a resource with no ID records the original, reports an older copy and
   }));
 
 Deno.test("an older database with the same UID tag does not replace the recorded one", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { metadata, status } = world.get("orders")!;
     world.cloud.insert({
       createdAt: 0,

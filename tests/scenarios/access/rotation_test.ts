@@ -9,8 +9,7 @@ import { detailOf } from "../../../src/dashboard/server/operator/detail.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import type { Database } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
-import { inWorld } from "../../support/world.ts";
+import { assertQuiet, databaseOf, message, MINUTE, provision, withOrders } from "../../support/fleet.ts";
 import { HOUR, MAIN, READER, REPORTS, ROTATION, test } from "./logins_rig.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 
@@ -221,9 +220,7 @@ test("the published login is repaired after a failover loses a rotation, or the 
 });
 
 Deno.test("a provider with one login rotates it in place", () =>
-  inWorld({ passwords: "always", modifyMs: 2_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ passwords: "always", modifyMs: 2_000 }, async (world) => {
     const { id } = databaseOf(world, "orders");
     const first = world.secrets.read(MAIN)!;
     world.cluster.edit("default", "orders", { rotation: { interval: "1h" } });
@@ -249,9 +246,7 @@ for (
   ] as const
 ) {
   Deno.test(`an unusable spec.${field} is reported if passwords are "${passwords}"`, () =>
-    inWorld({ passwords }, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({ passwords }, async (world) => {
       world.cluster.edit("default", "orders", spec as Partial<ExternalDatabaseSpec>);
       await world.reaches("orders", "Synced", "False/InvalidSpec");
       assertStringIncludes(message(world, "orders"), `spec.${field} `);
@@ -325,9 +320,7 @@ test(
 );
 
 Deno.test("a database keeps rotating after the provider starts to manage the passwords of new ones", () =>
-  inWorld({ passwords: "always" }, async (world) => {
-    const first = world.start();
-    await provision(world, "orders", { rotation: { interval: "1h" } });
+  withOrders({ passwords: "always", spec: { rotation: { interval: "1h" } } }, async (world, first) => {
     first.crash();
     const cloud = createSimulatedProvider(world.cloud, { clock: world.clock });
     const unmanaged = (database: Database) => ({ ...database, managedPassword: false });

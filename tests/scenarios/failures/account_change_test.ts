@@ -8,7 +8,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { databaseOf, fleet, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
 
@@ -50,9 +50,7 @@ Deno.test("nothing is recreated, no matter when the account changes", async () =
 
 Deno.test("a deleted resource keeps its finalizer until the original account is back", async () => {
   for (const wait of [0, 1_000, 20_000, 120_000]) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({}, async (world) => {
       world.cloud.configure({ account: "another" });
       await world.run(wait);
       world.cluster.delete("default", "orders");
@@ -86,9 +84,7 @@ Deno.test("nothing is recreated or finalized while the account cannot be verifie
   }));
 
 Deno.test("a copy in another account is not recorded if the account changes between two identity checks", () =>
-  inWorld({ latencyMs: 40 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ latencyMs: 40 }, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
     const copy = world.cloud.insert({ tags: { ...tags }, account: "another" });
     const { account } = world.cloud.settings;
@@ -121,9 +117,7 @@ Deno.test("a copy in another account is not recorded if the account changes betw
 
 Deno.test("a deletion finishes and leaves a copy alone whenever the credentials change", async () => {
   for (let at = 0; at < 12_000; at += 500) {
-    await inWorld({ latencyMs: 1_000, jitter: 0.5 }, async (world) => {
-      world.start({ missingGraceMs: 0 });
-      await provision(world);
+    await withOrders({ latencyMs: 1_000, jitter: 0.5, operator: { missingGraceMs: 0 } }, async (world) => {
       const { id, tags } = databaseOf(world, "orders");
       const copy = world.cloud.insert({ tags: { ...tags } });
       world.copies.set(copy.id, id);
@@ -142,9 +136,7 @@ Deno.test("a deletion finishes and leaves a copy alone whenever the credentials 
 Deno.test("a stale resource does not let a copy in another account replace the recorded database", async () => {
   let late = 0;
   for (let ms = 0; ms < 3_000; ms += 50) {
-    await inWorld({ latencyMs: 400 }, async (world) => {
-      const first = world.start();
-      await provision(world);
+    await withOrders({ latencyMs: 400 }, async (world, first) => {
       const { id, tags } = databaseOf(world, "orders");
       const copy = world.cloud.insert({ tags: { ...tags }, account: "another" });
       const { status = {} } = world.get("orders") ?? {};
@@ -172,9 +164,7 @@ Deno.test("a stale resource does not let a copy in another account replace the r
 for (const deleted of [false, true]) {
   const harm = deleted ? "skip the retained tag" : "cause a duplicate database";
   Deno.test(`a wiped status during a brief account change does not ${harm}`, () =>
-    inWorld({ provisionMs: 500 }, async (world) => {
-      const first = world.start();
-      await provision(world, "orders", { deletionPolicy: "Retain" });
+    withOrders({ provisionMs: 500, spec: { deletionPolicy: "Retain" } }, async (world, first) => {
       const { uid } = world.get("orders")!.metadata;
       first.crash();
       const down = world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
@@ -250,9 +240,7 @@ for (const ends of ["actor crashed", "process restarted"] as const) {
 Deno.test("the finalizer stays if the account changes during deletion", async () => {
   for (const deleteMs of [2_000, 600_000]) {
     for (const beforeMs of [0, 30, 1_000]) {
-      await inWorld({ deleteMs, latencyMs: 20 }, async (world) => {
-        world.start();
-        await provision(world);
+      await withOrders({ deleteMs, latencyMs: 20 }, async (world) => {
         world.cluster.delete("default", "orders");
         await world.run(beforeMs);
         world.cloud.configure({ account: "another" });

@@ -1,7 +1,7 @@
 /** The operator changes nothing while it suspects a restore of etcd, and exits only if a read confirms it. */
 import { assert, assertEquals } from "@std/assert";
 import { KubeError } from "../../../src/kube/port.ts";
-import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
+import { databaseOf, MINUTE, provision, withOrders } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 /** Provisions `orders` and `other`, schedules a purge, and pauses `orders`. Returns a time before the pause. */
@@ -61,9 +61,7 @@ for (const cause of ["a restore", "a stale list"] as const) {
 }
 
 Deno.test("the read before a mutation reveals a restore that the watch missed", () =>
-  inWorld({}, async (world) => {
-    const process = world.start();
-    await provision(world);
+  withOrders({}, async (world, process) => {
     const backupAt = world.clock.monotonic();
     await world.run(1_000);
     world.cluster.edit("default", "orders", { sizeGb: 30 });

@@ -9,7 +9,14 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import {
+  databaseOf,
+  fleet,
+  moveDatabasesAway,
+  POLL_INTERVAL,
+  provision,
+  withOrders,
+} from "../../support/fleet.ts";
 import { CLOUDS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -30,9 +37,7 @@ const REMOVALS: Record<string, (cluster: World["cluster"]) => void> = {
 
 for (const [how, remove] of Object.entries(REMOVALS)) {
   Deno.test(`the database of a resource that ${how} is reported once as an orphan and never deleted`, () =>
-    inWorld({}, async (world) => {
-      const { operator } = world.start();
-      await provision(world);
+    withOrders({}, async (world, { operator }) => {
       const { id, tags } = databaseOf(world, "orders");
       const mark = world.cloud.ledger.mark();
       remove(world.cluster);
@@ -50,9 +55,7 @@ for (const [how, remove] of Object.entries(REMOVALS)) {
 }
 
 Deno.test("an orphan is reported only after two polls", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     world.cluster.meta("default", "orders", { finalizers: [] });
     world.cluster.delete("default", "orders");
     await world.run(100);
@@ -90,9 +93,7 @@ Deno.test("retained databases and those of other clusters or unwatched namespace
   }));
 
 Deno.test("no orphan is reported while resources cannot be listed or read", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world);
+  withOrders({}, async (world, first) => {
     first.crash();
     let failing: "list" | "get" | undefined = "list";
     world.cluster.fault = ({ verb }) => {
@@ -114,9 +115,7 @@ Deno.test("no orphan is reported while resources cannot be listed or read", () =
   }));
 
 Deno.test("a resource that reuses an orphan's name with ifExists Create gets a new database", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     const { id } = databaseOf(world, "orders");
     world.cluster.breakWatches();
     world.cluster.meta("default", "orders", { finalizers: [] });

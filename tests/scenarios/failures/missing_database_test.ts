@@ -16,6 +16,7 @@ import {
   moveDatabasesAway,
   POLL_INTERVAL,
   provision,
+  withOrders,
 } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -320,9 +321,7 @@ Deno.test("the circuit breaker closes when a relist shows that the affected reso
   }));
 
 Deno.test("a resource that is force-removed during a read does not keep the circuit breaker open", () =>
-  inWorld({ latencyMs: 1_000 }, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({ latencyMs: 1_000 }, async (world, { operator }) => {
     const { breaker: absences } = operator.shorthand!;
     const { metadata: { uid }, status } = world.get("orders")!;
     const reported: string[] = [];
@@ -348,9 +347,7 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
 Deno.test("after a restart, recreation waits for the consistency window", () =>
-  inWorld({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world) => {
-    const first = world.start();
-    await provision(world);
+  withOrders({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world, first) => {
     await world.run(60_000);
     first.crash();
     world.cloud.remove(databaseOf(world, "orders").id);
@@ -363,9 +360,7 @@ Deno.test("after a restart, recreation waits for the consistency window", () =>
   }));
 
 Deno.test("a missing database is not recreated while onMissing is Report", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { onMissing: "Report" });
+  withOrders({ spec: { onMissing: "Report" } }, async (world) => {
     const { id, ...record } = databaseOf(world, "orders");
     world.cloud.remove(id);
     await world.reaches("orders", "Synced", "False/ExternalMissing", 2 * POLL_INTERVAL);
@@ -381,9 +376,7 @@ Deno.test("a missing database is not recreated while onMissing is Report", () =>
   }));
 
 Deno.test("a database that the provider is deleting is reported, then replaced once it is gone", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
-    await provision(world);
+  withOrders({ operator: { missingGraceMs: 0 } }, async (world) => {
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { state: "Deleting" });
     await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * POLL_INTERVAL);
@@ -422,9 +415,7 @@ Deno.test("new databases that a lagging list omits do not count as a mass absenc
       world.cluster.create("default", "deleted");
       await world.available("lost", "deleted");
       await world.run(60_000);
-      const names = Array.from({ length: 8 }, (_, i) => `db-${i}`);
-      for (const name of names) world.cluster.create("default", name);
-      await world.available(...names);
+      await fleet(world, 8);
       const { providerId } = world.get("lost")!.status!;
       world.cloud.remove(providerId!);
       world.cluster.delete("default", "deleted");
@@ -447,9 +438,7 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
       await inWorld({}, async (world) => {
         const size = LONG ? 12 : 6;
         world.start({ pollIntervalMs: 60_000 });
-        const names = Array.from({ length: size }, (_, i) => `db-${i}`);
-        for (const name of names) world.cluster.create("default", name, quick ? { pollInterval: "10s" } : {});
-        await world.available(...names);
+        const names = await fleet(world, size, quick ? { pollInterval: "10s" } : {});
         await world.run(59_000);
         const moveBack = moveDatabasesAway(world);
         for (const name of names.slice(0, 3)) {
@@ -473,9 +462,7 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
 });
 
 Deno.test("pausing just as a lost database's ID is cleared prevents its replacement", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.remove(databaseOf(world, "orders").id);
     world.cluster.fault = async ({ verb, phase }) => {
       if (verb !== "patchStatus" || phase !== "after" || world.get("orders")?.status?.providerId) return;

@@ -7,13 +7,19 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Database, DatabaseProvider, UnreadableDatabase } from "../../../src/providers/provider.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { databaseOf, fleet, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import {
+  databaseOf,
+  fleet,
+  message,
+  MINUTE,
+  POLL_INTERVAL,
+  provision,
+  withOrders,
+} from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("Ready stays True for three of the resource's own poll intervals", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 60_000 });
-    await provision(world, "orders", { pollInterval: "10m" });
+  withOrders({ operator: { pollIntervalMs: 60_000 }, spec: { pollInterval: "10m" } }, async (world) => {
     const endFault = world.cloud.faults.outage(API_ERRORS.unavailable);
     await world.run(25 * MINUTE);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
@@ -38,9 +44,7 @@ Deno.test("slow lists are not treated as an outage", () =>
   }));
 
 Deno.test("a restart during an outage keeps Synced Unknown and preserves the endpoint", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ pollIntervalMs: 60_000 });
-    await provision(world);
+  withOrders({ operator: { pollIntervalMs: 60_000 } }, async (world, first) => {
     const { endpoint } = world.get("orders")!.status!;
     const endFault = world.cloud.faults.outage(API_ERRORS.forbidden);
     await world.reaches("orders", "Synced", "Unknown/Unauthorized", 5 * MINUTE);
@@ -62,9 +66,7 @@ Deno.test("a restart during an outage keeps Synced Unknown and preserves the end
   }));
 
 Deno.test("a single failed list causes no status write", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { resourceVersion } = world.get("orders")!.metadata;
     for (let n = 0; n < 5; n++) {
       world.cloud.faults.refuse("list", API_ERRORS.unavailable, 1);
@@ -207,9 +209,7 @@ Deno.test("a 429 without Retry-After causes increasing backoff", () =>
   }));
 
 Deno.test("a failed read by ID is not treated as a missing database", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.unavailable } });
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(MINUTE);

@@ -6,13 +6,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
-import { inWorld } from "../../support/world.ts";
+import { databaseOf, MINUTE, withOrders } from "../../support/fleet.ts";
 
 Deno.test("successful repairs do not count toward the limit on updates", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { pollInterval: "10s" });
+  withOrders({ spec: { pollInterval: "10s" } }, async (world) => {
     for (let repair = 1; repair <= 40; repair++) {
       world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 10 });
       await world.run(MINUTE);
@@ -23,9 +20,7 @@ Deno.test("successful repairs do not count toward the limit on updates", () =>
 
 for (const verb of ["modify", "delete"] as const) {
   Deno.test(`a ${verb} call backs off if it cannot find a database that reads still return`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({}, async (world) => {
       world.cloud.faults.add({ verbs: [verb], fault: { response: API_ERRORS.notFound } });
       if (verb === "delete") world.cluster.delete("default", "orders");
       else world.cluster.edit("default", "orders", { sizeGb: 50 });
@@ -36,9 +31,7 @@ for (const verb of ["modify", "delete"] as const) {
 }
 
 Deno.test("a reconcile request ends the delay after repeated losses", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 10_000 });
-    await provision(world, "orders", { pollInterval: "10s" });
+  withOrders({ operator: { missingGraceMs: 10_000 }, spec: { pollInterval: "10s" } }, async (world) => {
     const losses = { recreateCount: 5, lastRecreateTime: new Date(world.clock.now()).toISOString() };
     const status = world.get("orders")!.status!;
     world.cluster.setStatus("default", "orders", { ...status, internal: { ...status.internal, ...losses } });

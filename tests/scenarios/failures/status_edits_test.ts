@@ -9,14 +9,19 @@ import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  message,
+  POLL_INTERVAL,
+  provision,
+  withOrders,
+} from "../../support/fleet.ts";
 import { assertCleanLifecycle, assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("a removed finalizer is restored immediately", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id } = databaseOf(world, "orders");
     world.cluster.meta("default", "orders", { finalizers: [] });
     await world.waitFor(() => world.get("orders")?.metadata.finalizers?.[0] === FINALIZER, 1_000);
@@ -31,9 +36,7 @@ for (const tokens of [true, false]) {
       if (what === "finalizer and status" && !running) continue;
       const label = `${what} wiped, operator ${running ? "running" : "down"}, tokens: ${tokens}`;
       Deno.test(`the ID and finalizer are restored without a create (${label})`, () =>
-        inWorld({ clientTokens: tokens, readLagMs: 5_000 }, async (world) => {
-          const first = world.start();
-          await provision(world);
+        withOrders({ clientTokens: tokens, readLagMs: 5_000 }, async (world, first) => {
           const { id } = databaseOf(world, "orders");
           await world.run(60_000);
           if (!running) first.crash();
@@ -55,9 +58,7 @@ for (const tokens of [true, false]) {
 }
 
 Deno.test("a recreated database is found again after a status wipe", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.remove(databaseOf(world, "orders").id);
     await world.waitFor(() => world.get("orders")?.status?.incarnation === 2, 2 * POLL_INTERVAL);
     await world.available("orders");
@@ -353,9 +354,7 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
       }));
 
     Deno.test(`a status that names a database with ${tagging} blocks deletion until it is corrected${when}`, () =>
-      inWorld({}, async (world) => {
-        const first = world.start();
-        await provision(world);
+      withOrders({}, async (world, first) => {
         const own = databaseOf(world, "orders").id;
         const foreign = world.cloud.insert({ tags }).id;
         if (restart) first.crash();
@@ -389,9 +388,7 @@ const DISOWNED: Record<string, (tags: Record<string, string>) => Record<string, 
 for (const [tagging, disown] of Object.entries(DISOWNED)) {
   for (const end of ["is gone", "has its tags again", "is abandoned"] as const) {
     Deno.test(`a deletion blocked by a database with ${tagging} continues once the database ${end}`, () =>
-      inWorld({}, async (world) => {
-        world.start();
-        await provision(world);
+      withOrders({}, async (world) => {
         const { id, tags } = databaseOf(world, "orders");
         world.cloud.edit(id, { tags: disown(tags) });
         world.cluster.delete("default", "orders");
@@ -415,9 +412,7 @@ for (const [tagging, disown] of Object.entries(DISOWNED)) {
 for (const retained of [false, true]) {
   const what = retained ? "all but the retained tag" : "all its tags";
   Deno.test(`setting spec.providerId retags a recorded database that lost ${what}`, () =>
-    inWorld({}, async (world) => {
-      world.start({ allowAdoption: true });
-      await provision(world);
+    withOrders({ operator: { allowAdoption: true } }, async (world) => {
       const { id, tags } = databaseOf(world, "orders");
       world.cloud.edit(id, { tags: retained ? { [TAG.retained]: tags[TAG.uid]! } : {} });
       await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
@@ -433,9 +428,7 @@ for (const retained of [false, true]) {
 }
 
 Deno.test("spec.providerId does not reclaim a recorded database that is tagged for another resource", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world);
+  withOrders({ operator: { allowAdoption: true } }, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
     world.cloud.edit(id, { tags: { ...tags, ...FOREIGN["another UID"] } });
     world.cluster.edit("default", "orders", { providerId: id });
@@ -445,9 +438,7 @@ Deno.test("spec.providerId does not reclaim a recorded database that is tagged f
   }));
 
 Deno.test("a recorded database that lost its UID tag is not replaced by a tagged copy", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
     world.cloud.insert({ tags });
     const { [TAG.uid]: _, ...stripped } = tags;
@@ -527,9 +518,7 @@ Deno.test("wiping the status right after a create does not cause a duplicate", a
 
 Deno.test("wiping the status during deletion does not remove the finalizer early", async () => {
   for (const wipeMs of [0, 100, 1_000, 4_900]) {
-    await inWorld({ deleteMs: 5_000 }, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({ deleteMs: 5_000 }, async (world) => {
       world.cluster.delete("default", "orders");
       await world.run(wipeMs);
       world.cluster.setStatus("default", "orders", {});
@@ -540,9 +529,7 @@ Deno.test("wiping the status during deletion does not remove the finalizer early
 });
 
 Deno.test("a restore that undoes a deletion keeps the database, even if no older version is ever seen", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world, "orders", { deletionProtection: true });
+  withOrders({ spec: { deletionProtection: true } }, async (world, first) => {
     const { id } = databaseOf(world, "orders");
     const backupAt = world.clock.monotonic();
     await world.run(1_000);

@@ -10,7 +10,7 @@ import { fleetRows } from "../../../src/dashboard/server/operator/rows.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
-import { fleet, MINUTE, provision } from "../../support/fleet.ts";
+import { fleet, MINUTE, provision, withOrders } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const SLOTS = 64;
@@ -28,9 +28,7 @@ function untouched(world: World): number {
 }
 
 Deno.test("queued resources have no actor, but appear in metrics and the dashboard", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     world.cluster.latencyMs = 1_000;
     createBacklog(world);
     await world.run(1_500);

@@ -9,7 +9,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { message, provision } from "../../support/fleet.ts";
+import { message, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, CLOUDS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
@@ -60,9 +60,7 @@ Deno.test("after a restart, deletion waits until a lookup confirms that no datab
 
 async function callsOfOneDeletion(settings: Partial<CloudSettings>): Promise<number> {
   let length = 0;
-  await inWorld(settings, async (world) => {
-    const initial = world.start();
-    await provision(world);
+  await withOrders(settings, async (world, initial) => {
     initial.crash();
     world.cluster.delete("default", "orders");
     const process = world.start();
@@ -123,9 +121,7 @@ for (const { label, settings } of CLOUDS) {
     assert(length > 8, `only ${length} calls`);
     for (let at = 0; at < length; at++) {
       for (const when of ["before", "sent"] as const) {
-        await inWorld({ clientTokens, readLagMs }, async (world) => {
-          const initial = world.start();
-          await provision(world);
+        await withOrders({ clientTokens, readLagMs }, async (world, initial) => {
           initial.crash();
           world.cluster.delete("default", "orders");
           const first = world.start({}, { call: at, when });
@@ -199,9 +195,7 @@ Deno.test("concurrent deletions finish despite random faults and crashes", async
 });
 
 Deno.test("a failing delete keeps the finalizer and reports the error", () =>
-  inWorld({ deleteMs: 5_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deleteMs: 5_000 }, async (world) => {
     world.cloud.faults.refuse("delete", API_ERRORS.internalError, 5);
     world.cluster.delete("default", "orders");
     await world.run(3_000);
@@ -216,9 +210,7 @@ Deno.test("a failing delete keeps the finalizer and reports the error", () =>
 
 Deno.test("deletion finishes despite repeated lost responses", async () => {
   for (const effect of ["none", "done", "late"] as const) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({}, async (world) => {
       world.cloud.faults.add({ verbs: ["delete"], times: 3, fault: { response: "lost", effect } });
       await world.delete("orders", 90_000);
       await assertNothingLeft(world, effect);
@@ -244,9 +236,7 @@ Deno.test("deletion polls an unrecorded, provisioning database with backoff", ()
 Deno.test("deletion survives outages of the provider and the API server", async () => {
   for (const [cloud, kube] of [[true, false], [false, true], [true, true]]) {
     for (const beforeMs of [0, 300, 2_500]) {
-      await inWorld({ latencyMs: 100, deleteMs: 4_000 }, async (world) => {
-        world.start();
-        await provision(world);
+      await withOrders({ latencyMs: 100, deleteMs: 4_000 }, async (world) => {
         world.cluster.delete("default", "orders");
         await world.run(beforeMs);
         const until = world.clock.monotonic() + 600_000;
@@ -269,9 +259,7 @@ Deno.test("deletion survives outages of the provider and the API server", async 
 });
 
 Deno.test("deletion finishes even if the status cannot be written", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cluster.fault = ({ verb, phase }) => {
       if (verb === "patchStatus" && phase === "before") throw new KubeError("forbidden", "write rejected");
     };

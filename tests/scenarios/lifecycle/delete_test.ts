@@ -7,33 +7,27 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("deleting a resource deletes its database", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     await world.delete("orders");
     world.assertSafe();
     assertEquals(world.cloud.databases().length, 0);
   }));
 
 Deno.test("a deletion that the provider finishes at once waits for no timer", () =>
-  inWorld({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
     await world.delete("orders", 200, 10);
     assertEquals(world.cloud.databases(), []);
   }));
 
 for (const [latencyMs, before] of [[10, "kube.patchStatus"], [1_100, "kube.get"]] as const) {
   Deno.test(`if a write takes ${latencyMs} ms, a delete relies on the response to ${before}`, () =>
-    inWorld({}, async (world) => {
-      const process = world.start();
-      await provision(world);
+    withOrders({}, async (world, process) => {
       world.cluster.latencyMs = latencyMs;
       await world.delete("orders");
       const calls = process.calls.slice(0, process.calls.indexOf("cloud.delete"));
@@ -42,9 +36,7 @@ for (const [latencyMs, before] of [[10, "kube.patchStatus"], [1_100, "kube.get"]
 }
 
 Deno.test("a resource stays in Deleting until a slow deletion finishes, and its name can then be reused", () =>
-  inWorld({ deleteMs: 300_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deleteMs: 300_000 }, async (world) => {
     const first = world.get("orders")!;
     world.cluster.delete("default", "orders");
     await world.run(1_000);
@@ -94,9 +86,7 @@ Deno.test("deleting a namespace cleans up resources in every state", () =>
 
 for (const when of ["before", "after"] as const) {
   Deno.test(`a resource paused ${when} its deletion keeps the database until it is resumed`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({}, async (world) => {
       if (when === "before") world.cluster.edit("default", "orders", { paused: true });
       world.cluster.delete("default", "orders");
       if (when === "after") world.cluster.edit("default", "orders", { paused: true });
@@ -117,9 +107,7 @@ for (const when of ["before", "after"] as const) {
 }
 
 Deno.test("pausing and resuming a deletion does not repeat the delete request", () =>
-  inWorld({ latencyMs: 2_000, deleteMs: 60_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ latencyMs: 2_000, deleteMs: 60_000 }, async (world) => {
     world.cluster.delete("default", "orders");
     await world.run(3_000);
     world.cluster.edit("default", "orders", { paused: true });
@@ -132,9 +120,7 @@ Deno.test("pausing and resuming a deletion does not repeat the delete request", 
   }));
 
 Deno.test("switching to Retain unblocks the deletion of a protected database's resource", () =>
-  inWorld({ deletionProtection: true }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deletionProtection: true }, async (world) => {
     world.cluster.delete("default", "orders");
     await world.run(1_800_000);
     const { uid } = world.cluster.edit("default", "orders", { deletionPolicy: "Retain" }).metadata;
@@ -144,9 +130,7 @@ Deno.test("switching to Retain unblocks the deletion of a protected database's r
   }));
 
 Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
-  inWorld({ deletionProtection: true }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deletionProtection: true }, async (world) => {
     world.cluster.delete("default", "orders");
     await world.run(3_600_000);
     world.cloud.edit(world.cloud.databases()[0]!.id, { protected: false });
@@ -158,9 +142,7 @@ Deno.test("the reconcile annotation retries a blocked deletion immediately", () 
 Deno.test("only the operator's finalizer is removed, regardless of order and write conflicts", async () => {
   for (const finalizers of [["a/a", FINALIZER], [FINALIZER, "a/a"], ["a/a", FINALIZER, "b/b"]]) {
     for (const kind of ["conflict", "invalid", "server"] as const) {
-      await inWorld({}, async (world) => {
-        world.start();
-        await provision(world);
+      await withOrders({}, async (world) => {
         world.cluster.meta("default", "orders", { finalizers });
         world.cluster.delete("default", "orders");
         let left = 5;
@@ -202,14 +184,11 @@ Deno.test("the correct finalizer is removed when the list changes concurrently",
 Deno.test("a resource whose database is already gone is deleted without affecting others", () =>
   inWorld({}, async (world) => {
     world.start({ missingGraceMs: 0 });
-    const names = Array.from({ length: 21 }, (_, i) => `db-${i}`);
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
+    const names = await fleet(world, 21);
     const healthy = names.slice(1);
     const versions = healthy.map((n) => world.get(n)?.metadata.resourceVersion);
-    world.cloud.remove(world.get("db-0")!.status!.providerId!);
-    world.cluster.delete("default", "db-0");
-    await world.gone("db-0", 30_000);
+    world.cloud.remove(world.get("db-000")!.status!.providerId!);
+    await world.delete("db-000", 30_000);
     await world.run(600_000);
     assertEquals(healthy.map((n) => world.get(n)?.metadata.resourceVersion), versions);
     assertEquals(world.cloud.ledger.mutatingCalls().length, 21);
@@ -232,9 +211,7 @@ Deno.test("deletion waits for provisioning and proceeds within one poll", () =>
   }));
 
 Deno.test("deletion protection is reported once for a database that is found by its tags", () =>
-  inWorld({ latencyMs: 200 }, async (world) => {
-    world.start();
-    await provision(world, "orders", { deletionProtection: true });
+  withOrders({ latencyMs: 200, spec: { deletionProtection: true } }, async (world) => {
     world.cluster.setStatus("default", "orders", {});
     world.cluster.delete("default", "orders");
     const reported = () => world.condition("orders", "Synced") === "False/DeletionProtected";
@@ -251,9 +228,7 @@ Deno.test("deletion protection is reported once for a database that is found by 
 
 Deno.test("a resource deleted just after a restart loses its finalizer within seconds of the database", async () => {
   for (const delayMs of [0, 100, 1_000]) {
-    await inWorld({ deleteMs: 2_000 }, async (world) => {
-      const first = world.start();
-      await provision(world);
+    await withOrders({ deleteMs: 2_000 }, async (world, first) => {
       first.crash();
       world.start();
       await world.run(delayMs);
@@ -265,9 +240,7 @@ Deno.test("a resource deleted just after a restart loses its finalizer within se
 });
 
 Deno.test("an absence that the operator did not request keeps the finalizer for the grace period", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 300_000 });
-    await provision(world);
+  withOrders({ operator: { missingGraceMs: 300_000 } }, async (world) => {
     world.cloud.remove(databaseOf(world, "orders").id);
     world.cluster.delete("default", "orders");
     await world.run(295_000);
@@ -312,9 +285,7 @@ Deno.test("deletion waits for the mutation in flight and prevents further create
 });
 
 Deno.test("deletion does not wait for the backoff of a failing update", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.faults.refuse("modify", { status: 400, code: "InvalidParameter", message: "no" }, 1e6);
     world.cluster.edit("default", "orders", { sizeGb: 500 });
     await world.run(1_800_000);
@@ -325,9 +296,7 @@ Deno.test("deletion does not wait for the backoff of a failing update", () =>
 
 Deno.test("deletion leaves copies and unrelated databases untouched", async () => {
   for (const state of ["Available", "Failed", "Modifying", "Deleting"] as const) {
-    await inWorld({ readLagMs: 5_000 }, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({ readLagMs: 5_000 }, async (world) => {
       const { uid } = world.get("orders")!.metadata;
       const copy = world.cloud.insert({ tags: { ...OPERATOR_TAGS, [TAG.uid]: uid }, state });
       world.copies.set(copy.id, databaseOf(world, "orders").id);
@@ -342,9 +311,7 @@ Deno.test("deletion leaves copies and unrelated databases untouched", async () =
 });
 
 Deno.test("a delete that is accepted but has no effect is reported and retried with backoff", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const id = world.get("orders")?.status?.providerId ?? "";
     const mark = world.cloud.ledger.mark();
     world.cluster.delete("default", "orders");

@@ -6,15 +6,21 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  message,
+  POLL_INTERVAL,
+  provision,
+  updates,
+  withOrders,
+} from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
 Deno.test("automatic storage growth is reported, not reverted, and does not block updates", () =>
-  inWorld({ autogrowAfterMs: 60_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ autogrowAfterMs: 60_000 }, async (world) => {
     await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 35, 700_000);
     assertEquals(world.condition("orders", "Synced"), "True/Available");
     await assertQuiet(world, TWENTY_POLLS);
@@ -30,9 +36,7 @@ Deno.test("automatic storage growth is reported, not reverted, and does not bloc
   }));
 
 Deno.test("an automatic minor upgrade is in sync, and versions are never downgraded", () =>
-  inWorld({ minorUpgradeAfterMs: 60_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ minorUpgradeAfterMs: 60_000 }, async (world) => {
     await world.waitFor(() => world.get("orders")?.status?.observed?.version === "14.3", 700_000);
     await assertQuiet(world, TWENTY_POLLS);
     world.cluster.edit("default", "orders", { version: "14.3" }); // The database already runs 14.3.
@@ -51,18 +55,14 @@ Deno.test("an automatic minor upgrade is in sync, and versions are never downgra
   }));
 
 Deno.test("an engine change in the spec is reported", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cluster.edit("default", "orders", { engine: "mysql" });
     await world.reaches("orders", "Synced", "False/ImmutableFieldChanged", 1_000);
     assertEquals(databaseOf(world, "orders").engine, "postgres");
   }));
 
 Deno.test("an engine mismatch is reported and blocks resizing", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { engine: "mysql" });
     await world.reaches("orders", "Synced", "False/ImmutableFieldChanged", 2 * POLL_INTERVAL);
@@ -80,9 +80,7 @@ Deno.test("an engine mismatch is reported and blocks resizing", () =>
   }));
 
 Deno.test("driftPolicy Report sets a condition and emits an Event without updating the database", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { driftPolicy: "Report" });
+  withOrders({ spec: { driftPolicy: "Report" } }, async (world) => {
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.reaches("orders", "Synced", "False/DriftReported");
     assertEquals(world.condition("orders", "Ready"), "True/Available");
@@ -95,9 +93,7 @@ Deno.test("driftPolicy Report sets a condition and emits an Event without updati
   }));
 
 Deno.test("repeated manual changes are each repaired within one poll interval", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { sizeGb: 50 });
+  withOrders({ spec: { sizeGb: 50 } }, async (world) => {
     const { id } = databaseOf(world, "orders");
     for (let n = 1; n <= 3; n++) {
       world.cloud.edit(id, { sizeGb: 20, version: "13.0" });
@@ -112,9 +108,7 @@ Deno.test("repeated manual changes are each repaired within one poll interval", 
   }));
 
 Deno.test("a new endpoint is reported, and tags added by the provider are ignored", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
     world.cloud.edit(id, { tags: { ...tags, "aws:cost": "7" } });
     await assertQuiet(world, 3 * POLL_INTERVAL);
@@ -127,9 +121,7 @@ Deno.test("a new endpoint is reported, and tags added by the provider are ignore
   }));
 
 Deno.test("a database without its UID tag is not changed until the tag is restored", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
     const { [TAG.uid]: _, ...stripped } = tags;
     world.cloud.edit(id, { tags: stripped });
@@ -145,9 +137,7 @@ Deno.test("a database without its UID tag is not changed until the tag is restor
   }));
 
 Deno.test("a failed database that was in use is reported and never replaced", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { state: "Failed" });
     await world.reaches("orders", "Ready", "False/DatabaseFailed", 2 * POLL_INTERVAL);
@@ -158,9 +148,7 @@ Deno.test("a failed database that was in use is reported and never replaced", ()
   }));
 
 Deno.test("a database stays Ready during a known maintenance state", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { word: "backing-up" });
     const mark = world.cloud.ledger.mark();
@@ -180,9 +168,7 @@ for (
   ]] as const
 ) {
   Deno.test(`a database in the state "${word}" is not Ready and is not changed`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({}, async (world) => {
       const { id, endpoint } = databaseOf(world, "orders");
       world.cloud.edit(id, { word });
       const mark = world.cloud.ledger.mark();
@@ -202,9 +188,7 @@ for (
 }
 
 Deno.test("an engine mismatch is not reported as synced while the database is being modified", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 10_000 });
-    await provision(world);
+  withOrders({ operator: { pollIntervalMs: 10_000 } }, async (world) => {
     world.cloud.edit(world.get("orders")!.status!.providerId!, { state: "Modifying" });
     await world.run(15_000);
     world.cluster.edit("default", "orders", { engine: "mysql" });
@@ -213,9 +197,7 @@ Deno.test("an engine mismatch is not reported as synced while the database is be
   }));
 
 Deno.test("a short pollInterval reads the database individually and detects drift sooner", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { pollInterval: "10s" });
+  withOrders({ spec: { pollInterval: "10s" } }, async (world) => {
     await provision(world, "other");
     const mark = world.cloud.ledger.mark();
     await world.run(2 * POLL_INTERVAL);
@@ -241,9 +223,7 @@ Deno.test("a long pollInterval does not delay repairs, and the status says so", 
   }));
 
 Deno.test("a short pollInterval works after a restart even if lists fail", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world, "orders", { pollInterval: "10s" });
+  withOrders({ spec: { pollInterval: "10s" } }, async (world, first) => {
     await first.stop();
     world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.forbidden } });
     world.start();
@@ -273,9 +253,7 @@ for (
   ] as const
 ) {
   Deno.test(`${engine} ${version} that was upgraded to ${actual} has Synced=${expected}`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provision(world, "orders", { engine, version });
+    withOrders({ spec: { engine, version } }, async (world) => {
       world.cloud.edit(databaseOf(world, "orders").id, { version: actual });
       await world.run(2 * POLL_INTERVAL);
       assertEquals(world.condition("orders", "Synced"), expected);

@@ -10,7 +10,16 @@ import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { Operator } from "../../../src/controller/manager.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertQuiet, databaseOf, MINUTE, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  fleet,
+  MINUTE,
+  POLL_INTERVAL,
+  provision,
+  updates,
+  withOrders,
+} from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
@@ -28,9 +37,7 @@ const OPTIONAL: Readonly<Record<string, (id: string) => Partial<ExternalDatabase
 
 for (const [field, value] of Object.entries(OPTIONAL)) {
   Deno.test(`setting or unsetting ${field} causes exactly one write`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({}, async (world) => {
       const change = value(databaseOf(world, "orders").id);
       const unset = Object.fromEntries(Object.keys(change).map((key) => [key, undefined]));
       for (const [label, spec] of [["set", change], ["unset", unset]] as const) {
@@ -64,9 +71,7 @@ Deno.test("a resource with all optional fields stays idle across a restart", () 
   }));
 
 Deno.test("a resource is idle while paused and after it is resumed", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cluster.edit("default", "orders", { paused: true });
     await world.reaches("orders", "Synced", "False/Paused");
     assertEquals(world.condition("orders", "Ready"), "True/Available");
@@ -227,9 +232,7 @@ const HIBERNATION_BLOCKERS: Readonly<Record<string, (world: World) => void>> = {
 
 for (const [what, inject] of Object.entries(HIBERNATION_BLOCKERS)) {
   Deno.test(`an actor does not hibernate with ${what}`, () =>
-    inWorld({}, async (world) => {
-      const { operator } = world.start();
-      await provision(world);
+    withOrders({}, async (world, { operator }) => {
       inject(world);
       await world.run(1.2 * POLL_INTERVAL); // Only a poll reveals an outage.
       for (let n = 0; n < 60; n++) {
@@ -240,9 +243,7 @@ for (const [what, inject] of Object.entries(HIBERNATION_BLOCKERS)) {
 }
 
 Deno.test("an actor does not hibernate while a status write is failing", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     let rejected = false;
     const refuse = () => {
       rejected = true;
@@ -282,9 +283,7 @@ Deno.test("deleting a hibernating resource finishes promptly despite read lag", 
   }));
 
 Deno.test("a hibernating actor reports that polls have stalled", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start({ pollIntervalMs: MINUTE / 2 });
-    await provision(world);
+  withOrders({ operator: { pollIntervalMs: MINUTE / 2 } }, async (world, { operator }) => {
     await world.run(5 * MINUTE);
     assert(runnerOf(operator, "orders").hibernating);
     // This 429 makes the operator pause all provider calls for five minutes. It must report the outage
@@ -299,9 +298,7 @@ Deno.test("a hibernating actor reports that polls have stalled", () =>
   }));
 
 Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: MINUTE / 2, hibernateAfterMs: 100_000 });
-    await provision(world);
+  withOrders({ operator: { pollIntervalMs: MINUTE / 2, hibernateAfterMs: 100_000 } }, async (world) => {
     await provision(world, "payments", { pollInterval: "10s" });
     world.cluster.edit("default", "orders", { sizeGb: 30 }); // Restarts the actor's idle timer.
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 30);
@@ -316,9 +313,7 @@ Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =
 Deno.test("a restart causes no writes for resources that are in sync", () =>
   inWorld({ latencyMs: 400 }, async (world) => {
     const first = world.start();
-    const names = Array.from({ length: 20 }, (_, i) => `db-${i}`);
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
+    await fleet(world, 20);
     const written = world.cluster.writes.length;
     first.crash();
     world.start();
@@ -340,9 +335,7 @@ Deno.test("a stopped operator leaves no timers", () =>
   }));
 
 Deno.test("a restart lists the cloud once, even if the API server is slower", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world);
+  withOrders({}, async (world, first) => {
     first.crash();
     const since = world.cloud.ledger.mark();
     world.cluster.latencyMs = 3_000;

@@ -7,7 +7,7 @@
 import { assertEquals } from "@std/assert";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { MINUTE, provision } from "../../support/fleet.ts";
+import { MINUTE, withOrders } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 /** Runs `act`, waits until the operator is idle, and returns its Kubernetes requests other than lists and watches. */
@@ -59,9 +59,7 @@ Deno.test("a create on a SQL server takes eleven Kubernetes requests, and a dele
 
 for (const [deleteMs, writes] of [[3_000, 1], [40_000, 2]] as const) {
   Deno.test(`a deletion that takes the provider ${deleteMs} ms writes the status ${writes} times`, () =>
-    inWorld({ deleteMs, readLagMs: 0 }, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({ deleteMs, readLagMs: 0 }, async (world) => {
       const requests = await requestsOf(world, () => world.cluster.delete("default", "orders"));
       assertEquals(requests.filter((verb) => verb === "patchStatus").length, writes);
       assertEquals(world.cluster.all(), []);

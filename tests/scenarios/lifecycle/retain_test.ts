@@ -9,7 +9,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, fleet, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld } from "../../support/world.ts";
 
@@ -22,9 +22,7 @@ Deno.test("deleting the CRD retains all databases and reports each in the log an
         released: (cause) => void released.push(cause),
       },
     });
-    const names = Array.from({ length: 20 }, (_, i) => `db-${i}`);
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
+    const names = await fleet(world, 20);
     const ids = names.map((n) => world.get(n)!.status!.providerId!);
     world.cluster.crd = "terminating";
     for (const name of names) world.cluster.delete("default", name);
@@ -80,9 +78,7 @@ Deno.test("queued deletes are canceled when the CRD is deleted", () =>
   }));
 
 Deno.test("deletion waits while the CRD cannot be read", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cluster.fault = ({ verb, phase }) => {
       if (verb === "crdState" && phase === "before") {
         throw new KubeError("forbidden", "access denied by RBAC", { status: 403 });
@@ -187,9 +183,7 @@ Deno.test("an abandon annotation with the wrong UID is ignored", () =>
 
 Deno.test("a finalizer removal with a lost response is not reported as a forced removal", async () => {
   for (const blindMs of [0, 5_000]) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await provision(world, "orders", { deletionPolicy: "Retain" });
+    await withOrders({ spec: { deletionPolicy: "Retain" } }, async (world) => {
       const id = world.get("orders")!.status!.providerId!;
       let lost = 0;
       world.cluster.fault = ({ verb, phase }) => {
@@ -209,16 +203,13 @@ Deno.test("a finalizer removal with a lost response is not reported as a forced 
 });
 
 Deno.test("the Retained Event distinguishes a database that the provider is already deleting", () =>
-  inWorld({ deleteMs: 600_000 }, async (world) => {
-    world.start();
-    await provision(world, "orders", { deletionPolicy: "Retain" });
+  withOrders({ deleteMs: 600_000, spec: { deletionPolicy: "Retain" } }, async (world) => {
     await provision(world, "healthy", { deletionPolicy: "Retain" });
     world.cloud.edit(databaseOf(world, "orders").id, { state: "Deleting" });
     const notes = new Set<string>();
     for (const name of ["orders", "healthy"]) {
       const { id } = databaseOf(world, name);
-      world.cluster.delete("default", name);
-      await world.gone(name);
+      await world.delete(name);
       notes.add(world.events.findLast((e) => e.reason === "Retained")!.note.replaceAll(id, ""));
     }
     assertEquals(world.events.filter((e) => e.reason === "Retained").length, 2);
@@ -235,9 +226,7 @@ Deno.test("a resource with the Retain policy is finalized if its database is mis
   }));
 
 Deno.test("in a recreated namespace, the advice to adopt mentions the grant that it needs", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { deletionPolicy: "Retain" });
+  withOrders({ spec: { deletionPolicy: "Retain" } }, async (world) => {
     await world.delete("orders");
     world.kube.recreateNamespace("default");
     world.cluster.create("default", "orders");

@@ -7,14 +7,20 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  message,
+  POLL_INTERVAL,
+  provision,
+  updates,
+  withOrders,
+} from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 
 for (const showPending of [true, false]) {
   Deno.test(`a slow update is sent once if the provider ${showPending ? "reports" : "hides"} pending changes`, () =>
-    inWorld({ modifyMs: 120_000, showPending }, async (world) => {
-      world.start();
-      await provision(world, "orders", { pollInterval: "10s" });
+    withOrders({ modifyMs: 120_000, showPending, spec: { pollInterval: "10s" } }, async (world) => {
       world.cluster.edit("default", "orders", { sizeGb: 50, version: "15.1" });
       await world.reaches("orders", "Synced", "False/Updating", 3_000);
       assertEquals(world.condition("orders", "Ready"), "True/Available");
@@ -45,9 +51,7 @@ Deno.test("an update is applied once after a crash at any point", async () => {
 });
 
 Deno.test("an ineffective update stops after three attempts and is retried every four hours", () =>
-  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ stubborn: ["sizeGb"] }, async (world) => {
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     const stopped = () => world.condition("orders", "Synced") === "False/DriftNotRepairable";
     await world.waitFor(stopped);
@@ -84,9 +88,7 @@ Deno.test("the update attempt count survives restarts between and after the atte
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
 Deno.test("a spec edit or the reconcile annotation allows another update attempt, but a label does not", () =>
-  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ stubborn: ["sizeGb"] }, async (world) => {
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     const stopped = () => world.condition("orders", "Synced") === "False/DriftNotRepairable";
     await world.waitFor(stopped);
@@ -118,9 +120,7 @@ Deno.test("a spec edit or the reconcile annotation allows another update attempt
   }));
 
 Deno.test("a field that cannot be updated does not block other fields", () =>
-  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ stubborn: ["sizeGb"] }, async (world) => {
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.reaches("orders", "Synced", "False/DriftNotRepairable");
     world.cluster.edit("default", "orders", { version: "15.0" });
@@ -131,9 +131,7 @@ Deno.test("a field that cannot be updated does not block other fields", () =>
   }));
 
 Deno.test("an update waits for a busy database without a warning", () =>
-  inWorld({ modifyMs: 20_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ modifyMs: 20_000 }, async (world) => {
     world.cloud.edit(databaseOf(world, "orders").id, { state: "Modifying" }); // Provider maintenance.
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(10_000);
@@ -147,9 +145,7 @@ Deno.test("an update waits for a busy database without a warning", () =>
   }));
 
 Deno.test("an update rejected because the database is busy is retried without an error", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.faults.refuse("modify", { status: 409, code: "InvalidState", message: "It is Modifying" }, 3);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
@@ -160,9 +156,7 @@ Deno.test("an update rejected because the database is busy is retried without an
   }));
 
 Deno.test("edits during an update are coalesced into one further update", () =>
-  inWorld({ modifyMs: 30_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ modifyMs: 30_000 }, async (world) => {
     world.cluster.edit("default", "orders", { sizeGb: 30 });
     await world.run(5_000);
     for (const sizeGb of [35, 40, 50]) {
@@ -178,9 +172,7 @@ Deno.test("edits during an update are coalesced into one further update", () =>
 
 Deno.test("an edit is applied no matter when it arrives during the previous update", async () => {
   for (let at = 0; at <= 1_000; at += 50) {
-    await inWorld({ latencyMs: 400 }, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({ latencyMs: 400 }, async (world) => {
       world.cluster.edit("default", "orders", { sizeGb: 30 });
       await world.run(at);
       world.cluster.edit("default", "orders", { sizeGb: 50 });
@@ -193,9 +185,7 @@ Deno.test("an edit is applied no matter when it arrives during the previous upda
 });
 
 Deno.test("a queued update is replaced when the spec changes again", () =>
-  inWorld({ latencyMs: 400 }, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({ latencyMs: 400 }, async (world, { operator }) => {
     world.cluster.edit("default", "orders", { sizeGb: 30 });
     await world.run(300); // The read before the update is in flight.
     operator.shorthand!.limiter.pause(20_000);
@@ -208,9 +198,7 @@ Deno.test("a queued update is replaced when the spec changes again", () =>
   }));
 
 Deno.test("an edit that is reverted before it is sent causes no update", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.faults.outage(API_ERRORS.unavailable, 20_000);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(10_000);
@@ -230,9 +218,7 @@ for (
   ] as const
 ) {
   Deno.test(`an update ${label} is not repeated after it takes effect`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({}, async (world) => {
       world.cloud.faults.add({ verbs: ["modify"], times: 1, fault });
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
@@ -245,9 +231,7 @@ for (
 }
 
 Deno.test("a lost update is retried once it can no longer take effect", () =>
-  inWorld({ effectBoundMs: 30_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ effectBoundMs: 30_000 }, async (world) => {
     world.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { response: "lost", effect: "none" } });
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
@@ -260,9 +244,7 @@ Deno.test("a lost update is retried once it can no longer take effect", () =>
   }));
 
 Deno.test("a rejected update reports the provider's error, backs off, and is retried after an edit", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const endFault = world.cloud.faults.add({
       verbs: ["modify"],
       fault: { response: { status: 400, code: "InvalidParameter", message: "There is no version 15.99" } },
@@ -284,9 +266,7 @@ Deno.test("a rejected update reports the provider's error, backs off, and is ret
   }));
 
 Deno.test("update attempts are limited even if the status cannot be written", () =>
-  inWorld({ stubborn: ["sizeGb"] }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ stubborn: ["sizeGb"] }, async (world) => {
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     world.cluster.fault = ({ verb, phase }) => {
       if (verb === "patchStatus" && phase === "before") {

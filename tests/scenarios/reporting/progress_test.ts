@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { assertQuiet, databaseOf, MINUTE, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import { assertQuiet, databaseOf, MINUTE, POLL_INTERVAL, updates, withOrders } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 function progress(world: World): string[] {
@@ -43,9 +43,7 @@ for (
 
 for (const restart of ["no restart", "a restart before the status write", "a later restart"]) {
   Deno.test(`a resize is Reconciling until it ends, even if the new size appears early: ${restart}`, () =>
-    inWorld({ modifyMs: 10 * MINUTE, latencyMs: 400 }, async (world) => {
-      const process = world.start();
-      await provision(world);
+    withOrders({ modifyMs: 10 * MINUTE, latencyMs: 400 }, async (world, process) => {
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.waitFor(() => updates(world).length > 0, MINUTE, 10);
       world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 50 });
@@ -63,9 +61,7 @@ for (const restart of ["no restart", "a restart before the status write", "a lat
 }
 
 Deno.test("a paused resource is neither Reconciling nor Stalled", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cluster.edit("default", "orders", { paused: true });
     await world.reaches("orders", "Synced", "False/Paused");
     assertEquals(progress(world), ["none", "none"]);
@@ -79,9 +75,7 @@ Deno.test("a resource that waits for its class is Reconciling", () =>
   }));
 
 Deno.test("a full database is Stalled across a restart, and Reconciling while it is resized", () =>
-  inWorld({ passwords: "always" }, async (world) => {
-    const process = world.start();
-    await provision(world);
+  withOrders({ passwords: "always" }, async (world, process) => {
     world.cloud.edit(databaseOf(world, "orders").id, { word: "storage-full" });
     await world.reaches("orders", "Ready", "False/StorageFull", 2 * POLL_INTERVAL);
     process.crash();

@@ -9,7 +9,15 @@ import { parseQuantity } from "../../../src/api/quantity.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertQuiet, databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  message,
+  MINUTE,
+  POLL_INTERVAL,
+  provision,
+  withOrders,
+} from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const statusWrites = (world: World, name: string) =>
@@ -136,9 +144,7 @@ Deno.test("failing status writes are retried and do not block updates", async ()
   for (
     const kind of ["server", "conflict", "invalid", "network", "throttled", "forbidden", "tooLarge"] as const
   ) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({}, async (world) => {
       world.cluster.fault = ({ verb, phase }) => {
         if (verb === "patchStatus" && phase === "before") throw new KubeError(kind, "write rejected");
       };
@@ -156,9 +162,7 @@ Deno.test("failing status writes are retried and do not block updates", async ()
 });
 
 Deno.test("status writes with lost responses converge without looping", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     let lost = 0;
     world.cluster.fault = ({ verb, phase }) => {
       if (verb !== "patchStatus" || phase !== "after" || lost >= 5) return;
@@ -175,9 +179,7 @@ Deno.test("status writes with lost responses converge without looping", () =>
   }));
 
 Deno.test("the reconcile annotation triggers one immediate read and is acknowledged", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     await world.run(10 * MINUTE);
     for (const value of ["1", "2", "2026-01-01T00:00:00Z"]) {
       const mark = world.cloud.ledger.mark();
@@ -193,9 +195,7 @@ Deno.test("the reconcile annotation triggers one immediate read and is acknowled
   }));
 
 Deno.test("a reconcile request survives an outage and a restart", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world);
+  withOrders({}, async (world, first) => {
     const endFault = world.cloud.faults.outage(API_ERRORS.unavailable);
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
     await world.run(MINUTE);
@@ -209,9 +209,7 @@ Deno.test("a reconcile request survives an outage and a restart", () =>
   }));
 
 Deno.test("the reconcile annotation resets the backoff of creates and updates", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const endFault = refused(["modify", "create"], "not now")(world);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     world.cluster.create("default", "fresh");
@@ -249,9 +247,7 @@ const setUsage = (world: World, usedGb: number | undefined) =>
   void world.cloud.edit(databaseOf(world, "orders").id, { usedGb });
 
 Deno.test("exceeding the storage quota and returning below it each set a condition and emit one Event", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     assertEquals(quota(world), "none", "there is no condition without usage data");
 
     setUsage(world, 20);
@@ -283,9 +279,7 @@ Deno.test("exceeding the storage quota and returning below it each set a conditi
   }));
 
 Deno.test("usage is rewritten only when it changes by a tenth or crosses the quota", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     const steps: [usedGb: number, shown: string, writes: number, reason: string][] = [
       [11e6 / 2 ** 30, "11Mi", 1, "Available"],
       [12e6 / 2 ** 30, "11Mi", 0, "Available"],
@@ -321,9 +315,7 @@ Deno.test("a provider's error comes first in a message, and who can fix it comes
   }));
 
 Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     setUsage(world, 30);
     await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
     world.cluster.edit("default", "orders", { sizeGb: 30 });
@@ -331,9 +323,7 @@ Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>
   }));
 
 Deno.test("the quota condition survives an outage and is removed when the database is recreated", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     setUsage(world, 30);
     await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
     const since = () =>

@@ -9,7 +9,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { OpenSpan, SpanAttributes, Tracing } from "../../../src/telemetry/tracing.ts";
-import { provision } from "../../support/fleet.ts";
+import { fleet, provision } from "../../support/fleet.ts";
 import { startMetered } from "../../support/scrapes.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -180,16 +180,13 @@ Deno.test("queued provider calls are traced under their own resource, and every 
       },
     });
     await world.run(1_000);
-    const names = Array.from({ length: 8 }, (_, i) => `db-${i}`);
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
+    const names = await fleet(world, 8);
     assertEquals([creates, misattributed], [8, []]);
     const queued = tracing.spans.filter((s) => s.name === "cloud create").map((s) =>
       Number(s.facts["externaldatabase.queued_ms"])
     );
     assert(Math.max(...queued) >= 100, "the calls must have been queued");
-    world.cluster.delete("default", "db-0");
-    await world.gone("db-0");
+    await world.delete(names[0]!);
     await world.run(1_000);
     const reconciles = tracing.spans.filter(isReconcile);
     assertEquals(reconciles.filter((s) => s.ended !== 1), []);

@@ -126,8 +126,7 @@ Deno.test("Databases with the same tags in another account are not changed", () 
 Deno.test("Deleting an adopted resource waits for the right account", () =>
   runScenario({ minutes: 15 }, async (sim) => {
     const { id } = sim.cloud.insert({ name: "legacy" });
-    sim.create("a", { providerId: id });
-    await sim.available("a");
+    await sim.provision("a", { providerId: id });
     const mark = sim.mark();
     switchTo(sim, "another");
     sim.remove("a");
@@ -150,8 +149,7 @@ each(
   (label) => `A database created ${label} is recorded under the account that holds it`,
   (ms) =>
     runScenario({ minutes: 20, plan: { cloud: { latencyMs: 400 } } }, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       await sim.advance(70 * SECOND);
       if (ms === 1) {
         sim.create("b");

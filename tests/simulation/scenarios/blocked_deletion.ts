@@ -21,9 +21,7 @@ import {
 const PROTECTED = { deletionProtection: true };
 
 async function refused(sim: Simulation): Promise<string> {
-  sim.create("a");
-  await sim.available("a");
-  const id = sim.id("a");
+  const id = await sim.provision("a");
   sim.remove("a");
   await sim.reports("a", "False/DeletionProtected");
   assertEquals(sim.get("a").status?.state, "Deleting");
@@ -159,9 +157,7 @@ each(
   (label) => `spec.deletionProtection blocks deletion until it is false, ${label}`,
   (protectable) =>
     runWithCrashes({ minutes: 20, plan: { cloud: { protectable } } }, async (sim) => {
-      sim.create("a", { deletionProtection: true });
-      await sim.available("a");
-      const id = sim.id("a");
+      const id = await sim.provision("a", { deletionProtection: true });
       await sim.until("set", () => sim.database("a").protected === protectable);
       if (!protectable) assertMatch(sim.message("a"), /deletion ?protection/i);
       sim.remove("a");
@@ -220,8 +216,7 @@ Deno.test("spec.deletionProtection does not block Retain, abandonment or a resou
 Deno.test("spec.deletionProtection that races with a deletion blocks any delete not yet sent", async () => {
   for (const ms of sweep(0, 300, 20)) {
     await runScenario({}, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       sim.remove("a");
       await sim.advance(ms);
       if (sim.find("a") === undefined) return;
@@ -238,8 +233,7 @@ Deno.test("spec.deletionProtection that races with a deletion blocks any delete 
 
 const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
   "when it is available": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.edit("a", { paused: true });
   },
   "while it is provisioning": async (sim) => {
@@ -249,16 +243,14 @@ const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
     sim.edit("a", { paused: true });
   },
   "during an update": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.cloud.configure({ modifyMs: 20 * SECOND });
     sim.edit("a", { sizeGb: 40 });
     await sim.until("changing", () => sim.database("a").state === "Modifying");
     sim.edit("a", { paused: true });
   },
   "before it drifts": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.edit("a", { paused: true });
     await sim.advance(SECOND);
     sim.cloud.edit(sim.id("a"), { sizeGb: 10 });
@@ -313,8 +305,7 @@ Deno.test("A resource that is created paused and then deleted never gets a datab
 Deno.test("A pause that races with a deletion results in exactly one delete after resuming", async () => {
   for (const ms of sweep(0, 300, 10)) {
     await runScenario({}, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       sim.remove("a");
       await sim.advance(ms);
       if (sim.find("a") === undefined) return;

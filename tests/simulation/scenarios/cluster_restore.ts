@@ -282,8 +282,7 @@ each(
       minutes: 60,
       plan: { cloud: { deleteMs: 2 * MINUTE }, kube: { ...HEALTHY_CLUSTER, watchLagMs: 30 * SECOND } },
     }, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       sim.remove("a");
       await sim.gone("a", 5 * MINUTE);
       restore(sim, SECOND, bump);
@@ -299,9 +298,7 @@ for (const onMissing of ["Recreate", "Report"] as const) {
     (label) => `A restore ${label} of a resource whose database was deleted follows onMissing ${onMissing}`,
     (bump) =>
       runScenario({ minutes: 30 }, async (sim) => {
-        sim.create("a", { onMissing });
-        await sim.available("a");
-        const id = sim.id("a");
+        const id = await sim.provision("a", { onMissing });
         const at = sim.time;
         await sim.advance(MINUTE);
         sim.remove("a");
@@ -329,13 +326,10 @@ each(
   (label) => `A restore ${label} that loses a resource reports its database as an orphan and keeps it`,
   (bump) =>
     runScenario({ minutes: 30 }, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       const at = sim.time;
       await sim.advance(MINUTE);
-      sim.create("b");
-      await sim.available("b");
-      const id = sim.id("b");
+      const id = await sim.provision("b");
       restore(sim, sim.time - at, bump);
       const orphans = () => operatorOf(sim).orphans.orphans.map((d) => d.id);
       await sim.until(
@@ -395,8 +389,7 @@ Deno.test("A restore that makes a young resource look new again creates no secon
 
 Deno.test("After a restore, the leader exits without a clean handover and the standby takes over", () =>
   runScenario({ plan: { replicas: 2 } }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     await sim.advance(MINUTE);
     sim.edit("a", { paused: true });
     await sim.reports("a", "False/Paused");

@@ -106,9 +106,7 @@ each(
   (label) => `A database deleted in the console is reported and recreated once (${label})`,
   (cloud) =>
     runWithCrashes({ plan: { cloud } }, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
-      const id = sim.id("a");
+      const id = await sim.provision("a");
       sim.cloud.remove(id);
       await sim.reports("a", "False/ExternalMissing", 2 * MINUTE);
       await sim.until("recreated", () => sim.id("a") !== id && sim.inSync("a"), 4 * MINUTE);
@@ -124,8 +122,7 @@ each(
 
 Deno.test("A database that keeps disappearing is recreated with growing delays, across restarts", () =>
   runScenario({ minutes: 120, plan: { pollMs: 10 * SECOND } }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     const waits: number[] = [];
     for (let n = 0; n < 5; n++) {
       const id = sim.id("a");

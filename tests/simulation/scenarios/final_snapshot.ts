@@ -55,9 +55,7 @@ Deno.test("Repeating a delete of unknown outcome takes only one snapshot", async
 
 Deno.test("An unknown deletionPolicy is reported and blocks deletion", () =>
   runWithCrashes({ minutes: 20 }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a");
     // This release does not know "Archive", but the CRD of a newer release could have allowed it to be
     // stored.
     sim.edit("a", { deletionPolicy: "Archive" as ExternalDatabaseSpec["deletionPolicy"] & string });
@@ -101,8 +99,7 @@ each(
     runWithCrashes({ minutes: 30, plan: { cloud }, wrap: requireRecordedSnapshot }, async (sim) => {
       const ids: string[] = [];
       for (let n = 1; n <= 3; n++) {
-        sim.create("a", { deletionPolicy: "Snapshot" });
-        await sim.available("a");
+        await sim.provision("a", { deletionPolicy: "Snapshot" });
         ids.push(sim.id("a"));
         sim.remove("a");
         await sim.gone("a");
@@ -117,9 +114,7 @@ each(
 
 Deno.test("A failed snapshot keeps the database and is retried slowly until it succeeds", () =>
   runWithCrashes({ minutes: 40, wrap: requireRecordedSnapshot }, async (sim) => {
-    sim.create("a", { deletionPolicy: "Snapshot" });
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a", { deletionPolicy: "Snapshot" });
     sim.cloud.configure({ snapshotFailures: 1 });
     sim.remove("a");
     await sim.reports("a", "False/SnapshotFailed");
@@ -136,8 +131,7 @@ Deno.test("A failed snapshot keeps the database and is retried slowly until it s
 
 Deno.test("If the provider has no snapshots, deletion waits until the policy changes", () =>
   runWithCrashes({ minutes: 20, plan: { cloud: { snapshots: false } } }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.edit("a", { deletionPolicy: "Snapshot" });
     await sim.reports("a", "False/InvalidSpec");
     const id = sim.id("a");
@@ -155,9 +149,7 @@ Deno.test("If the provider has no snapshots, deletion waits until the policy cha
 
 Deno.test("A snapshot name that is already in use is a Conflict and keeps the database", () =>
   runScenario({ minutes: 30 }, async (sim) => {
-    sim.create("a", { deletionPolicy: "Snapshot" });
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a", { deletionPolicy: "Snapshot" });
     const other = sim.cloud.insert({ name: "other" }).id;
     const name = finalSnapshotName(sim.get("a"), id);
     assertEquals(await outcome(caller(sim).delete(other, options(name))), "ok");
@@ -174,8 +166,7 @@ Deno.test("A snapshot name that is already in use is a Conflict and keeps the da
 Deno.test("A Snapshot policy that races with a deletion takes at most one snapshot", async () => {
   for (const ms of sweep(0, 300, 20)) {
     await runScenario({}, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       sim.remove("a");
       await sim.advance(ms);
       if (sim.find("a") !== undefined) sim.edit("a", { deletionPolicy: "Snapshot" });

@@ -86,8 +86,7 @@ type Verb = "create" | "modify" | "delete";
 /** Freezes the leader `ms` milliseconds after it sends a mutation whose response is lost. */
 async function inFlight(sim: Simulation, verb: Verb, effect: "done" | "late", ms: number): Promise<void> {
   if (verb !== "create") {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
   } else await sim.until("a leader is elected", () => sim.world.working !== undefined);
   sim.cloud.faults.add({ verbs: [verb], times: 1, fault: { response: "lost", effect } });
   if (verb === "create") sim.create("a");

@@ -31,8 +31,7 @@ each(
   (cloud) =>
     runWithCrashes({ minutes: 20, plan: { cloud } }, async (sim) => {
       const { id } = sim.cloud.insert({ name: "legacy" });
-      sim.create("a", observing(id));
-      await sim.available("a");
+      await sim.provision("a", observing(id));
       const { status, metadata } = sim.get("a");
       assertEquals(
         [status?.providerId, status?.endpoint, status?.observed?.sizeGb, status?.internal?.observeOnly],
@@ -139,9 +138,7 @@ each(
 
 Deno.test("Switching to ObserveOnly during an update stops all changes, including deletion", () =>
   runWithCrashes({ minutes: 20 }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a");
     sim.cloud.configure({ modifyMs: 20 * SECOND });
     sim.edit("a", { sizeGb: 40 });
     await sim.until("changing", () => sim.database("a").state === "Modifying");
@@ -161,9 +158,7 @@ Deno.test("Switching to ObserveOnly during an update stops all changes, includin
 Deno.test("No modify is sent after a switch to ObserveOnly, whatever its timing", async () => {
   for (const ms of sweep(0, 400, 20)) {
     await runScenario({ minutes: 5 }, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
-      const id = sim.id("a");
+      const id = await sim.provision("a");
       sim.edit("a", { sizeGb: 40 });
       await sim.advance(ms);
       sim.edit("a", { managementPolicy: "ObserveOnly", providerId: id });
@@ -177,9 +172,7 @@ Deno.test("No modify is sent after a switch to ObserveOnly, whatever its timing"
 
 Deno.test("Deleting a paused observer waits if it still has a finalizer", () =>
   runScenario({ minutes: 15 }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a");
     sim.edit("a", { managementPolicy: "ObserveOnly", providerId: id, paused: true });
     sim.remove("a");
     await sim.reports("a", "False/Paused");
@@ -233,14 +226,11 @@ Deno.test("An observer cannot see another namespace's database", () =>
 
 Deno.test("A retained database can be observed and then adopted", () =>
   runWithCrashes({ minutes: 20 }, async (sim) => {
-    sim.create("a", { deletionPolicy: "Retain" });
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a", { deletionPolicy: "Retain" });
     sim.remove("a");
     await sim.gone("a");
     const mark = sim.mark();
-    sim.create("b", observing(id));
-    await sim.available("b");
+    await sim.provision("b", observing(id));
     assertEquals(sim.mutations(mark), []);
     sim.edit("b", { managementPolicy: "Full" });
     const { uid } = sim.get("b").metadata;
@@ -253,8 +243,7 @@ Deno.test("A retained database can be observed and then adopted", () =>
 Deno.test("A former observer's new Secret never points to the observed database", () =>
   runScenario({}, async (sim) => {
     const { id } = sim.cloud.insert();
-    sim.create("a", observing(id));
-    await sim.available("a");
+    await sim.provision("a", observing(id));
     sim.do({ do: "stripStatus", name: "a" });
     sim.edit("a", { managementPolicy: "Full", providerId: undefined, connectionSecretRef: {} });
     await sim.available("a");

@@ -16,8 +16,7 @@ async function lost(sim: Simulation, loser: string, owner: string): Promise<void
 Deno.test("If the owner deletes the database, the refused resource reports that it is gone", () =>
   runWithCrashes({ minutes: 25 }, async (sim) => {
     const id = legacy(sim);
-    sim.create("a", { providerId: id, deletionPolicy: "Delete" });
-    await sim.available("a");
+    await sim.provision("a", { providerId: id, deletionPolicy: "Delete" });
     sim.create("b", { providerId: id });
     await lost(sim, "b", "a");
     sim.remove("a");
@@ -32,9 +31,7 @@ Deno.test("If the owner deletes the database, the refused resource reports that 
 
 Deno.test("A database cannot be adopted while its owner exists or is deleting it", () =>
   runScenario({ minutes: 20, plan: { cloud: { deleteMs: 30 * SECOND } } }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a");
     sim.create("b", { providerId: id });
     await lost(sim, "b", "a");
     sim.remove("a");
@@ -77,8 +74,7 @@ Deno.test("Deleting a competing resource during adoption leaves the owner's tags
 
 Deno.test("Concurrent adoptions of an owned database are all reported as refused, never as busy", () =>
   runScenario({}, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     const names = ["b", "c", "d"];
     sim.create(names, { providerId: sim.id("a") });
     const refused = (name: string) => ["none", "False/Conflict"].includes(sim.condition(name, "Synced"));
@@ -87,8 +83,7 @@ Deno.test("Concurrent adoptions of an owned database are all reported as refused
 
 Deno.test("A resource with a short poll interval stays Ready while its repointing is refused", () =>
   runScenario({ minutes: 20, plan: { adoption: "none", pollMs: 5 * MINUTE } }, async (sim) => {
-    sim.create("a", { pollInterval: "10s" });
-    await sim.available("a");
+    await sim.provision("a", { pollInterval: "10s" });
     sim.edit("a", { providerId: sim.cloud.insert().id });
     await sim.always("Ready", () => sim.condition("a", "Ready") === "True/Available", 15 * MINUTE);
   }));
@@ -100,8 +95,7 @@ for (const late of ["current", "target"] as const) {
     }`;
     Deno.test(title, () =>
       runScenario({}, async (sim) => {
-        sim.create("a");
-        await sim.available("a");
+        await sim.provision("a");
         await sim.advance(MINUTE);
         const ids = { current: sim.id("a"), target: sim.cloud.insert().id };
         const fault = { response: "lost", effect: "late", delayMs: 2_900 } as const;

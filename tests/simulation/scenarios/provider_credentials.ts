@@ -131,8 +131,7 @@ Deno.test("Frequent token rotation causes no status change", () =>
   runScenario({ minutes: 60, wrap, plan: { pollMs: MINUTE } }, async (sim) => {
     const keys = keysOf(sim);
     keys.file = "first";
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     await sim.advance(3 * MINUTE);
     const { rv } = sim.world.store;
     for (let n = 0; n < 12; n++) {

@@ -78,8 +78,7 @@ for (const kind of ["401", "500", "timeouts"]) {
   const { fault, reason } = OUTAGES[kind] ?? {};
   Deno.test(`An outage (${kind}) is reported and recovered from across a crash`, async () => {
     await runWithCrashes({ minutes: 20 }, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       const mark = sim.mark();
       const { endpoint, providerId } = sim.get("a").status ?? {};
       sim.cloud.faults.add({ forMs: 9 * MINUTE, fault: fault ?? {} });

@@ -176,8 +176,7 @@ Deno.test("An idle operator only lists databases and checks its account", () =>
 Deno.test("A long-queued create is not sent if the resource was deleted while the watch was stalled", () => {
   const at = 60_500;
   return runScenario({ minutes: 10, wrap: throttling("100", at, 30 * SECOND) }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     await sim.advance(at + 2 * SECOND - sim.time);
     sim.create("b");
     await sim.until("b waits for its create", () => sim.find("b")?.status?.state === "Creating");
@@ -192,8 +191,7 @@ Deno.test("A long-queued create is not sent if the resource was deleted while th
 async function availableStatus(): Promise<ExternalDatabaseStatus> {
   let status: ExternalDatabaseStatus = {};
   await runScenario({}, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     status = sim.get("a").status!;
   });
   return status;

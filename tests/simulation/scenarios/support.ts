@@ -115,6 +115,13 @@ export class Simulation {
     for (const name of [names].flat()) this.do({ do: "create", name, spec: { ...SPEC, ...spec } });
   }
 
+  /** Creates a resource, waits until it is in sync, and returns the ID of its database. */
+  async provision(name: string, spec: Partial<ExternalDatabaseSpec> = {}): Promise<string> {
+    this.create(name, spec);
+    await this.available(name);
+    return this.id(name);
+  }
+
   edit(name: string, change: Partial<ExternalDatabaseSpec>): void {
     this.do({ do: "edit", name, change });
   }

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
+import { databaseOf, MINUTE, provision, withOrders } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 
 Deno.test("an actor hibernates after the idle timeout, unless it has something to poll or report", () =>
@@ -17,9 +17,7 @@ Deno.test("an actor hibernates after the idle timeout, unless it has something t
   }));
 
 Deno.test("each top-level transition is reported with its event and duration", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     await world.run(MINUTE);
     await world.delete("orders");
     const transitions = world.transitions.slice(1, 4);

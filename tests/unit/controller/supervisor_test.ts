@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { provision } from "../../support/fleet.ts";
+import { provision, withOrders } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 
 Deno.test("reconciling a label change counts as a cache hit", () =>
@@ -39,9 +39,7 @@ Deno.test("each transition is logged with its resource, states, event, reason an
   }));
 
 Deno.test("each poll reports present and missing databases to the circuit breaker", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     const uid = world.get("orders")!.metadata.uid;
     const reported: string[] = [];
     const { breaker } = operator.shorthand!;
@@ -59,9 +57,7 @@ Deno.test("each poll reports present and missing databases to the circuit breake
   }));
 
 Deno.test("a drained supervisor ignores new resources", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     const { supervisor } = operator;
     const drained = supervisor.drain(0);
     await world.run(1_000);
@@ -90,10 +86,7 @@ Deno.test("a resource without a status is not expected to have a database", () =
   }));
 
 Deno.test("a stale watch event for a deleted resource causes no provider calls", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({}, async (world, { operator }) => {
     const old = world.get("orders");
     assert(old !== undefined);
     world.cluster.delete("default", "orders");
@@ -112,11 +105,10 @@ Deno.test("a stale watch event for a finalized resource is not reported as a pos
   inWorld({}, async (world) => {
     const { operator } = world.start();
     await world.run(1_000);
-    world.cluster.create("default", "orders", { deletionPolicy: "Retain" });
-    await world.available("orders");
+    await provision(world, "orders", { deletionPolicy: "Retain" });
     world.cluster.delete("default", "orders");
     const before = world.get("orders")!;
-    await world.until("orders is gone", () => world.get("orders") === undefined);
+    await world.gone("orders");
     await world.run(1_000);
     for (let i = 0; i < 2; i++) {
       operator.supervisor.onUpsert(before);
@@ -131,12 +123,11 @@ Deno.test("a relist removes the actor of a finalized resource whose delete event
   inWorld({}, async (world) => {
     const { operator } = world.start();
     const { supervisor, reflector } = operator;
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+    await provision(world);
     // Drop the delete event, as can happen after a cluster restore.
     Object.assign(supervisor, { onGone: () => {} });
     world.cluster.delete("default", "orders");
-    await world.until("orders is gone", () => world.get("orders") === undefined);
+    await world.gone("orders");
     await world.run(10_000);
     assertEquals([supervisor.size, reflector.size], [1, 0]);
     reflector.relist();
