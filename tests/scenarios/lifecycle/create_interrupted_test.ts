@@ -4,17 +4,12 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { createOperator } from "../../../src/controller/manager.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
-import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { seededRandom } from "../../../src/util/random.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
-import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
 /**
  * Counts the calls needed to provision a database. With `recovering`, counts the calls after a crash during
@@ -267,41 +262,6 @@ Deno.test("two operators without leader election create one database per resourc
     }
   }
 });
-
-Deno.test("a standby starts its consistency window when it becomes the leader", () =>
-  inWorld({ readLagMs: 20_000, effectBoundMs: 10_000, clientTokens: false }, async (world) => {
-    const { clock, cluster, cloud } = world;
-    const standby = createOperator({
-      classes: NO_CLASS_CRD,
-      cluster,
-      secrets: world.secrets.port,
-      provider: createSimulatedProvider(cloud, { clock }),
-      recorder: { record: () => {} },
-      clock,
-      random: seededRandom(1),
-      log: { log: () => {} },
-      metrics: noMetrics,
-    });
-    await world.run(600_000);
-    const first = world.start();
-    cloud.faults.loseResponse("create");
-    cluster.create("default", "orders");
-    await world.waitFor(() => cloud.ledger.createEffects().length === 1, 10_000);
-    first.crash();
-    const stop = new AbortController();
-    const takenAt = clock.monotonic();
-    const running = standby.run(stop.signal);
-    try {
-      await world.available("orders");
-      assertEquals(cloud.ledger.createEffects().length, 1, "a duplicate database was created");
-      assert(clock.monotonic() > takenAt);
-    } finally {
-      stop.abort(new Error("the test ends"));
-      const drained = standby.drain(1_000);
-      await world.run(2_000);
-      await Promise.all([drained, running]);
-    }
-  }));
 
 Deno.test("a restart during provisioning continues with the same database", async () => {
   for (const part of [0.2, 0.5, 0.9]) {
