@@ -123,7 +123,7 @@ class Transcript {
       case "annotate patch":
         return await this.#patch(action.name, action.age, ({ metadata }) => [
           ...[testUid(metadata.uid), testVersion(metadata.resourceVersion)],
-          ...annotate(metadata, "example.com/note", action.value),
+          ...annotate(metadata, "example.com/note", action.value)!,
         ]);
       case "patch both": // A status patch must not change the main resource, and vice versa.
         return await this.#patchBoth(action.name, action.through);

@@ -56,7 +56,7 @@ Deno.test("kubectl's copy of the manifest is dropped, and annotating keeps it on
   const { metadata: key } = await ns.apply("applied", {}, { annotations: lastApplied });
   const { metadata } = await cluster.get(key, options);
   assertEquals(metadata.annotations, {});
-  await cluster.patch(key, annotate(metadata, "a", "b"), options);
+  await cluster.patch(key, annotate(metadata, "a", "b")!, options);
   assertEquals((await ns.get("applied"))?.metadata.annotations, { ...lastApplied, a: "b" });
 });
 
@@ -101,7 +101,7 @@ Deno.test("a patch from a stale copy overwrites no finalizer, annotation or ID",
   const stale = await create("stale");
   await ns.patch("stale", { metadata: { finalizers: ["a.example/b"], annotations: { a: "b" } } });
   await assertFails(cluster.patch(stale.metadata, addFinalizer(stale)!, options), "invalid");
-  await assertFails(cluster.patch(stale.metadata, annotate(stale.metadata, "c", "d"), options), "invalid");
+  await assertFails(cluster.patch(stale.metadata, annotate(stale.metadata, "c", "d")!, options), "invalid");
   await writeStatus(stale, { providerId: "db-1" });
   await assertFails(writeStatus(stale, { providerId: "db-2" }), "invalid");
 });

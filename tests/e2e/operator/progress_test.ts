@@ -107,9 +107,6 @@ async function assertReported(condition: string, detail: string, respond?: () =>
 
   const reason = condition.split("/")[1]!;
   const events = (await ns.events("orders", reason)).map((event) => `${event.type} ${event.reason}`).sort();
-  // Allow an extra ProviderUnavailable Event. The operator may at first assume that a 404 comes from a proxy
-  // whose backend is down.
-  if (reason === "CreateFailed" && events.at(-1) === "Warning ProviderUnavailable") events.pop();
   assertEquals(events, [`Warning ${reason}`]);
   await ns.deleteAll();
   await terminate(operator);
@@ -126,7 +123,7 @@ Deno.test("an unusable cloud is reported in conditions and one Event, and does n
     "connection refused": () => assertReported(unavailable, "refused"),
     "a login page": () => assertReported(unavailable, "<html>", loginPage),
     "unrelated JSON": () => assertReported(unavailable, "200", () => Response.json([{ hello: "world" }])),
-    "HTTP 404": () => assertReported("False/CreateFailed", "404", notFound),
+    "HTTP 404": () => assertReported(unavailable, "404", notFound),
     "HTTP 401": () => assertReported("Unknown/Unauthorized", "Bad token", unauthorized),
   });
 });
