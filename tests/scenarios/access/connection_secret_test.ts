@@ -23,6 +23,7 @@ import {
   POLL_INTERVAL,
   provision,
   updates,
+  withOrders,
 } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
@@ -32,14 +33,7 @@ const NAME = "orders-connection";
 
 const KEY = { namespace: "default", name: NAME };
 
-/** Provisions `orders` with a connection Secret. */
-async function provisionWithSecret(
-  world: World,
-  spec: Parameters<World["cluster"]["create"]>[2] = {},
-): Promise<void> {
-  world.cluster.create("default", "orders", { connectionSecretRef: {}, ...spec });
-  await world.available("orders");
-}
+const WITH_SECRET = { connectionSecretRef: {} };
 
 /** Returns whether the database accepts the password in the Secret. */
 function logsIn(world: World, name = NAME): boolean {
@@ -48,9 +42,7 @@ function logsIn(world: World, name = NAME): boolean {
 }
 
 Deno.test("the Secret has all Service Binding keys and needs no provider call besides the create", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const { id, endpoint = "" } = databaseOf(world, "orders");
     const [host = "", port = ""] = endpoint.split(":");
     const secret = world.secrets.store.get(KEY);
@@ -84,9 +76,7 @@ Deno.test("the Secret has all Service Binding keys and needs no provider call be
   }));
 
 Deno.test("the operator never accesses Secrets if no resource requests one", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     await world.run(2 * POLL_INTERVAL);
     assertEquals([world.secrets.calls, world.cluster.writes.length], [[], 3]);
     assertEquals(world.get("orders")?.status?.binding, undefined);
@@ -123,7 +113,7 @@ Deno.test("the password works after the create response is lost", () =>
     world.cloud.faults.add(
       { verbs: ["create"], times: 1, fault: { response: "lost", effect: "done" } },
     );
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     assert(logsIn(world));
     assertEquals(world.effects().filter((e) => e.startsWith("create")).length, 1);
   }));
@@ -138,9 +128,7 @@ for (
   })
 ) {
   Deno.test(`a Secret that is ${damage} is rebuilt within seconds with a new, working password`, () =>
-    inWorld({}, async (world) => {
-      world.start();
-      await provisionWithSecret(world);
+    withOrders({ spec: WITH_SECRET }, async (world) => {
       const before = world.secrets.read(NAME)?.["password"];
       act(world);
       await world.waitFor(
@@ -154,9 +142,7 @@ for (
 }
 
 Deno.test("a missing key, a wrong URI and a missing label are repaired without changing the password", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const before = world.secrets.read(NAME);
     for (const key of ["host", "type", "uri"]) {
       world.secrets.store.edit(KEY, { [key]: undefined });
@@ -173,29 +159,33 @@ Deno.test("a missing key, a wrong URI and a missing label are repaired without c
     await assertQuiet(world, 5 * POLL_INTERVAL);
   }));
 
-Deno.test("an unrelated Secret with the same name is reported and left unchanged", () =>
-  inWorld({}, async (world) => {
-    world.start();
-
-    world.secrets.store.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
-    const { data } = world.secrets.store.get(KEY);
-    world.cluster.create("default", "orders", { connectionSecretRef: {} });
-    await world.reaches("orders", "Ready", "False/SecretConflict");
-    assertStringIncludes(message(world, "orders", "Ready"), NAME);
-    await world.run(30 * MINUTE);
-    assertEquals([world.secrets.store.get(KEY).data, world.effects()], [data, []]);
-    const reads = world.secrets.calls.filter((c) => c === `get ${NAME}`).length;
-    assert(reads < 12, `${reads} reads in half an hour`);
-    world.cluster.edit("default", "orders", { connectionSecretRef: { name: "orders-login" } });
-    await world.available("orders");
-    assert(logsIn(world, "orders-login"));
-    assertEquals(world.secrets.store.get(KEY).data, data);
-  }));
+for (const fix of ["the spec names another", "it is deleted"]) {
+  Deno.test(`an unrelated Secret with the same name is reported and left unchanged until ${fix}`, () =>
+    inWorld({}, async (world) => {
+      world.start();
+      const { store, calls } = world.secrets;
+      const { data } = store.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
+      world.cluster.create("default", "orders", { connectionSecretRef: {} });
+      await world.reaches("orders", "Ready", "False/SecretConflict");
+      assertStringIncludes(message(world, "orders", "Ready"), NAME);
+      await world.run(30 * MINUTE);
+      assertEquals([store.get(KEY).data, world.cloud.ledger.mutatingCalls()], [data, []]);
+      const reads = calls.filter((c) => c === `get ${NAME}`).length;
+      assert(reads < 12, `${reads} reads in half an hour`);
+      if (fix === "it is deleted") {
+        store.delete(KEY, undefined, "user");
+        await world.reaches("orders", "Ready", "True/Available", 12 * MINUTE, 1_000);
+        assert(logsIn(world));
+      } else {
+        world.cluster.edit("default", "orders", { connectionSecretRef: { name: "orders-login" } });
+        await world.available("orders");
+        assertEquals([logsIn(world, "orders-login"), store.get(KEY).data], [true, data]);
+      }
+    }));
+}
 
 Deno.test("resolving a Secret conflict emits a Normal Event", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const { uid } = world.secrets.store.get(KEY).metadata;
     world.secrets.store.patch(KEY, [{ op: "remove", path: "/metadata/labels" }, {
       op: "remove",
@@ -215,7 +205,7 @@ Deno.test("resolving a Secret conflict emits a Normal Event", () =>
 Deno.test("if two resources request the same Secret, the second reports its owner and waits", () =>
   inWorld({}, async (world) => {
     world.start();
-    await provisionWithSecret(world, { connectionSecretRef: { name: "login" } });
+    await provision(world, "orders", { connectionSecretRef: { name: "login" } });
     const before = world.secrets.read("login");
     world.cluster.create("default", "bills", { connectionSecretRef: { name: "login" } });
     await world.reaches("bills", "Ready", "False/SecretConflict");
@@ -234,9 +224,7 @@ function copyOf({ metadata, type, data }: StoredSecret): NewSecret {
 }
 
 Deno.test("a deleted Secret is rebuilt even if another namespace has a copy", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const secret = world.secrets.store.get(KEY);
     const copy = world.secrets.store.create(copyOf(secret), "user");
     await world.run(10_000);
@@ -248,9 +236,7 @@ Deno.test("a deleted Secret is rebuilt even if another namespace has a copy", ()
   }));
 
 Deno.test("creating, editing or deleting a copy of the Secret in another namespace has no effect", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world, first) => {
     const old = world.secrets.store.get(KEY);
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.run(MINUTE);
@@ -275,9 +261,7 @@ Deno.test("creating, editing or deleting a copy of the Secret in another namespa
   }));
 
 Deno.test("an owner reference to another resource does not cause the Secret to be deleted", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     await provision(world, "other");
     const { metadata } = world.secrets.store.get(KEY);
     const { apiVersion, kind } = world.get("other")!;
@@ -295,9 +279,7 @@ Deno.test("an owner reference to another resource does not cause the Secret to b
   }));
 
 Deno.test("a new endpoint reaches the status and the Secret within one poll", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const before = world.secrets.read(NAME);
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { endpoint: "standby.example:6432" });
@@ -311,9 +293,7 @@ Deno.test("a new endpoint reaches the status and the Secret within one poll", ()
   }));
 
 Deno.test("each value of the rotation annotation rotates the password once", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const before = world.secrets.read(NAME)?.["password"] ?? "";
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1", 10_000);
@@ -326,9 +306,7 @@ Deno.test("each value of the rotation annotation rotates the password once", () 
   }));
 
 Deno.test("a slow password change is sent once and published only after it takes effect", () =>
-  inWorld({ modifyMs: 60_000 }, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ modifyMs: 60_000, spec: WITH_SECRET }, async (world) => {
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.reaches("orders", "Ready", "False/SecretPending", 10_000);
     assert(logsIn(world), "the previous password stays published");
@@ -338,9 +316,7 @@ Deno.test("a slow password change is sent once and published only after it takes
   }));
 
 Deno.test("a password change with a lost response is retried only after it can no longer take effect", () =>
-  inWorld({ effectBoundMs: 20_000 }, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ effectBoundMs: 20_000, spec: WITH_SECRET }, async (world) => {
     const sent: number[] = [];
     world.cloud.faults.add(
       { verbs: ["modify"], times: 2, fault: { response: "lost", effect: "done" } },
@@ -354,9 +330,7 @@ Deno.test("a password change with a lost response is retried only after it can n
   }));
 
 Deno.test("renaming the Secret moves the password, and removing the reference archives it", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const password = world.secrets.read(NAME)?.["password"];
     world.cluster.edit("default", "orders", { connectionSecretRef: { name: "login" } });
     await world.waitFor(() => world.get("orders")?.status?.binding?.name === "login", 10_000);
@@ -374,9 +348,7 @@ Deno.test("renaming the Secret moves the password, and removing the reference ar
   }));
 
 Deno.test("a restart only lists Secrets and changes no password or status", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world, first) => {
     const { resourceVersion } = world.get("orders")?.metadata ?? {};
     first.crash();
     world.secrets.calls.length = 0;
@@ -387,9 +359,7 @@ Deno.test("a restart only lists Secrets and changes no password or status", () =
   }));
 
 Deno.test("a Secret deleted while the operator was down is rebuilt", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world, first) => {
     first.crash();
     world.secrets.store.delete(KEY, undefined, "user");
     world.start();
@@ -398,9 +368,7 @@ Deno.test("a Secret deleted while the operator was down is rebuilt", () =>
   }));
 
 Deno.test("a Secret deleted during a password change is rebuilt", () =>
-  inWorld({ latencyMs: 400 }, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ latencyMs: 400, spec: WITH_SECRET }, async (world) => {
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.waitFor(() => updates(world).length > 0, POLL_INTERVAL, 5);
     world.secrets.store.delete(KEY, undefined, "user");
@@ -421,7 +389,7 @@ Deno.test("a Secret deleted before the first Secret list succeeds is rebuilt", (
   inWorld({}, async (world) => {
     const allowLists = refuseLists(world);
     world.start();
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     world.secrets.store.delete(KEY, undefined, "user");
     await world.run(1_000);
     allowLists();
@@ -433,7 +401,7 @@ Deno.test("a Secret rolled back by a cluster restore before the first list is re
   inWorld({}, async (world) => {
     const allowLists = refuseLists(world);
     world.start();
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     world.cloud.edit(databaseOf(world, "orders").id, { endpoint: "standby.example:6432" });
     const hasMoved = () => world.secrets.read(NAME)?.["host"] === "standby.example";
     await world.waitFor(hasMoved, 2 * POLL_INTERVAL);
@@ -452,9 +420,7 @@ for (const paused of [false, true]) {
       paused ? "paused " : ""
     }resource with a Secret conflict stays unready after a restart during an outage`,
     () =>
-      inWorld({ passwords: "always" }, async (world) => {
-        const first = world.start();
-        await provision(world);
+      withOrders({ passwords: "always" }, async (world, first) => {
         world.secrets.store.delete(KEY, undefined, "user");
         world.secrets.store.create({ metadata: KEY, type: "Opaque", data: {} }, "user");
         const reported = () => world.condition("orders", "Ready");
@@ -497,9 +463,7 @@ Deno.test("an adopted database keeps its password unless a Secret is requested",
   }));
 
 Deno.test("deletion finishes when the operator has lost its permissions on Secrets", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provisionWithSecret(world);
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     world.secrets.calls.length = 0;
     world.secrets.fault = () => {
       throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
@@ -560,7 +524,7 @@ Deno.test("passwords never appear in logs, Events, status or the call ledger", (
       const password = object.data?.["password"];
       if (password !== undefined) known.add(atob(password));
     });
-    await provisionWithSecret(world);
+    await provision(world, "orders", WITH_SECRET);
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1");
     world.secrets.store.delete(KEY, undefined, "user");
@@ -585,8 +549,7 @@ Deno.test("passwords never appear in logs, Events, status or the call ledger", (
 /** Provisions `orders`, makes its Secret immutable and returns the password. */
 async function immutable(world: World): Promise<string> {
   world.start();
-  world.cluster.create("default", "orders", { connectionSecretRef: {} });
-  await world.available("orders");
+  await provision(world, "orders", { connectionSecretRef: {} });
   world.secrets.store.patch(KEY, [{ op: "add", path: "/immutable", value: true }], "user");
   await world.run(5_000);
   return world.secrets.read(KEY.name)?.password ?? "";

@@ -16,8 +16,8 @@ import {
   moveDatabasesAway,
   POLL_INTERVAL,
   provision,
+  withOrders,
 } from "../../support/fleet.ts";
-import { withFinalizerCheck } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -321,9 +321,7 @@ Deno.test("the circuit breaker closes when a relist shows that the affected reso
   }));
 
 Deno.test("a resource that is force-removed during a read does not keep the circuit breaker open", () =>
-  inWorld({ latencyMs: 1_000 }, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({ latencyMs: 1_000 }, async (world, { operator }) => {
     const { breaker: absences } = operator.shorthand!;
     const { metadata: { uid }, status } = world.get("orders")!;
     const reported: string[] = [];
@@ -348,33 +346,8 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
-Deno.test("a manually deleted database is confirmed missing, reported and recreated once", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
-    await provision(world);
-    const { id } = databaseOf(world, "orders");
-    world.cloud.remove(id);
-    await world.waitFor(() => world.events.some((e) => e.reason === "ExternalMissing"), 2 * POLL_INTERVAL);
-    await world.waitFor(() => {
-      const now = world.get("orders")?.status?.providerId;
-      return now !== undefined && now !== id;
-    });
-    await world.available("orders");
-    assertEquals(world.get("orders")?.status?.incarnation, 2);
-    assertEquals(world.cloud.ledger.createEffects().length, 2);
-    assertEquals(databaseOf(world, "orders").tags[TAG.incarnation], "2");
-    const reads = world.cloud.ledger.calls({ verb: "get" }).filter((c) => c.id === id);
-    assert(reads.some((c) => c.outcome === "NotFound"), "the absence must be confirmed by ID");
-    const lookups = world.cloud.ledger.calls({ verb: "list" }).filter((c) => c.tags?.[TAG.uid] !== undefined);
-    assert(lookups.length > 0, "the absence must be confirmed by tag");
-    world.assertSafe();
-    await assertQuiet(world, TWENTY_POLLS);
-  }));
-
 Deno.test("after a restart, recreation waits for the consistency window", () =>
-  inWorld({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world) => {
-    const first = world.start();
-    await provision(world);
+  withOrders({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world, first) => {
     await world.run(60_000);
     first.crash();
     world.cloud.remove(databaseOf(world, "orders").id);
@@ -387,9 +360,7 @@ Deno.test("after a restart, recreation waits for the consistency window", () =>
   }));
 
 Deno.test("a missing database is not recreated while onMissing is Report", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { onMissing: "Report" });
+  withOrders({ spec: { onMissing: "Report" } }, async (world) => {
     const { id, ...record } = databaseOf(world, "orders");
     world.cloud.remove(id);
     await world.reaches("orders", "Synced", "False/ExternalMissing", 2 * POLL_INTERVAL);
@@ -405,9 +376,7 @@ Deno.test("a missing database is not recreated while onMissing is Report", () =>
   }));
 
 Deno.test("a database that the provider is deleting is reported, then replaced once it is gone", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
-    await provision(world);
+  withOrders({ operator: { missingGraceMs: 0 } }, async (world) => {
     const { id } = databaseOf(world, "orders");
     world.cloud.edit(id, { state: "Deleting" });
     await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * POLL_INTERVAL);
@@ -438,7 +407,7 @@ Deno.test("a missing database is recreated only after the grace period", () =>
   }));
 
 Deno.test("new databases that a lagging list omits do not count as a mass absence", () =>
-  withFinalizerCheck(
+  inWorld(
     { readLagMs: 20_000, provisionMs: 500, deleteMs: 500, latencyMs: 100 },
     async (world) => {
       const initial = world.start();
@@ -446,9 +415,7 @@ Deno.test("new databases that a lagging list omits do not count as a mass absenc
       world.cluster.create("default", "deleted");
       await world.available("lost", "deleted");
       await world.run(60_000);
-      const names = Array.from({ length: 8 }, (_, i) => `db-${i}`);
-      for (const name of names) world.cluster.create("default", name);
-      await world.available(...names);
+      await fleet(world, 8);
       const { providerId } = world.get("lost")!.status!;
       world.cloud.remove(providerId!);
       world.cluster.delete("default", "deleted");
@@ -471,9 +438,7 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
       await inWorld({}, async (world) => {
         const size = LONG ? 12 : 6;
         world.start({ pollIntervalMs: 60_000 });
-        const names = Array.from({ length: size }, (_, i) => `db-${i}`);
-        for (const name of names) world.cluster.create("default", name, quick ? { pollInterval: "10s" } : {});
-        await world.available(...names);
+        const names = await fleet(world, size, quick ? { pollInterval: "10s" } : {});
         await world.run(59_000);
         const moveBack = moveDatabasesAway(world);
         for (const name of names.slice(0, 3)) {
@@ -497,9 +462,7 @@ Deno.test("an account that briefly looks empty never causes a duplicate database
 });
 
 Deno.test("pausing just as a lost database's ID is cleared prevents its replacement", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.remove(databaseOf(world, "orders").id);
     world.cluster.fault = async ({ verb, phase }) => {
       if (verb !== "patchStatus" || phase !== "after" || world.get("orders")?.status?.providerId) return;

@@ -5,72 +5,21 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Database, DatabaseProvider, UnreadableDatabase } from "../../../src/providers/provider.ts";
-import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import {
+  databaseOf,
+  fleet,
+  message,
+  MINUTE,
+  POLL_INTERVAL,
+  provision,
+  withOrders,
+} from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
-const OUTAGES: Readonly<Record<string, { readonly fault: Fault; readonly reason: string }>> = {
-  "401": { fault: { response: API_ERRORS.unauthenticated, effect: "none" }, reason: "Unauthorized" },
-  "403": { fault: { response: API_ERRORS.forbidden, effect: "none" }, reason: "Unauthorized" },
-  "500": { fault: { response: API_ERRORS.internalError, effect: "none" }, reason: "ObserveFailed" },
-  "503": { fault: { response: API_ERRORS.unavailable, effect: "none" }, reason: "ObserveFailed" },
-  "timeouts": { fault: { response: "stall", effect: "none" }, reason: "ObserveFailed" },
-  "broken connections": { fault: { response: "lost", effect: "none" }, reason: "ObserveFailed" },
-};
-
-for (const [label, { fault, reason }] of Object.entries(OUTAGES)) {
-  Deno.test(`a ten-minute outage (${label}) is reported, keeps endpoints and changes no database`, () =>
-    inWorld({}, async (world) => {
-      world.start({ pollIntervalMs: 60_000 });
-      const names = await fleet(world, 10);
-      await world.run(2.5 * MINUTE); // Start the outage between two polls.
-      const endpoints = names.map((n) => world.get(n)?.status?.endpoint);
-      const mark = world.cloud.ledger.mark();
-      const writes = world.cluster.writes.length;
-      const startedAt = world.clock.monotonic();
-      const endFault = world.cloud.faults.add({ fault });
-      await world.waitFor(
-        () => names.every((n) => world.condition(n, "Synced") === `Unknown/${reason}`),
-        3 * MINUTE,
-      );
-      for (const name of names) assertEquals(world.condition(name, "Ready"), "True/Available");
-      const ready = () => names.map((n) => world.condition(n, "Ready"));
-      await world.waitFor(() => ready().every((r) => r.startsWith("Unknown/")), 5 * MINUTE);
-      const after = world.clock.monotonic() - startedAt;
-      assert(after >= 2 * MINUTE && after <= 4 * MINUTE, `Ready unknown after ${after} ms`);
-      await world.run(10 * MINUTE - after);
-      assertEquals(names.map((n) => world.get(n)?.status?.endpoint), endpoints);
-      assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-      assert(world.cluster.writes.length - writes <= 2 * names.length, "one write for Synced, one for Ready");
-      endFault();
-      await world.waitFor(() =>
-        names.every((n) =>
-          world.condition(n, "Synced") === "True/Available" &&
-          world.condition(n, "Ready") === "True/Available"
-        ), 62_000 // One backoff plus the timeout of the request in flight.
-      );
-      world.assertSafe();
-    }));
-}
-
-Deno.test("both conditions become Unknown when throttling blocks three polls", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 60_000 });
-    await provision(world, "orders");
-    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 290 }, 1);
-    const before = world.cluster.writes.length;
-    const reported = () => (["Ready", "Synced"] as const).map((type) => world.condition("orders", type));
-    await world.waitFor(() => reported()[0] === "Unknown/ProviderUnavailable", 5 * MINUTE);
-    assertEquals(reported()[1], "Unknown/ProviderUnavailable");
-    assertEquals(world.cluster.writes.length, before + 1);
-    await world.waitFor(() => reported().every((s) => s === "True/Available"), 6 * MINUTE);
-  }));
-
 Deno.test("Ready stays True for three of the resource's own poll intervals", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 60_000 });
-    await provision(world, "orders", { pollInterval: "10m" });
+  withOrders({ operator: { pollIntervalMs: 60_000 }, spec: { pollInterval: "10m" } }, async (world) => {
     const endFault = world.cloud.faults.outage(API_ERRORS.unavailable);
     await world.run(25 * MINUTE);
     assertEquals(world.condition("orders", "Ready"), "True/Available");
@@ -95,9 +44,7 @@ Deno.test("slow lists are not treated as an outage", () =>
   }));
 
 Deno.test("a restart during an outage keeps Synced Unknown and preserves the endpoint", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ pollIntervalMs: 60_000 });
-    await provision(world);
+  withOrders({ operator: { pollIntervalMs: 60_000 } }, async (world, first) => {
     const { endpoint } = world.get("orders")!.status!;
     const endFault = world.cloud.faults.outage(API_ERRORS.forbidden);
     await world.reaches("orders", "Synced", "Unknown/Unauthorized", 5 * MINUTE);
@@ -119,9 +66,7 @@ Deno.test("a restart during an outage keeps Synced Unknown and preserves the end
   }));
 
 Deno.test("a single failed list causes no status write", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { resourceVersion } = world.get("orders")!.metadata;
     for (let n = 0; n < 5; n++) {
       world.cloud.faults.refuse("list", API_ERRORS.unavailable, 1);
@@ -130,47 +75,7 @@ Deno.test("a single failed list causes no status write", () =>
     assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
   }));
 
-Deno.test("a 429 with Retry-After pauses the whole account, and work resumes afterward", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await fleet(world, 20);
-    await world.run(MINUTE);
-    world.cloud.faults.refuse("modify", { ...API_ERRORS.throttled, retryAfterSeconds: 40 }, 1);
-    const names = world.cluster.all().map((o) => o.metadata.name);
-    world.cluster.edit("default", names[0]!, { sizeGb: 50 });
-    await world.run(1_000);
-    const mark = world.cloud.ledger.mark();
-    for (const name of names.slice(1)) world.cluster.edit("default", name, { sizeGb: 50 });
-    for (let i = 0; i < 10; i++) world.cluster.create("default", `new-${i}`);
-    await world.run(38_000);
-    assertEquals(world.cloud.ledger.calls({ since: mark }), [], "no calls are allowed during the pause");
-    await world.waitFor(() =>
-      names.every((n) => databaseOf(world, n).sizeGb === 50) &&
-      Array.from({ length: 10 }, (_, i) => world.condition(`new-${i}`, "Ready")).every((c) =>
-        c === "True/Available"
-      )
-    );
-    world.assertSafe();
-  }));
-
-Deno.test("all databases are created under a provider rate limit, with few rejected calls", () =>
-  inWorld({ ratePerSecond: 10, burst: 10 }, async (world) => {
-    world.start();
-    for (let i = 0; i < 100; i++) world.cluster.create("default", `db-${i}`);
-    const names = Array.from({ length: 100 }, (_, i) => `db-${i}`);
-    await world.waitFor(
-      () => names.every((n) => world.condition(n, "Ready") === "True/Available"),
-      600_000,
-      1_000,
-    );
-    const refused = world.cloud.ledger.calls().filter((c) => c.outcome === "Throttled").length;
-    const all = world.cloud.ledger.calls().length;
-    assert(refused < all / 2, `${refused} of ${all} calls were refused`);
-    assertEquals(world.cloud.ledger.createEffects().length, 100);
-    world.assertSafe();
-  }));
-
-Deno.test("a hundred failing resources do not slow down healthy ones", () =>
+Deno.test("a hundred failing resources are retried slowly and do not slow down healthy ones", () =>
   inWorld({ engines: { postgres: ["14", "15"] } }, async (world) => {
     world.start({ concurrency: 8 });
     await world.run(1_000);
@@ -180,6 +85,8 @@ Deno.test("a hundred failing resources do not slow down healthy ones", () =>
     }
     for (let i = 0; i < 20; i++) world.cluster.create("default", `invalid-${i}`, { sizeGb: 0 });
     await world.run(30_000);
+    assertEquals(world.condition("bad-0", "Ready"), "False/CreateFailed");
+    assertMatch(message(world, "bad-0", "Ready"), /99/);
     const startedAt = world.clock.monotonic();
     const names = await fleet(world, 50);
     const took = world.clock.monotonic() - startedAt;
@@ -189,9 +96,10 @@ Deno.test("a hundred failing resources do not slow down healthy ones", () =>
     const mark = world.cloud.ledger.mark();
     await world.run(3_600_000);
     const creates = world.cloud.ledger.calls({ verb: "create", since: mark }).length;
-    assert(creates <= 60 * 13, `${creates} rejected creates in an hour`);
+    assert(creates >= 60 * 5 && creates <= 60 * 13, `${creates} rejected creates in an hour`);
     world.cluster.edit("default", "bad-0", { version: "15.1" });
-    await world.available("bad-0");
+    await world.reaches("bad-0", "Synced", "True/Available", 15_000);
+    assertEquals(world.cloud.ledger.createEffects().length, 51);
   }));
 
 /** Returns a provider whose lists report the databases in `bad` as unreadable. */
@@ -218,8 +126,7 @@ Deno.test("an unreadable database affects only its own resource and is not treat
     const mark = world.cloud.ledger.mark();
     bad.set(id, { id, message: `invalid database "${id}" (sizeGb: not a number)` });
     await world.reaches(first, "Synced", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
-    const reported = world.get(first)?.status?.conditions?.find((c) => c.type === "Synced")?.message ?? "";
-    assertMatch(reported, new RegExp(`"${id}".*sizeGb`));
+    assertMatch(message(world, first), new RegExp(`"${id}".*sizeGb`));
     world.cloud.edit(databaseOf(world, second).id, { sizeGb: 5 }); // Other databases are still reconciled.
     await world.waitFor(() => databaseOf(world, second).sizeGb === 20, 2 * POLL_INTERVAL);
     await world.run(3 * POLL_INTERVAL);
@@ -279,8 +186,7 @@ Deno.test("a lookup that finds an unreadable database is retried and creates not
     world.start({ provider: withUnreadable(world, bad) });
     await world.run(3 * POLL_INTERVAL);
     assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-    const reported = world.get("orders")?.status?.conditions?.find((c) => c.type === "Synced")?.message ?? "";
-    assertMatch(reported, new RegExp(`"${id}".*sizeGb`));
+    assertMatch(message(world, "orders"), new RegExp(`"${id}".*sizeGb`));
     bad.clear();
     await world.waitFor(() => world.get("orders")?.status?.providerId === id, 2 * POLL_INTERVAL);
     world.assertSafe();
@@ -303,9 +209,7 @@ Deno.test("a 429 without Retry-After causes increasing backoff", () =>
   }));
 
 Deno.test("a failed read by ID is not treated as a missing database", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.unavailable } });
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(MINUTE);

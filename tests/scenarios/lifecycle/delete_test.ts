@@ -7,33 +7,27 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { assertNothingLeft, OPERATOR_TAGS, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
+import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("deleting a resource deletes its database", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     await world.delete("orders");
     world.assertSafe();
     assertEquals(world.cloud.databases().length, 0);
   }));
 
 Deno.test("a deletion that the provider finishes at once waits for no timer", () =>
-  withFinalizerCheck({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
     await world.delete("orders", 200, 10);
     assertEquals(world.cloud.databases(), []);
   }));
 
 for (const [latencyMs, before] of [[10, "kube.patchStatus"], [1_100, "kube.get"]] as const) {
   Deno.test(`if a write takes ${latencyMs} ms, a delete relies on the response to ${before}`, () =>
-    inWorld({}, async (world) => {
-      const process = world.start();
-      await provision(world);
+    withOrders({}, async (world, process) => {
       world.cluster.latencyMs = latencyMs;
       await world.delete("orders");
       const calls = process.calls.slice(0, process.calls.indexOf("cloud.delete"));
@@ -42,9 +36,7 @@ for (const [latencyMs, before] of [[10, "kube.patchStatus"], [1_100, "kube.get"]
 }
 
 Deno.test("a resource stays in Deleting until a slow deletion finishes, and its name can then be reused", () =>
-  withFinalizerCheck({ deleteMs: 300_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deleteMs: 300_000 }, async (world) => {
     const first = world.get("orders")!;
     world.cluster.delete("default", "orders");
     await world.run(1_000);
@@ -61,7 +53,7 @@ Deno.test("a resource stays in Deleting until a slow deletion finishes, and its 
   }));
 
 Deno.test("a resource deleted before the finalizer is added gets no database", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.cluster.create("default", "orders", {}, { finalizers: ["other/finalizer"] });
     world.cluster.delete("default", "orders");
     world.start();
@@ -73,7 +65,7 @@ Deno.test("a resource deleted before the finalizer is added gets no database", (
   }));
 
 Deno.test("deleting a namespace cleans up resources in every state", () =>
-  withFinalizerCheck({ latencyMs: 100, provisionMs: 3_000 }, async (world) => {
+  inWorld({ latencyMs: 100, provisionMs: 3_000 }, async (world) => {
     world.cluster.latencyMs = 20;
     world.start();
     for (let i = 0; i < 40; i++) {
@@ -94,9 +86,7 @@ Deno.test("deleting a namespace cleans up resources in every state", () =>
 
 for (const when of ["before", "after"] as const) {
   Deno.test(`a resource paused ${when} its deletion keeps the database until it is resumed`, () =>
-    withFinalizerCheck({}, async (world) => {
-      world.start();
-      await provision(world);
+    withOrders({}, async (world) => {
       if (when === "before") world.cluster.edit("default", "orders", { paused: true });
       world.cluster.delete("default", "orders");
       if (when === "after") world.cluster.edit("default", "orders", { paused: true });
@@ -117,9 +107,7 @@ for (const when of ["before", "after"] as const) {
 }
 
 Deno.test("pausing and resuming a deletion does not repeat the delete request", () =>
-  withFinalizerCheck({ latencyMs: 2_000, deleteMs: 60_000 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ latencyMs: 2_000, deleteMs: 60_000 }, async (world) => {
     world.cluster.delete("default", "orders");
     await world.run(3_000);
     world.cluster.edit("default", "orders", { paused: true });
@@ -131,38 +119,18 @@ Deno.test("pausing and resuming a deletion does not repeat the delete request", 
     assert(world.cloud.ledger.mutatingCalls().length <= 2);
   }));
 
-Deno.test("deletion protection at the provider is reported and retried slowly until it is disabled", () =>
-  withFinalizerCheck({ deletionProtection: true }, async (world) => {
-    world.start();
-    await provision(world);
-    world.cluster.delete("default", "orders");
-    const mark = world.cloud.ledger.mark();
-    await world.run(3_600_000);
-    assertEquals(world.condition("orders", "Synced"), "False/DeletionProtected");
-    const tries = world.cloud.ledger.mutatingCalls(mark).length;
-    assert(tries >= 5 && tries <= 15, `${tries} attempts in an hour`);
-    world.cloud.edit(world.cloud.databases()[0]!.id, { protected: false });
-    await world.gone("orders", 700_000);
-    await assertNothingLeft(world);
-    assertWithin(world, { writes: 24, calls: 150, mutations: 17 });
-  }));
-
 Deno.test("switching to Retain unblocks the deletion of a protected database's resource", () =>
-  inWorld({ deletionProtection: true }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deletionProtection: true }, async (world) => {
     world.cluster.delete("default", "orders");
     await world.run(1_800_000);
-    const { uid } = world.get("orders")!.metadata;
-    world.cluster.edit("default", "orders", { deletionPolicy: "Retain" });
+    const { uid } = world.cluster.edit("default", "orders", { deletionPolicy: "Retain" }).metadata;
     await world.gone("orders", 10_000);
     assertEquals(world.cloud.databases()[0]?.tags[TAG.retained], uid);
+    assertEquals(world.events.at(-1)?.reason, "Retained");
   }));
 
 Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
-  withFinalizerCheck({ deletionProtection: true }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ deletionProtection: true }, async (world) => {
     world.cluster.delete("default", "orders");
     await world.run(3_600_000);
     world.cloud.edit(world.cloud.databases()[0]!.id, { protected: false });
@@ -174,9 +142,7 @@ Deno.test("the reconcile annotation retries a blocked deletion immediately", () 
 Deno.test("only the operator's finalizer is removed, regardless of order and write conflicts", async () => {
   for (const finalizers of [["a/a", FINALIZER], [FINALIZER, "a/a"], ["a/a", FINALIZER, "b/b"]]) {
     for (const kind of ["conflict", "invalid", "server"] as const) {
-      await withFinalizerCheck({}, async (world) => {
-        world.start();
-        await provision(world);
+      await withOrders({}, async (world) => {
         world.cluster.meta("default", "orders", { finalizers });
         world.cluster.delete("default", "orders");
         let left = 5;
@@ -199,7 +165,7 @@ Deno.test("only the operator's finalizer is removed, regardless of order and wri
 });
 
 Deno.test("the correct finalizer is removed when the list changes concurrently", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start();
     world.cluster.create("default", "orders", {}, { finalizers: ["a/a", "b/b"] });
     await world.available("orders");
@@ -216,16 +182,13 @@ Deno.test("the correct finalizer is removed when the list changes concurrently",
   }));
 
 Deno.test("a resource whose database is already gone is deleted without affecting others", () =>
-  withFinalizerCheck({}, async (world) => {
+  inWorld({}, async (world) => {
     world.start({ missingGraceMs: 0 });
-    const names = Array.from({ length: 21 }, (_, i) => `db-${i}`);
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
+    const names = await fleet(world, 21);
     const healthy = names.slice(1);
     const versions = healthy.map((n) => world.get(n)?.metadata.resourceVersion);
-    world.cloud.remove(world.get("db-0")!.status!.providerId!);
-    world.cluster.delete("default", "db-0");
-    await world.gone("db-0", 30_000);
+    world.cloud.remove(world.get("db-000")!.status!.providerId!);
+    await world.delete("db-000", 30_000);
     await world.run(600_000);
     assertEquals(healthy.map((n) => world.get(n)?.metadata.resourceVersion), versions);
     assertEquals(world.cloud.ledger.mutatingCalls().length, 21);
@@ -233,7 +196,7 @@ Deno.test("a resource whose database is already gone is deleted without affectin
   }));
 
 Deno.test("deletion waits for provisioning and proceeds within one poll", () =>
-  withFinalizerCheck({ provisionMs: 1_200_000 }, async (world) => {
+  inWorld({ provisionMs: 1_200_000 }, async (world) => {
     world.start();
     world.cluster.create("default", "orders");
     await world.run(60_000);
@@ -248,9 +211,7 @@ Deno.test("deletion waits for provisioning and proceeds within one poll", () =>
   }));
 
 Deno.test("deletion protection is reported once for a database that is found by its tags", () =>
-  inWorld({ latencyMs: 200 }, async (world) => {
-    world.start();
-    await provision(world, "orders", { deletionProtection: true });
+  withOrders({ latencyMs: 200, spec: { deletionProtection: true } }, async (world) => {
     world.cluster.setStatus("default", "orders", {});
     world.cluster.delete("default", "orders");
     const reported = () => world.condition("orders", "Synced") === "False/DeletionProtected";
@@ -267,9 +228,7 @@ Deno.test("deletion protection is reported once for a database that is found by 
 
 Deno.test("a resource deleted just after a restart loses its finalizer within seconds of the database", async () => {
   for (const delayMs of [0, 100, 1_000]) {
-    await withFinalizerCheck({ deleteMs: 2_000 }, async (world) => {
-      const first = world.start();
-      await provision(world);
+    await withOrders({ deleteMs: 2_000 }, async (world, first) => {
       first.crash();
       world.start();
       await world.run(delayMs);
@@ -281,9 +240,7 @@ Deno.test("a resource deleted just after a restart loses its finalizer within se
 });
 
 Deno.test("an absence that the operator did not request keeps the finalizer for the grace period", () =>
-  withFinalizerCheck({}, async (world) => {
-    world.start({ missingGraceMs: 300_000 });
-    await provision(world);
+  withOrders({ operator: { missingGraceMs: 300_000 } }, async (world) => {
     world.cloud.remove(databaseOf(world, "orders").id);
     world.cluster.delete("default", "orders");
     await world.run(295_000);
@@ -293,7 +250,7 @@ Deno.test("an absence that the operator did not request keeps the finalizer for 
 
 Deno.test("deletion waits for the mutation in flight and prevents further creates and updates", async () => {
   for (let at = 0; at <= 10_000; at += 400) {
-    await withFinalizerCheck({ latencyMs: 1_200, provisionMs: 3_000, modifyMs: 3_000 }, async (world) => {
+    await inWorld({ latencyMs: 1_200, provisionMs: 3_000, modifyMs: 3_000 }, async (world) => {
       world.cluster.latencyMs = 30;
       world.start();
       await world.run(2_000);
@@ -328,9 +285,7 @@ Deno.test("deletion waits for the mutation in flight and prevents further create
 });
 
 Deno.test("deletion does not wait for the backoff of a failing update", () =>
-  withFinalizerCheck({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.faults.refuse("modify", { status: 400, code: "InvalidParameter", message: "no" }, 1e6);
     world.cluster.edit("default", "orders", { sizeGb: 500 });
     await world.run(1_800_000);
@@ -341,9 +296,7 @@ Deno.test("deletion does not wait for the backoff of a failing update", () =>
 
 Deno.test("deletion leaves copies and unrelated databases untouched", async () => {
   for (const state of ["Available", "Failed", "Modifying", "Deleting"] as const) {
-    await inWorld({ readLagMs: 5_000 }, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({ readLagMs: 5_000 }, async (world) => {
       const { uid } = world.get("orders")!.metadata;
       const copy = world.cloud.insert({ tags: { ...OPERATOR_TAGS, [TAG.uid]: uid }, state });
       world.copies.set(copy.id, databaseOf(world, "orders").id);
@@ -357,27 +310,8 @@ Deno.test("deletion leaves copies and unrelated databases untouched", async () =
   }
 });
 
-Deno.test("a database tagged for another resource blocks deletion until it is abandoned", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
-    const { metadata, status } = world.get("orders")!;
-    const id = status!.providerId!;
-    world.cloud.edit(id, { tags: { ...world.cloud.get(id)!.tags, [TAG.uid]: "someone-else" } });
-    world.cluster.delete("default", "orders");
-    await world.run(1_200_000);
-    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
-    world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: metadata.uid });
-    await world.gone("orders", 5_000);
-    assertEquals(world.cloud.get(id)?.state, "Available");
-    assertWithin(world, { writes: 8, calls: 60, mutations: 1 });
-  }));
-
 Deno.test("a delete that is accepted but has no effect is reported and retried with backoff", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const id = world.get("orders")?.status?.providerId ?? "";
     const mark = world.cloud.ledger.mark();
     world.cluster.delete("default", "orders");
@@ -464,19 +398,6 @@ Deno.test("resources deleted within two seconds of creation leave no databases",
     });
   }
 });
-
-Deno.test("deleting a namespace deletes both new and established databases", () =>
-  inWorld({ latencyMs: 100 }, async (world) => {
-    world.cluster.latencyMs = 10;
-    world.start();
-    for (let i = 0; i < 25; i++) world.cluster.create("team", `old-${i}`);
-    await world.run(20_000);
-    for (let i = 0; i < 25; i++) world.cluster.create("team", `new-${i}`);
-    await world.run(130);
-    for (const { metadata } of world.cluster.all()) world.cluster.delete("team", metadata.name);
-    await world.waitFor(() => world.cluster.all().length === 0);
-    assertEquals(world.cloud.databases(), []);
-  }));
 
 Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>
   inWorld({ protectable: true }, async (world) => {

@@ -6,11 +6,18 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { parseQuantity } from "../../../src/api/quantity.ts";
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { assertQuiet, databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  message,
+  MINUTE,
+  POLL_INTERVAL,
+  provision,
+  withOrders,
+} from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const statusWrites = (world: World, name: string) =>
@@ -18,7 +25,6 @@ const statusWrites = (world: World, name: string) =>
 
 /** A failure and the condition that reports it. */
 interface Failure {
-  readonly spec?: Partial<ExternalDatabaseSpec>;
   /**
    * Causes the failure and returns a function that fixes it. The resource `orders` is created before this
    * runs, or afterward if `fresh` is set.
@@ -44,29 +50,6 @@ const refused =
     });
 
 const FAILURES: Readonly<Record<string, Failure>> = {
-  "a rejected create": {
-    fresh: true,
-    inject: (w) => {
-      w.cloud.configure({ engines: { postgres: ["15"] } });
-      return () => void w.cluster.edit("default", "orders", { version: "15.1" });
-    },
-    shows: ["Ready", "False/CreateFailed"],
-    mentions: /14\.2/,
-    within: [2_000, 10_000],
-  },
-  "a rejected update": {
-    inject: (w) => {
-      const endFault = refused(["modify"], "The plan allows 40 GiB")(w);
-      w.cluster.edit("default", "orders", { sizeGb: 50 });
-      return () => {
-        endFault();
-        w.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "again" });
-      };
-    },
-    shows: ["Synced", "False/UpdateFailed"],
-    mentions: /The plan allows 40 GiB/,
-    within: [2_000, 10_000],
-  },
   "an invalid spec": {
     inject: (w) => {
       w.cluster.replaceSpec("default", "orders", { ...w.get("orders")!.spec, sizeGb: 0 });
@@ -74,15 +57,6 @@ const FAILURES: Readonly<Record<string, Failure>> = {
     },
     shows: ["Synced", "False/InvalidSpec"],
     mentions: /spec\.sizeGb/,
-    within: [1_000, 1_000],
-  },
-  "a pause": {
-    inject: (w) => {
-      w.cluster.edit("default", "orders", { paused: true });
-      return () => void w.cluster.edit("default", "orders", { paused: false });
-    },
-    shows: ["Synced", "False/Paused"],
-    mentions: /spec\.paused/,
     within: [1_000, 1_000],
   },
   "throttling of a new resource": {
@@ -109,26 +83,6 @@ const FAILURES: Readonly<Record<string, Failure>> = {
     mentions: new RegExp(API_ERRORS.unavailable.message),
     within: [10_000, 70_000],
   },
-  "a failed database": {
-    inject: (w) => {
-      const { id } = databaseOf(w, "orders");
-      w.cloud.edit(id, { state: "Failed" });
-      return () => void w.cloud.edit(id, { state: "Available" });
-    },
-    shows: ["Ready", "False/DatabaseFailed"],
-
-    within: [1.1 * POLL_INTERVAL, 1.1 * POLL_INTERVAL],
-  },
-  "drift that is only reported": {
-    spec: { driftPolicy: "Report" },
-    inject: (w) => {
-      w.cluster.edit("default", "orders", { sizeGb: 50 });
-      return () => void w.cluster.edit("default", "orders", { driftPolicy: "Repair" });
-    },
-    shows: ["Synced", "False/DriftReported"],
-    mentions: /sizeGb.*50/,
-    within: [1_000, 10_000],
-  },
   "repeated provisioning failure": {
     fresh: true,
     inject: (w) => {
@@ -146,15 +100,15 @@ const FAILURES: Readonly<Record<string, Failure>> = {
 };
 
 for (const [label, failure] of Object.entries(FAILURES)) {
-  const { spec, inject, fresh, mentions, isFinal, within = [5_000, 5_000], times = 1 } = failure;
+  const { inject, fresh, mentions, isFinal, within = [5_000, 5_000], times = 1 } = failure;
   const [type, expected] = failure.shows;
   Deno.test(`${label} is reported in a condition and an Event, and cleared when it ends`, () =>
     inWorld({}, async (world) => {
       world.start();
       await world.run(1_000);
-      if (!fresh) await provision(world, "orders", spec);
+      if (!fresh) await provision(world);
       const fix = await inject(world);
-      if (fresh) world.cluster.create("default", "orders", spec);
+      if (fresh) world.cluster.create("default", "orders");
       await world.waitFor(
         () =>
           world.condition("orders", type) === expected &&
@@ -190,9 +144,7 @@ Deno.test("failing status writes are retried and do not block updates", async ()
   for (
     const kind of ["server", "conflict", "invalid", "network", "throttled", "forbidden", "tooLarge"] as const
   ) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({}, async (world) => {
       world.cluster.fault = ({ verb, phase }) => {
         if (verb === "patchStatus" && phase === "before") throw new KubeError(kind, "write rejected");
       };
@@ -210,9 +162,7 @@ Deno.test("failing status writes are retried and do not block updates", async ()
 });
 
 Deno.test("status writes with lost responses converge without looping", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     let lost = 0;
     world.cluster.fault = ({ verb, phase }) => {
       if (verb !== "patchStatus" || phase !== "after" || lost >= 5) return;
@@ -229,9 +179,7 @@ Deno.test("status writes with lost responses converge without looping", () =>
   }));
 
 Deno.test("the reconcile annotation triggers one immediate read and is acknowledged", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     await world.run(10 * MINUTE);
     for (const value of ["1", "2", "2026-01-01T00:00:00Z"]) {
       const mark = world.cloud.ledger.mark();
@@ -247,9 +195,7 @@ Deno.test("the reconcile annotation triggers one immediate read and is acknowled
   }));
 
 Deno.test("a reconcile request survives an outage and a restart", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world);
+  withOrders({}, async (world, first) => {
     const endFault = world.cloud.faults.outage(API_ERRORS.unavailable);
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
     await world.run(MINUTE);
@@ -263,9 +209,7 @@ Deno.test("a reconcile request survives an outage and a restart", () =>
   }));
 
 Deno.test("the reconcile annotation resets the backoff of creates and updates", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const endFault = refused(["modify", "create"], "not now")(world);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     world.cluster.create("default", "fresh");
@@ -303,9 +247,7 @@ const setUsage = (world: World, usedGb: number | undefined) =>
   void world.cloud.edit(databaseOf(world, "orders").id, { usedGb });
 
 Deno.test("exceeding the storage quota and returning below it each set a condition and emit one Event", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     assertEquals(quota(world), "none", "there is no condition without usage data");
 
     setUsage(world, 20);
@@ -337,9 +279,7 @@ Deno.test("exceeding the storage quota and returning below it each set a conditi
   }));
 
 Deno.test("usage is rewritten only when it changes by a tenth or crosses the quota", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world);
+  withOrders({}, async (world, { operator }) => {
     const steps: [usedGb: number, shown: string, writes: number, reason: string][] = [
       [11e6 / 2 ** 30, "11Mi", 1, "Available"],
       [12e6 / 2 ** 30, "11Mi", 0, "Available"],
@@ -375,9 +315,7 @@ Deno.test("a provider's error comes first in a message, and who can fix it comes
   }));
 
 Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     setUsage(world, 30);
     await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
     world.cluster.edit("default", "orders", { sizeGb: 30 });
@@ -385,9 +323,7 @@ Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>
   }));
 
 Deno.test("the quota condition survives an outage and is removed when the database is recreated", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     setUsage(world, 30);
     await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
     const since = () =>

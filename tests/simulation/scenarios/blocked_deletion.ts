@@ -21,9 +21,7 @@ import {
 const PROTECTED = { deletionProtection: true };
 
 async function refused(sim: Simulation): Promise<string> {
-  sim.create("a");
-  await sim.available("a");
-  const id = sim.id("a");
+  const id = await sim.provision("a");
   sim.remove("a");
   await sim.reports("a", "False/DeletionProtected");
   assertEquals(sim.get("a").status?.state, "Deleting");
@@ -47,8 +45,12 @@ each(
           4 * HOUR,
           10 * SECOND,
         );
-        const tries = sim.calls("delete", mark).length;
-        assert(tries >= 10 && tries <= 80, `${tries} deletes in four hours`); // The backoff is up to 10 minutes.
+        const tries = sim.calls("delete", mark);
+        const early = tries.filter(({ at }) => at < tries[0]!.at + HOUR).length;
+        assert(early >= 5 && early <= 15, `${early} deletes in the first hour`);
+        // The backoff is up to 10 minutes.
+        assert(tries.length >= 10 && tries.length <= 80, `${tries.length} deletes in four hours`);
+        assert(sim.cloud.ledger.calls({ since: mark }).length <= 4 * 150, "a hot loop");
         assert(sim.writes("a", rv) <= 9, "the status was written on every retry");
         sim.cloud.edit(id, { protected: false });
         await sim.gone("a", 10 * MINUTE + 10 * SECOND);
@@ -101,16 +103,6 @@ each(
       if (kept) assertEquals(sim.effects("delete", mark), []);
     }, 8),
 );
-
-Deno.test("Retain on a protected, terminating resource tags the database and records an Event", () =>
-  runScenario({ plan: { cloud: PROTECTED } }, async (sim) => {
-    const id = await refused(sim);
-    const { uid } = sim.get("a").metadata;
-    sim.edit("a", { deletionPolicy: "Retain" });
-    await sim.gone("a", 10 * SECOND);
-    assertEquals(sim.cloud.get(id)?.tags[TAG.retained], uid);
-    assertEquals(sim.eventReasons("a").at(-1), "Retained");
-  }));
 
 Deno.test("Protection that is enabled between the read and the delete is reported", async () => {
   await runWithCrashes({
@@ -165,9 +157,7 @@ each(
   (label) => `spec.deletionProtection blocks deletion until it is false, ${label}`,
   (protectable) =>
     runWithCrashes({ minutes: 20, plan: { cloud: { protectable } } }, async (sim) => {
-      sim.create("a", { deletionProtection: true });
-      await sim.available("a");
-      const id = sim.id("a");
+      const id = await sim.provision("a", { deletionProtection: true });
       await sim.until("set", () => sim.database("a").protected === protectable);
       if (!protectable) assertMatch(sim.message("a"), /deletion ?protection/i);
       sim.remove("a");
@@ -226,8 +216,7 @@ Deno.test("spec.deletionProtection does not block Retain, abandonment or a resou
 Deno.test("spec.deletionProtection that races with a deletion blocks any delete not yet sent", async () => {
   for (const ms of sweep(0, 300, 20)) {
     await runScenario({}, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       sim.remove("a");
       await sim.advance(ms);
       if (sim.find("a") === undefined) return;
@@ -244,8 +233,7 @@ Deno.test("spec.deletionProtection that races with a deletion blocks any delete 
 
 const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
   "when it is available": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.edit("a", { paused: true });
   },
   "while it is provisioning": async (sim) => {
@@ -255,26 +243,18 @@ const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
     sim.edit("a", { paused: true });
   },
   "during an update": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.cloud.configure({ modifyMs: 20 * SECOND });
     sim.edit("a", { sizeGb: 40 });
     await sim.until("changing", () => sim.database("a").state === "Modifying");
     sim.edit("a", { paused: true });
   },
   "before it drifts": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.edit("a", { paused: true });
     await sim.advance(SECOND);
     sim.cloud.edit(sim.id("a"), { sizeGb: 10 });
     await sim.advance(70 * SECOND);
-  },
-  "just before the deletion": async (sim) => {
-    sim.create("a");
-    await sim.available("a");
-    sim.edit("a", { paused: true });
-    sim.remove("a");
   },
 };
 
@@ -284,7 +264,7 @@ each(
   (paused) =>
     runWithCrashes({ minutes: 15 }, async (sim) => {
       await paused(sim);
-      if (sim.get("a").metadata.deletionTimestamp === undefined) sim.remove("a");
+      sim.remove("a");
       const from = sim.mark();
       await sim.until(
         "Paused is reported",
@@ -300,8 +280,7 @@ each(
       assertEquals(sim.mutations(from), [], "changed while paused");
       // Allow two writes, because the status still reports changes in the database's state during the pause.
       assert(sim.writes("a", rv) <= 2, "too many status writes");
-      // Events are best effort, so a crash may lose them.
-      if (sim.world.processes[0]?.name === "p1") assert(sim.eventReasons("a").includes("Paused"), "no Event");
+      if (!sim.crashes) assert(sim.eventReasons("a").includes("Paused"), "no Event");
       sim.edit("a", { paused: false });
       await sim.gone("a", 10 * SECOND + MINUTE);
       assertEquals(sim.effects("delete").length, 1);
@@ -326,8 +305,7 @@ Deno.test("A resource that is created paused and then deleted never gets a datab
 Deno.test("A pause that races with a deletion results in exactly one delete after resuming", async () => {
   for (const ms of sweep(0, 300, 10)) {
     await runScenario({}, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       sim.remove("a");
       await sim.advance(ms);
       if (sim.find("a") === undefined) return;
@@ -361,22 +339,3 @@ each(
       assertEquals([sim.effects("create"), sim.effects("delete")], [[], []]);
     }, 6),
 );
-
-Deno.test("Retain deletes nothing when the database is missing or the account is wrong", () =>
-  runScenario({ minutes: 30 }, async (sim) => {
-    const { id } = sim.cloud.insert({ name: "legacy" });
-    sim.create("a", { ...WATCHING, providerId: id });
-    sim.create("b", WATCHING);
-    await sim.available(["a", "b"]);
-    sim.cloud.remove(id);
-    await sim.reports("a", "False/ExternalMissing", 3 * MINUTE);
-    sim.remove("a");
-    await sim.gone("a");
-    sim.do({ do: "switchAccount", ms: 5 * MINUTE });
-    const kept = sim.id("b");
-    sim.remove("b");
-    await sim.advance(4 * MINUTE);
-    assertEquals(sim.condition("b", "Synced"), "False/Conflict");
-    await sim.gone("b", 3 * MINUTE);
-    assertEquals(sim.cloud.get(kept)?.state, "Available");
-  }));

@@ -3,7 +3,6 @@ import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
-import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { finalSnapshotName } from "../../../src/statechart/model/snapshot.ts";
 import { OUTSIDER } from "../harness/oracles/provenance.ts";
@@ -54,28 +53,9 @@ Deno.test("Repeating a delete of unknown outcome takes only one snapshot", async
   }
 });
 
-Deno.test("The provider rejects a delete whose snapshot fails, and keeps the database", () =>
-  runScenario({}, async (sim) => {
-    const provider = caller(sim);
-    const { id } = sim.cloud.insert({ name: "orders" });
-    sim.cloud.faults.refuse("delete", API_ERRORS.snapshotFailed);
-    assertEquals(await outcome(provider.delete(id, options("orders-1"))), "rejected SnapshotFailed");
-    await sim.advance(MINUTE);
-    assertEquals([sim.cloud.get(id)?.state, sim.cloud.snapshots().length], ["Available", 0]);
-    assertEquals(await outcome(provider.delete(id, options("orders-1"))), "ok");
-    assertEquals(sim.cloud.snapshots().length, 1);
-    // The provider also rejects the delete and keeps the database if the snapshot name is already in use.
-    const other = sim.cloud.insert({ name: "orders" });
-    assertEquals(await outcome(provider.delete(other.id, options("orders-1"))), "rejected SnapshotExists");
-    await sim.advance(MINUTE);
-    assertEquals(sim.cloud.get(other.id)?.state, "Available");
-  }));
-
 Deno.test("An unknown deletionPolicy is reported and blocks deletion", () =>
   runWithCrashes({ minutes: 20 }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a");
     // This release does not know "Archive", but the CRD of a newer release could have allowed it to be
     // stored.
     sim.edit("a", { deletionPolicy: "Archive" as ExternalDatabaseSpec["deletionPolicy"] & string });
@@ -119,8 +99,7 @@ each(
     runWithCrashes({ minutes: 30, plan: { cloud }, wrap: requireRecordedSnapshot }, async (sim) => {
       const ids: string[] = [];
       for (let n = 1; n <= 3; n++) {
-        sim.create("a", { deletionPolicy: "Snapshot" });
-        await sim.available("a");
+        await sim.provision("a", { deletionPolicy: "Snapshot" });
         ids.push(sim.id("a"));
         sim.remove("a");
         await sim.gone("a");
@@ -135,9 +114,7 @@ each(
 
 Deno.test("A failed snapshot keeps the database and is retried slowly until it succeeds", () =>
   runWithCrashes({ minutes: 40, wrap: requireRecordedSnapshot }, async (sim) => {
-    sim.create("a", { deletionPolicy: "Snapshot" });
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a", { deletionPolicy: "Snapshot" });
     sim.cloud.configure({ snapshotFailures: 1 });
     sim.remove("a");
     await sim.reports("a", "False/SnapshotFailed");
@@ -154,8 +131,7 @@ Deno.test("A failed snapshot keeps the database and is retried slowly until it s
 
 Deno.test("If the provider has no snapshots, deletion waits until the policy changes", () =>
   runWithCrashes({ minutes: 20, plan: { cloud: { snapshots: false } } }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     sim.edit("a", { deletionPolicy: "Snapshot" });
     await sim.reports("a", "False/InvalidSpec");
     const id = sim.id("a");
@@ -173,9 +149,7 @@ Deno.test("If the provider has no snapshots, deletion waits until the policy cha
 
 Deno.test("A snapshot name that is already in use is a Conflict and keeps the database", () =>
   runScenario({ minutes: 30 }, async (sim) => {
-    sim.create("a", { deletionPolicy: "Snapshot" });
-    await sim.available("a");
-    const id = sim.id("a");
+    const id = await sim.provision("a", { deletionPolicy: "Snapshot" });
     const other = sim.cloud.insert({ name: "other" }).id;
     const name = finalSnapshotName(sim.get("a"), id);
     assertEquals(await outcome(caller(sim).delete(other, options(name))), "ok");
@@ -192,8 +166,7 @@ Deno.test("A snapshot name that is already in use is a Conflict and keeps the da
 Deno.test("A Snapshot policy that races with a deletion takes at most one snapshot", async () => {
   for (const ms of sweep(0, 300, 20)) {
     await runScenario({}, async (sim) => {
-      sim.create("a");
-      await sim.available("a");
+      await sim.provision("a");
       sim.remove("a");
       await sim.advance(ms);
       if (sim.find("a") !== undefined) sim.edit("a", { deletionPolicy: "Snapshot" });

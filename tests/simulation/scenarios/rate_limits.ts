@@ -21,15 +21,20 @@ import { aroundChanges } from "../../support/provider_calls.ts";
 
 const NAMES = Array.from({ length: 30 }, (_, n) => `db-${n}`);
 
-/** Throttles every call from `at` for `forMs` milliseconds, with the given Retry-After header. */
+/**
+ * Throttles every call from `at` for `forMs` milliseconds, with the given Retry-After header. `callTimes`
+ * receives the time of each call, throttled or not.
+ */
 function throttling(
   header: string | ((wallMs: number) => string) | null,
   at: number,
   forMs: number,
+  callTimes: number[] = [],
 ): Setup["wrap"] {
   return (inner, sim): DatabaseProvider => {
     const check = (verb: "info" | "get" | "list" | "create" | "modify" | "delete") => {
       const { time, world } = sim();
+      callTimes.push(time);
       if (time < at || time >= at + forMs) return;
       const now = world.clock.now();
       const retryAfter = typeof header === "function" ? header(now) : header;
@@ -68,28 +73,8 @@ const HEADERS: Readonly<
 for (const [label, { header, pauseMs }] of Object.entries(HEADERS)) {
   Deno.test(`A 429 pauses the whole account and no burst follows (Retry-After: ${label})`, async () => {
     const at = 60_500;
-    const outage = throttling(header, at, 200);
-    // The times of all calls, including throttled calls.
     const callTimes: number[] = [];
-    await runScenario({
-      minutes: 15,
-      wrap: (inner, sim) => {
-        const inside = outage?.(inner, sim) ?? inner;
-        const count = <A extends unknown[], R>(fn: (...args: A) => R) => (...args: A): R => {
-          callTimes.push(sim().time);
-          return fn(...args);
-        };
-        return {
-          name: inside.name,
-          info: count(inside.info),
-          get: count(inside.get),
-          list: count(inside.list),
-          create: count(inside.create),
-          ...aroundChanges(inside, count((send) => send())),
-          delete: count(inside.delete),
-        };
-      },
-    }, async (sim) => {
+    await runScenario({ minutes: 15, wrap: throttling(header, at, 200, callTimes) }, async (sim) => {
       sim.create(NAMES);
       await sim.available(NAMES, 50 * SECOND);
       await sim.advance(at - sim.time + 10);
@@ -182,6 +167,8 @@ Deno.test("An idle operator only lists databases and checks its account", () =>
       await sim.advance(HOUR);
       const calls = sim.cloud.ledger.calls({ since: mark });
       assertEquals(calls.filter((c) => c.verb !== "list" && c.verb !== "info"), []);
+      const polls = sim.calls("list", mark).length / 2;
+      assert(polls >= 11 && polls <= 13, `${polls} polls of two pages in an hour`);
       const limit = steadyCalls(120, 5 * MINUTE);
       assert(calls.length <= limit, `${calls.length} calls in an hour, more than ${limit}`);
     }
@@ -190,8 +177,7 @@ Deno.test("An idle operator only lists databases and checks its account", () =>
 Deno.test("A long-queued create is not sent if the resource was deleted while the watch was stalled", () => {
   const at = 60_500;
   return runScenario({ minutes: 10, wrap: throttling("100", at, 30 * SECOND) }, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     await sim.advance(at + 2 * SECOND - sim.time);
     sim.create("b");
     await sim.until("b waits for its create", () => sim.find("b")?.status?.state === "Creating");
@@ -206,8 +192,7 @@ Deno.test("A long-queued create is not sent if the resource was deleted while th
 async function availableStatus(): Promise<ExternalDatabaseStatus> {
   let status: ExternalDatabaseStatus = {};
   await runScenario({}, async (sim) => {
-    sim.create("a");
-    await sim.available("a");
+    await sim.provision("a");
     status = sim.get("a").status!;
   });
   return status;
