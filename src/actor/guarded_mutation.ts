@@ -247,6 +247,7 @@ export class Mutation {
     } catch (error) {
       if (!(error instanceof ProviderError)) {
         // The provider may have received the request before it was aborted, so the outcome is unknown.
+        // The actor then restarts and waits for late effects anyway, but only the log says what was sent.
         if (sentAt !== undefined && !(error instanceof NotSentError)) this.log(kind, id, "unknown");
         throw error;
       }

@@ -48,6 +48,7 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
   const { env, stores: { resource, log } } = run;
   const { object } = resource;
   const finalizer = patches.addFinalizer(object);
+  // The API server also refuses a new finalizer during a deletion, but that would be reported as a failure.
   precondition(finalizer && !isTerminating(object));
   const className = env.classOf(object);
   const pin = patches.annotate(object.metadata, PINNED_CLASS, className);
@@ -60,6 +61,7 @@ async function patchFinalizer(run: OperationRun): Promise<void> {
     // Another operator process added the finalizer first. Wait in case it is creating the database.
     return log.reopenWindow(env.clock.monotonic());
   }
+  // An earlier create is possible if another process started the resource, or if the finalizer was removed.
   if (resource.seenSinceNew && isNew(object) && arrivedYoung(run)) log.provenNewAt = env.clock.monotonic();
 }
 

@@ -1,8 +1,18 @@
 /** The refusals that only the mysql provider has. */
 import { assertEquals } from "@std/assert";
-import { adopt, after, due, edited, named, refusals, remove } from "../../contract/provider/sql/refusals.ts";
+import {
+  adopt,
+  after,
+  due,
+  edited,
+  named,
+  refusals,
+  remove,
+  removeFromClone,
+} from "../../contract/provider/sql/refusals.ts";
 import { create, lock, purge, type Tests } from "../../contract/provider/sql/subject.ts";
 import { CALL, classOf } from "../../support/provider_calls.ts";
+import { providerOn } from "./support.ts";
 
 const unfinished = edited(create, '"ownsData":true', '"ownsData":false');
 
@@ -20,6 +30,7 @@ const ROWS = refusals({
     purge,
     "Unlocked",
   ],
+  "to delete on a server that may be a clone": [create, removeFromClone(providerOn), "InvalidResponse"],
   "to adopt the operator's own database": [named("externaldatabase"), adopt, "NotFound"],
 });
 

@@ -214,6 +214,16 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
       ],
       ["mine", `CREATE POLICY mine ON t TO ${source.user} USING (true)`, "DROP POLICY mine ON t"],
       ["audit", "CREATE TABLE audit ()", `GRANT SELECT ON audit TO ${source.user}`],
+      [
+        "hidden.x",
+        "CREATE SCHEMA hidden CREATE TABLE x () GRANT SELECT ON x TO PUBLIC",
+        "DROP SCHEMA hidden CASCADE",
+      ],
+      [
+        "far",
+        "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER far FOREIGN DATA WRAPPER w",
+        "DROP FOREIGN DATA WRAPPER w CASCADE",
+      ],
       ["77", "SELECT lo_create(77)", "SELECT lo_unlink(77)"],
       [
         "t",

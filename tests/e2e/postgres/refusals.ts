@@ -14,6 +14,7 @@ import {
   recover,
   refusals,
   remove,
+  removeFromClone,
   type Send,
   unmanaged,
 } from "../../contract/provider/sql/refusals.ts";
@@ -36,6 +37,7 @@ import { newServer, OPERATOR, providerOn } from "./support.ts";
 let details: Promise<unknown> | undefined;
 const sourceOf = (f: Subject) => (details ??= sourceDetails(f)) as Promise<{ connection: object }>;
 const target: Given = async (f) => await filledTarget(f, await sourceOf(f));
+const unopened: Given = (f) => sourceOf(f).then(() => createEmpty(f, { copyFrom: {} as Database }));
 const lockedTarget: Given = async (f) => await lock(f, await target(f));
 const complete = (attempt: number): Send => (f, { id }) =>
   f.provider.copier!.complete(id, copyLogin(attempt), CALL);
@@ -66,6 +68,7 @@ const ROWS = refusals({
     remove,
     "DatabaseNotEmpty",
   ],
+  "to delete on a server that may be a clone": [create, removeFromClone(providerOn), "InvalidResponse"],
   "to purge a database with another owner role": [reowned(due), purge, "Replaced"],
   "to purge a database that was created again": [
     after(
@@ -115,6 +118,11 @@ const ROWS = refusals({
   "to empty a complete copy": [completed, refill(2), "InvalidState"],
   "to empty a locked copy": [lockedTarget, refill(2), "InvalidState"],
   "to copy from a later version": [target, refill(2, { major: 99 }), "CannotCopy"],
+  "to fill a copy whose owner cannot create tables": [
+    edited(unopened, '"ready":true', '"ready":true,"obstacle":"x"'),
+    refill(1),
+    "CannotCopy",
+  ],
   "to complete another resource's copy": [ofAnother(target), complete(1), "OwnerChanged"],
   "to complete another attempt": [target, complete(2), "InvalidState"],
   "to complete an attempt that is being discarded": [
@@ -177,6 +185,16 @@ export const POSTGRES_REFUSAL_TESTS: Tests = {
       return code !== "Unreachable" && code;
     });
     assertEquals(code, "ServerChanged");
+  },
+
+  async "refuses to call a database absent on a standby, which can lag"() {
+    await using server = await newServer(18);
+    await server.halt();
+    await Deno.writeTextFile(`${server.dir}/data/standby.signal`, "");
+    await server.start();
+    const identity = "7".repeat(19);
+    await using provider = providerOn(`${server.urlOf(OPERATOR)}?identity=${identity}`);
+    assertEquals((await failure(provider.get(`${identity}/db_shop`, CALL))).code, "Standby");
   },
 
   async "refuses to disable a role that owns another database"(f) {

@@ -4,7 +4,8 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
+import { TAG } from "../../../src/api/constants.ts";
+import { type Accounts, GOLD, ordersInGold, withAccounts } from "../../support/accounts.ts";
 import { MINUTE } from "../../support/fleet.ts";
 
 const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
@@ -68,6 +69,23 @@ for (const className of ["silver", ""]) {
       assertEquals(cloud.databases(), []);
     }));
 }
+
+Deno.test("a resource that only looks new gets no second database", () =>
+  withAccounts(async (accounts) => {
+    const { world } = accounts;
+    const cloud = accounts.cloud("gold");
+    cloud.configure({ clientTokens: false });
+    (await ordersInGold(accounts)).crash();
+    // The poll omits the database, so only a search by tag can find it.
+    const { id, tags } = cloud.databases()[0]!;
+    cloud.edit(id, { tags: { ...tags, [TAG.managedBy]: "another" } });
+    world.cluster.meta("default", "orders", { finalizers: undefined, annotations: undefined });
+    world.cluster.setStatus("default", "orders", {});
+    await world.run(2 * MINUTE);
+    accounts.start();
+    await world.available("orders");
+    assertEquals(accounts.names("gold"), ["orders"]);
+  }));
 
 Deno.test("a resource with an unsupported deletion policy can be deleted before or after it is corrected", () =>
   withAccounts(async (accounts) => {

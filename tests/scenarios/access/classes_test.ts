@@ -5,9 +5,10 @@
  */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
-import { PINNED_CLASS } from "../../../src/api/constants.ts";
+import { FINALIZER, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { seededRandom } from "../../../src/util/random.ts";
+import { sleep } from "../../../src/util/wait.ts";
 import { type Accounts, GOLD, ordersInGold, withAccounts } from "../../support/accounts.ts";
 import { message, MINUTE, provision } from "../../support/fleet.ts";
 
@@ -443,15 +444,66 @@ for (const adopts of [false, true]) {
     }));
 }
 
+const NOWHERE = { ...GOLD, allowed: { namespaceSelector: { matchLabels: { tier: "gold" } } } };
+
 Deno.test("a class creates nothing for a namespace outside its selector", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
-    classes.apply("gold", { ...GOLD, allowed: { namespaceSelector: { matchLabels: { tier: "gold" } } } });
+    classes.apply("gold", NOWHERE);
     accounts.start();
     world.cluster.create("default", "orders", { className: "gold" });
     await world.run(MINUTE);
     assertEquals(world.condition("orders", "Synced"), "False/NotAllowed");
     assertEquals(accounts.names("gold"), []);
+  }));
+
+Deno.test("a resource is not locked to a class that became the default after its namespace was checked", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    const patch = classes.patch.bind(classes);
+    classes.patch = async (...args) => {
+      classes.apply("open", GOLD, { isDefault: false });
+      classes.apply("gold", NOWHERE, { isDefault: true });
+      await sleep(world.clock, 1_000);
+      return await patch(...args);
+    };
+    classes.apply("open", GOLD, { isDefault: true });
+    accounts.start();
+    world.cluster.create("default", "orders");
+    await world.reaches("orders", "Synced", "False/NotAllowed");
+    assertEquals(world.get("orders")?.metadata.finalizers, undefined);
+  }));
+
+Deno.test("a removed finalizer is restored even if the class no longer allows the namespace", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    await ordersInGold(accounts);
+    classes.apply("gold", NOWHERE);
+    await world.run(1_000);
+    world.cluster.meta("default", "orders", { finalizers: [] });
+    await world.run(MINUTE);
+    assertEquals(world.get("orders")?.metadata.finalizers, [FINALIZER]);
+  }));
+
+Deno.test("a waiting delete takes a final snapshot if the class asks for one meanwhile", () =>
+  withAccounts(async (accounts) => {
+    const { world, classes } = accounts;
+    const cloud = accounts.cloud("gold");
+    const slow = { ...GOLD, rateLimit: { perSecond: 1 } };
+    classes.apply("gold", slow);
+    accounts.start();
+    // The status keeps the snapshot's name from a first attempt, so the name does not hold back the second.
+    await provision(world, "orders", { className: "gold", deletionPolicy: "Snapshot" });
+    cloud.faults.refuse("delete", { status: 400, code: "InvalidParameter", message: "refused" });
+    world.cluster.delete("default", "orders");
+    await world.reaches("orders", "Synced", "False/DeleteFailed");
+    const since = cloud.ledger.mark();
+    world.cluster.edit("default", "orders", { deletionPolicy: undefined });
+    await world.waitFor(() => cloud.ledger.calls({ verb: "get", since }).length > 0, MINUTE, 10);
+    await world.run(200);
+    classes.apply("gold", { ...slow, defaults: { deletionPolicy: "Snapshot" } });
+    await world.gone("orders");
+    assertEquals(cloud.snapshots().length, 1);
   }));
 
 Deno.test("removing a class's Retain default does not affect existing databases", () =>

@@ -28,7 +28,11 @@ async function setUp(accounts: Accounts) {
   const retag = (target: string, tags: Record<string, string>) =>
     cloud.edit(target, { tags: { ...cloud.get(target)!.tags, ...tags } });
   const adopt = (providerId: string) => world.cluster.create("default", "adopter", { providerId });
-  return { world, cloud, fields, id, spare, editClass, retag, adopt };
+  const ifExists = (ifExists: "Adopt" | "Report" | "Create") => {
+    world.waive(["ownership", "recovery"], "The oracles do not know the class's ifExists");
+    editClass({ defaults: { ifExists } });
+  };
+  return { world, cloud, fields, id, spare, editClass, ifExists, retag, adopt };
 }
 
 type Setup = Awaited<ReturnType<typeof setUp>>;
@@ -37,6 +41,13 @@ type Step = (setup: Setup) => unknown;
 const TAKEOVERS = {
   adoption: ({ adopt, spare }) => adopt(spare),
   switch: ({ world, spare }) => world.cluster.edit("default", "orders", { providerId: spare }),
+  "adoption by name": async ({ world, retag, id, ifExists }) => {
+    retag(id, { [TAG.retained]: world.get("orders")!.metadata.uid });
+    world.cluster.vanish("default", "orders");
+    ifExists("Adopt");
+    await world.run(2 * POLL_INTERVAL);
+    world.cluster.create("default", "orders");
+  },
   recovery: async ({ world }) => {
     await world.delete("orders");
     world.cluster.create("default", "orders");
@@ -50,6 +61,14 @@ const TAKEOVERS = {
 
 const overLimit: Step = (s) => s.editClass({ allowed: { sizeGb: { max: 10 } } });
 const withdrawn: Step = (s) => s.editClass({ adoption: [] });
+/** Edits `status.internal`, and keeps the operator from repairing it. */
+const editStatus = ({ world }: Setup, change: ExternalDatabaseStatus["internal"]) => {
+  const status = world.get("orders")!.status!;
+  world.cluster.setStatus("default", "orders", { ...status, internal: { ...status.internal, ...change } });
+  world.cluster.fault = ({ verb }) => {
+    if (verb === "patchStatus") throw new KubeError("unavailable", "failed");
+  };
+};
 const OTHER_OWNER = { [TAG.uid]: "another", [TAG.cluster]: "another" };
 
 /** What changes while the takeover reads the database. */
@@ -63,10 +82,15 @@ const RACES: [keyof typeof TAKEOVERS, string, Step | undefined][] = [
     "it into an unfinished copy",
     (s) => s.fields.set(s.spare, { state: "Provisioning", copy: { attempt: 1, bytes: 0 } }),
   ],
+  ["adoption by name", "nothing", undefined],
+  ["adoption by name", "the class's ifExists", (s) => s.ifExists("Report")],
   ["switch", "nothing", undefined],
   ["switch", "the class's limits", overLimit],
   ["switch", "its engine", (s) => s.cloud.edit(s.spare, { engine: "mysql" })],
+  ["switch", "the recorded intent", (s) => editStatus(s, { repointingTo: undefined })],
+  ["switch", "the superseded ID", (s) => editStatus(s, { supersededProviderId: s.spare })],
   ["recovery", "nothing", undefined],
+  ["recovery", "the class's ifExists", (s) => s.ifExists("Create")],
   ["recovery", "the class's limits", overLimit],
   ["recovery", "its cluster", (s) => s.retag(s.id, OTHER_OWNER)],
   ["repair", "nothing", undefined],

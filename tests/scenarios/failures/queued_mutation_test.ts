@@ -25,6 +25,7 @@ const deletion: Step = (w) => w.cluster.delete("default", "orders");
 const lostTags: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { tags: { [TAG.uid]: "another" } });
 const recovery: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { state: "Available" });
 const conflict: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { conflict: "A role owns it." });
+const deleting: Step = (w) => w.cloud.edit(databaseOf(w, "orders").id, { state: "Deleting" });
 const finalizers = (...finalizers: string[]): Step => (w) =>
   w.cluster.meta("default", "orders", { finalizers });
 
@@ -35,6 +36,7 @@ const DELETION = [ready(), finalizers(FINALIZER, "example.com/other"), deletion]
 const KEEPING: Record<string, Step> = {
   lostTags,
   conflict,
+  deleting,
   abandon: annotate(ANNOTATION.abandon),
   retain: edit({ deletionPolicy: "Retain" }),
   protection: edit({ deletionProtection: true }),
@@ -109,7 +111,7 @@ for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
         // Slow down the retry's read of the database, so that throttling starts after that read and before
         // the mutation. Skip this if `change` edits the database instead of the resource: the operator does
         // not read the database again after that point, so it could not notice the change.
-        if (change !== lostTags && change !== recovery && change !== conflict) {
+        if (![lostTags, recovery, conflict, deleting].some((each) => each === change)) {
           faults.add({ verbs: ["get", "list"], times: 1, fault: { delayMs: 5_000 } });
           await world.waitFor(() => faults.list().every((rule) => rule.times === 0), MINUTE, 1_000);
         }

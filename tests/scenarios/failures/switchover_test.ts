@@ -49,6 +49,14 @@ test("a renamed database stays in use, and is deleted with its resource", async 
   assertEquals(accounts.names("gold"), []);
 });
 
+test("a database that was renamed unnoticed is still tagged as retained", async (accounts, blue, world) => {
+  const { uid } = world.cluster.edit("default", "orders", { deletionPolicy: "Retain" }).metadata;
+  await world.run(1_000);
+  accounts.fields.set(blue, { identifier: "shop" });
+  await world.delete("orders");
+  assertEquals(accounts.cloud("gold").get(blue)?.tags[TAG.retained], uid);
+});
+
 test(
   "a resource waits for a switchover to finish, and then uses the new database",
   async (accounts, blue, world) => {

@@ -173,6 +173,20 @@ Deno.test("a source that is deleted midway is not replaced by a new one of the s
     ]);
   }));
 
+Deno.test("a source that is replaced before the create is not copied", () =>
+  inWorld({}, async (world) => {
+    const { copy } = await setUp(world);
+    world.cloud.faults.refuse("create", { status: 503, code: "Unavailable", message: "refused" });
+    copy();
+    await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 2, MINUTE, 10);
+    world.cluster.edit("default", "copy", { paused: true });
+    await world.delete("source");
+    await provision(world, "source");
+    world.cluster.edit("default", "copy", { paused: false });
+    await world.run(10 * MINUTE);
+    assertEquals([world.condition("copy", "Ready"), world.cloud.databases().length], ["False/NotAllowed", 1]);
+  }));
+
 Deno.test("a restored status does not complete a database that a later attempt emptied", () =>
   inWorld({}, async (world) => {
     const { copies, copy, untilRunning, process, start } = await setUp(world);
@@ -223,6 +237,21 @@ Deno.test("a resource that takes over an unfinished copy also waits for its turn
     await world.run(MINUTE);
     assertEquals([world.condition("copy", "Ready"), copies.running.size], ["False/CopyQueued", 2]);
     await world.reaches("copy", "Ready", "True/Available", 15 * MINUTE, 5_000);
+  }));
+
+Deno.test("a resource that has a database does not switch to an unfinished copy", () =>
+  inWorld({}, async (world) => {
+    const { copy, untilRunning } = await setUp(world);
+    copy("done");
+    await world.available("done");
+    copy("copy", { deletionPolicy: "Retain" });
+    await untilRunning();
+    const { id } = databaseOf(world, "copy");
+    await world.delete("copy");
+    const since = world.cloud.ledger.mark();
+    world.cluster.edit("default", "done", { providerId: id });
+    await world.run(MINUTE);
+    assertEquals(world.cloud.ledger.mutatingCalls(since), []);
   }));
 
 Deno.test("a resource with a source does not take over a failed database that is no copy", () =>

@@ -87,15 +87,18 @@ Deno.test("an aborted mutation has an unknown outcome only if it was sent", () =
   assertEquals(canAcquire("db-1", "values"), false);
 });
 
-Deno.test("a mutation is refused if the tags were written after its operation read the database", async () => {
-  const { clock, lock } = setUp();
-  const { signal: reader } = new AbortController();
-  lock.read("db-1", reader);
-  await clock.advance(1);
-  const adoption = lock.permit("db-1", "metadata", { tags: true });
-  adoption.acquire();
-  adoption.release();
-  assertThrows(() => lock.permit("db-1", "delete", { reader }).acquire(), ProviderError);
-  lock.read("db-1", reader);
-  lock.permit("db-1", "delete", { reader }).acquire();
-});
+for (const error of [undefined, lost]) {
+  Deno.test(`a mutation is refused if the tags ${error ? "may have been" : "were"} written after its read`, async () => {
+    const { clock, lock } = setUp();
+    const { signal: reader } = new AbortController();
+    lock.read("db-1", reader);
+    await clock.advance(1);
+    const adoption = lock.permit("db-1", "metadata", { tags: true });
+    adoption.acquire();
+    adoption.release(error);
+    await clock.advance(BOUND_MS);
+    assertThrows(() => lock.permit("db-1", "delete", { reader }).acquire(), ProviderError);
+    lock.read("db-1", reader);
+    lock.permit("db-1", "delete", { reader }).acquire();
+  });
+}

@@ -2,7 +2,13 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { applyPatch } from "../../support/kube/apply_patch.ts";
 import { FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { addFinalizer, patchStatus, removeFinalizer } from "../../../src/kube/patches.ts";
+import {
+  addFinalizer,
+  annotate,
+  patchStatus,
+  removeFinalizer,
+  testRecordedId,
+} from "../../../src/kube/patches.ts";
 import type { JsonPatchOperation } from "../../../src/kube/port.ts";
 import { equal } from "../../../src/util/equal.ts";
 
@@ -61,6 +67,35 @@ Deno.test("removing the finalizer keeps the others and fails if its index change
   assertThrows(() => apply(object({ finalizers: ["a/a"] }), patch));
   assertThrows(() => apply(object({ uid: "u-2", finalizers: ["a/a", FINALIZER, "b/b"] }), patch));
   assertEquals(removeFinalizer(object().metadata), undefined);
+});
+
+Deno.test("a late patch fails if any one fact that it relies on has changed", () => {
+  const source = { name: "default/b", uid: "u-2", providerId: "db-0", className: "gold" };
+  const metadata = { finalizers: [FINALIZER], deletionTimestamp: "2026-01-01T00:00:00Z", annotations: {} };
+  const resource = object(metadata, { providerId: "db-1", copy: { source }, internal: {} });
+  const ownership = [
+    "/metadata/deletionTimestamp",
+    ...["className", "providerId", "managementPolicy", "onMissing"].map((field) => `/spec/${field}`),
+    ...["providerId", "incarnation", "state"].map((field) => `/status/${field}`),
+  ];
+  for (
+    const [patch, paths, base = resource] of [
+      [addFinalizer(resource, "other/one"), ownership],
+      [patchStatus(resource, { providerId: "db-2" }), ownership],
+      [patchStatus(resource, { incarnation: 2 }), ownership],
+      [patchStatus(resource, { copy: { source, attempt: 1 } }), ["/status/copy/attempt"]],
+      [removeFinalizer(resource.metadata), ["/metadata/deletionTimestamp"]],
+      [testRecordedId(resource), ["/status/providerId"]],
+      [annotate(resource.metadata, "a", "1"), ["/metadata/annotations/a"]],
+      [annotate(object().metadata, "a", "1"), ["/metadata/annotations"], object()],
+    ] as const
+  ) {
+    apply(base, patch);
+    for (const path of paths) {
+      const changed = apply(base, [{ op: "add", path, value: "changed" }]);
+      assertThrows(() => apply(changed, patch), path);
+    }
+  }
 });
 
 Deno.test("a status patch applies to an empty status", () => {

@@ -13,10 +13,11 @@ import { foundOwned, mayAdopt, mayRecover } from "../../../src/statechart/guards
 import * as deletion from "../../../src/statechart/guards/deletion.ts";
 import { mayRecreate, mayRetag } from "../../../src/statechart/guards/drift.ts";
 import { isGranted } from "../../../src/statechart/model/access.ts";
+import { isSuccessor } from "../../../src/statechart/model/ownership.ts";
 import { isAbsenceConfirmed } from "../../../src/statechart/queries/absence.ts";
 import { databaseOf, successorOf } from "../../../src/statechart/queries/observation.ts";
 import type { LogEntry } from "../../../src/statechart/stores/operation_log.ts";
-import type { ServerView, View } from "../../../src/statechart/view.ts";
+import { MAX_ACCOUNT_CHECK_GAP_MS, type ServerView, type View } from "../../../src/statechart/view.ts";
 import {
   availableStatus,
   buildContext,
@@ -38,6 +39,8 @@ interface Facts extends ResourceOverrides {
   readonly invalidatedAt?: number;
   /** The last search by tag. */
   readonly found?: readonly Partial<Database>[];
+  /** How often writing `deletingProviderId` has failed. */
+  readonly failedIntents?: number;
   /** The mutations so far, oldest first. By default, they are for `db-1` and ended long ago. */
   readonly sent?: readonly (readonly [LogEntry["kind"], LogEntry["outcome"], Partial<LogEntry>?])[];
 }
@@ -61,6 +64,7 @@ function contextOf(base: Facts, change: Facts): Context {
     ctx.log.append({ kind, outcome, id: "db-1", at: 0, incarnation: 1, ...more });
   }
   Object.assign(ctx.resource, merged("resource"));
+  Object.assign(ctx.backoff.failures, { recordIntent: { attempt: change.failedIntents } });
   if (invalidatedAt) ctx.cache.invalidate(invalidatedAt);
   return ctx;
 }
@@ -116,12 +120,18 @@ refuses("a delete", deletion.mayDelete, INTENDED, {
   snapshotUnrecorded: { spec: { deletionPolicy: "Snapshot" }, view: SNAPSHOTS },
 });
 
+refuses("the delete of a live resource's failed database", deletion.isIntentRecorded, {
+  status: INTENDED.status,
+  read: { state: "Failed" },
+}, { intentUnrecorded: { status: { internal: {} }, failedIntents: 3 } });
+
 refuses("a lock", deletion.mayLock, { ...DELETED, view: RECOVERY }, {
   ...KEEPS,
   partlyDropped: { read: { state: "Failed" }, sent: [["delete", "unknown"]] },
 });
 
 refuses("any cleanup", (ctx) => !deletion.isCleanupSuspended(ctx), DELETED, {
+  otherAccount: { status: { account: "another" } },
   unknownManagement: { spec: { managementPolicy: "Newer" as never } },
   unsettledSwitch: { ...REPOINTING, sent: [["tag", "unknown", JUST_NOW]] },
 });
@@ -178,6 +188,17 @@ refuses("a confirmed absence", isAbsenceConfirmed, MISSING, {
     sent: [["delete", "unknown", { id: "db-0", at: NOW - 11_000 }]],
   },
   notPolled: { view: { polledAt: NOW - 1 } },
+  heldByBreaker: { view: { heldByBreaker: true } },
+  deletedWhileBreakerOpen: { meta: DELETED.meta, view: { breakerOpen: true } },
+  otherAccount: { status: { account: "another" } },
+  accountUncheckedSinceRead: { view: { accountCheckedAt: NOW - 1 } },
+  accountUncheckedBeforeRead: { readAt: NOW - 1, sent: [["delete", "accepted"]] },
+  accountUncheckedSinceSearch: {
+    readAt: NOW - 1,
+    sent: [["delete", "accepted"]],
+    view: { accountCheckedAt: NOW - 1, accountCheckTimes: [NOW - 1] },
+  },
+  accountCheckedLongBefore: { view: { accountCheckTimes: [NOW - MAX_ACCOUNT_CHECK_GAP_MS - 1] } },
 });
 
 refuses("a replacement", mayRecreate, MISSING, {
@@ -241,6 +262,8 @@ refuses("recording a database for deletion", foundOwned, {
   found: [{}],
 }, { accountUnverified: { view: { accountCheckedAt: NOW - 1 } } });
 
+refuses("recording a database as owned", foundOwned, { found: [{}] }, { observer: OBSERVER });
+
 const GREEN = { id: "db-2", identifier: "orders" };
 
 refuses("following a switchover", successorOf, {
@@ -252,6 +275,11 @@ refuses("following a switchover", successorOf, {
   deleting: { found: [{ ...GREEN, state: "Deleting" }] },
   retained: { found: [{ ...GREEN, tags: { [TAG.retained]: RESOURCE_UID } }] },
 });
+
+refuses("recording a successor", (ctx) => isSuccessor(ctx.object, ctx.cache.lookup!.found[0]!), {
+  status: availableStatus({ identifier: "orders" }),
+  found: [GREEN],
+}, { foreign: { found: [{ ...GREEN, ...FOREIGN }] } });
 
 const GRANT = { namespace: "default", fromCluster: "cluster-1" };
 const granting = (grant: object) => ({

@@ -1,7 +1,7 @@
 /** Tests the conditions that prevent a drop, purge, lock, recovery, takeover or copy, one by one. */
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
-import type { Database, ModifyRequest } from "../../../../src/providers/provider.ts";
+import type { Database, DatabaseProvider, ModifyRequest } from "../../../../src/providers/provider.ts";
 import { CALL, classOf, failure } from "../../../support/provider_calls.ts";
 import {
   create,
@@ -66,6 +66,15 @@ export const modify = (request: ModifyRequest): Send => (f, { id }) => f.provide
 export const remove: Send = (f, { id }) => f.provider.delete(id, CALL);
 export const recover: Send = (f, { id, lock }) => f.provider.modify(id, { unlock: lock }, CALL);
 export const adopt = modify({ tags: { [TAG.uid]: owner } });
+/** Deletes through another address, while a second server of the class does not respond. */
+export const removeFromClone =
+  (providerOn: (urls: string) => DatabaseProvider & AsyncDisposable): Send => async (f, database) => {
+    const list = [{ hostname: "localhost" }, { port: "1" }].map((part) =>
+      Object.assign(new URL(f.url), part)
+    );
+    await using provider = providerOn(list.join("\n"));
+    await remove({ ...f, provider }, database);
+  };
 
 export const due: Given = async (f) => await lock(f, await create(f));
 export const ofAnother = (given: Given) => edited(given, `"${owner}"`, '"another"');
