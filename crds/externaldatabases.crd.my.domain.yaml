@@ -119,7 +119,7 @@ spec:
                   type: integer
                   minimum: 1
                   maximum: 65536
-                  description: Minimum storage size in GiB. A larger database is left at its size.
+                  description: Storage size in GiB. Cloud storage never shrinks. On a SQL server, it is a quota that can be lowered.
                 databaseName:
                   description: "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name."
                   type: string

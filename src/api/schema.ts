@@ -64,7 +64,9 @@ export const specSchema = z.object({
       "Engine version, such as 14.2. A prefix such as 14 matches any 14.x version. The operator never downgrades a database.",
     ),
   sizeGb: z.int32().min(1).max(65536)
-    .describe("Minimum storage size in GiB. A larger database is left at its size."),
+    .describe(
+      "Storage size in GiB. Cloud storage never shrinks. On a SQL server, it is a quota that can be lowered.",
+    ),
   databaseName: text(63, DATABASE_NAME).optional()
     .describe(
       "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name.",

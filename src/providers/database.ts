@@ -100,6 +100,8 @@ export function isUnfinished({ problem }: Database): boolean {
 
 /** The values, besides the engine, version and size, that are compared with the spec and the class. */
 export interface Configuration {
+  /** Set if `sizeGb` is only a recorded quota, which an update can lower. Storage never shrinks. */
+  readonly sizeIsQuota?: boolean | undefined;
   /** The extensions that are known to be installed. Absent if the provider does not track them. */
   readonly extensions?: readonly string[] | undefined;
   /**
@@ -171,6 +173,8 @@ export interface ParameterDrift {
    * difference (`report`).
    */
   readonly action: "report" | "repair" | "wait";
+  /** Set if the parameter affects only the operator's logins, so it also applies to a manually created database. */
+  readonly ofLogins?: true;
 }
 
 /** Changes to tags. Other tags are kept, and `null` removes a tag. */

@@ -37,6 +37,7 @@ import {
   unlockedByHand,
 } from "../sql/recovery.ts";
 import {
+  appliesLimit,
   changesHands,
   checkChange,
   type ModifyRequest,
@@ -153,6 +154,7 @@ export class Lifecycle {
       passwordHash: this.#users.hash(request.password),
       request: requestDigest(request),
       charset,
+      connectionLimit: server.options.connectionLimit,
       server: this.id.server,
       ...(this.id.derived === undefined ? {} : { derived: this.id.derived, marked: true }),
       ownsData: false,
@@ -215,6 +217,10 @@ export class Lifecycle {
         record.formerUsers = [...stored.formerUsers ?? [], stored.user];
         record.user = newUser(this.id, record.formerUsers.length);
       }
+    }
+    const { connectionLimit } = this.server.options;
+    if (appliesLimit(request) && record.connectionLimit !== connectionLimit) {
+      await this.#users.limit(record = { ...record, connectionLimit });
     }
     if (password !== undefined) {
       record = await withLogin(record, login, (slot) => this.#users.clear(record, slot));

@@ -8,7 +8,7 @@ import { type CreateRequest, type Database, isSameLogin, MAIN_LOGIN } from "../p
 import type { Call } from "../sql/call.ts";
 import { checkChosenName, DEFAULT_PREFIX } from "../sql/names.ts";
 import { type Operation, type SqlProvider, sqlProvider } from "../sql/provider.ts";
-import type { ModifyRequest } from "../sql/requests.ts";
+import { checkSize, type ModifyRequest } from "../sql/requests.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
 import { requestedSettings } from "../sql/settings.ts";
@@ -115,9 +115,7 @@ async function cachePassword(
 }
 
 function validate({ sizeGb, password }: CreateRequest | ModifyRequest): void {
-  if (sizeGb !== undefined && !(Number.isInteger(sizeGb) && sizeGb > 0 && sizeGb < 2 ** 31)) {
-    throw invalid(`sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
-  }
+  checkSize({ sizeGb });
   if (password !== undefined && !/^[ -~]{1,256}$/.test(password)) {
     throw invalid("the password must have 1 to 256 printable ASCII characters");
   }

@@ -11,7 +11,7 @@ import { printable } from "../classify.ts";
 import { type Database, type Problem, ProviderError, type UnreadableDatabase } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
-import { describeLogins } from "../sql/logins.ts";
+import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
 import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
@@ -305,7 +305,7 @@ export class Server extends SqlServer<ServerInfo> {
       ...(record === undefined || usedBytes === undefined ? {} : { usedBytes }),
       ...state,
       configuration: {
-        notices: record?.notice === undefined ? undefined : [record.notice],
+        ...configurationOf(record, this.options.connectionLimit),
         settings: exists && collation !== MARKER_COLLATION
           ? immutableSettings({ encoding: encodingOf(collation), collation })
           : undefined,

@@ -61,12 +61,21 @@ export class Users {
   async enable(record: DatabaseRecord, n: number, hash: string): Promise<void> {
     const user = userOf(record, n);
     if (n > 1 && n % 2 === 1) await this.reserve(userOf(record, n - 1)); // See `clear`.
-    const definition = `${this.#definition(user, hash, this.server.usersRequireTls)} ACCOUNT UNLOCK`;
+    const limit = record.connectionLimit ? ` WITH MAX_USER_CONNECTIONS ${record.connectionLimit}` : "";
+    const definition = `${this.#definition(user, hash, this.server.usersRequireTls)}${limit} ACCOUNT UNLOCK`;
     const created = await this.session.mutate(`CREATE USER ${definition}`, "user");
     const { access } = userAt(record, n);
     const privileges = access === "Owner" ? this.server.info!.grantable : PRIVILEGES[access];
     await this.session.mutate(`GRANT ${privileges} ON ${this.#object} TO ${account(user)}`);
     if (!created) await this.session.mutate(`ALTER USER ${definition}`);
+  }
+
+  /** Gives every login, enabled or not, the record's connection limit or none. */
+  async limit(record: DatabaseRecord): Promise<void> {
+    const limit = `WITH MAX_USER_CONNECTIONS ${record.connectionLimit ?? 0}`;
+    for (const user of loginsOf(record)) {
+      await this.session.mutate(`ALTER USER ${account(user)} ${limit}`, "noUser");
+    }
   }
 
   /**
@@ -222,11 +231,8 @@ export class Users {
   }
 
   #definition(user: string, hash: string, tls = false): string {
-    const { info, options: { connectionLimit } } = this.server;
-    const limit = connectionLimit === undefined
-      ? ""
-      : ` WITH MAX_USER_CONNECTIONS ${Number(connectionLimit)}`;
+    const { info } = this.server;
     const require = `REQUIRE ${tls ? "SSL" : "NONE"}`;
-    return `${account(user)} IDENTIFIED WITH ${PLUGINS[info!.engine]} AS ${literal(hash)} ${require}${limit}`;
+    return `${account(user)} IDENTIFIED WITH ${PLUGINS[info!.engine]} AS ${literal(hash)} ${require}`;
   }
 }

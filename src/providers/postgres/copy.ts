@@ -157,7 +157,7 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
 
 /** Drops the target, and returns it as a create from `template` that has only made a new owner role. */
 async function discard(
-  { server, session, read }: Step,
+  { session, read }: Step,
   found: CatalogEntry,
   { copy, attempt }: CopyLogin,
   template: string | undefined,
@@ -188,7 +188,7 @@ async function discard(
       ...retire,
       createRole(owner, versionOf(row.version).major),
       disableLogin(owner),
-      ...limitConnections(owner, server.parameters.connectionLimit),
+      ...limitConnections(owner, record.connectionLimit),
       saveRecord(found, {
         ...record,
         ready: false,

@@ -17,7 +17,7 @@ import { force } from "./access.ts";
 import { classifySqlState, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
 import { installExtensions, requireTrusted } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
-import { requestDigest } from "../sql/requests.ts";
+import { checkSize, requestDigest } from "../sql/requests.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { freeName } from "./remove.ts";
 import { type CatalogEntry, NAME_IN_USE } from "./rows.ts";
@@ -69,7 +69,7 @@ export async function create(
   servers: ServerSet<Server>,
   request: CreateRequest,
   call: Call,
-  { template, connectionLimit }: PostgresParameters,
+  { template }: PostgresParameters,
 ): Promise<Database> {
   check(request, template);
   const { tags, clientToken, password, databaseName: chosen } = request;
@@ -100,7 +100,7 @@ export async function create(
       const role = createRole(owner, server.info!.version.major, verifier);
       const save = saveRecord({ key: owner, name, owner }, record);
       await session.mutate(
-        [role, allowLogin(owner, false), save, ...limitConnections(owner, connectionLimit)].join("; "),
+        [role, allowLogin(owner, false), save, ...limitConnections(owner, record.connectionLimit)].join("; "),
       );
     }
     const progress = { key: owner, name, owner, exists: found?.exists === true, record };
@@ -289,6 +289,7 @@ async function firstRecord(
     address: server.label,
     ready: false,
     unchecked: true,
+    connectionLimit: server.parameters.connectionLimit,
     template,
     locale: localeOf({ ...server.parameters, template }, requestedSettings(localeSchema, request)),
     pendingExtensions: extensions.length === 0 || isCopy ? undefined : extensions,
@@ -297,14 +298,14 @@ async function firstRecord(
 }
 
 function check(request: CreateRequest, template: string | undefined): void {
-  const { engine, sizeGb, clientToken, name, password, databaseName: chosen } = request;
+  const { engine, clientToken, name, password, databaseName: chosen } = request;
   const refuse = (what: string) => {
     throw new ProviderError("rejected", what, { code: "InvalidParameter" });
   };
   if (!/^postgres(ql)?$/i.test(engine)) {
     refuse(`Engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);
   }
-  if (!Number.isInteger(sizeGb) || sizeGb < 1) refuse(`sizeGb must be a positive integer, not ${sizeGb}`);
+  checkSize(request);
   if (clientToken === "" || name === "") refuse("A name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
   if (chosen !== undefined) {

@@ -130,7 +130,7 @@ export async function prepareLogin(
   found: CatalogEntry,
   before: DatabaseRecord,
   login: Login,
-  { verifier, limit }: { readonly verifier: string; readonly limit: number | undefined },
+  verifier: string,
 ): Promise<[DatabaseRecord, string[]]> {
   const { key, name, owner, row } = found;
   const { access } = login;
@@ -140,7 +140,7 @@ export async function prepareLogin(
   }
   const record = await withLogin(before, login, (slot) => dropSlot(session, key, slot));
   const user = usernameOf(key, numberOf(record, login)!);
-  const admit = [setPassword(user, verifier), ...limitConnections(user, limit)];
+  const admit = [setPassword(user, verifier), ...limitConnections(user, record.connectionLimit)];
   if (user === owner) {
     if (record.logins !== undefined) await reclaim(session, found);
     return [{ ...record, verifier }, admit];
@@ -194,6 +194,20 @@ export async function prepareLogin(
     );
   }, { others });
   return [record, admit];
+}
+
+/** Gives every login, enabled or not, this connection limit or none, and commits it with the record. */
+export async function limitLogins(session: Session, found: CatalogEntry, connectionLimit?: number) {
+  const logins = allLogins(SLOTS).map((n) => usernameOf(found.key, n));
+  const names = (await ownRoles(session, found.key)).map(({ name }) => name).filter((name) =>
+    logins.includes(name)
+  );
+  const limits = names.flatMap((name) => limitConnections(name, connectionLimit ?? -1));
+  await force(
+    session,
+    names,
+    [...limits, saveRecord(found, { ...found.record!, connectionLimit })].join("; "),
+  );
 }
 
 /** Disables logins, and returns the record to store. No role is dropped. */

@@ -11,11 +11,11 @@ import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../sql/names.ts";
 import { lockAfter } from "../sql/recovery.ts";
-import { changesHands, checkChange, type ModifyRequest } from "../sql/requests.ts";
+import { appliesLimit, changesHands, checkChange, type ModifyRequest } from "../sql/requests.ts";
 import { endAccess, otherLogins } from "./access.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
-import { disableLogins, ownRoles, prepareLogin, requireConfined } from "./login.ts";
+import { disableLogins, limitLogins, ownRoles, prepareLogin, requireConfined } from "./login.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { type CatalogEntry, isCreated, usernameOf } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
@@ -53,11 +53,13 @@ export async function modify(
       record = { ...record, extensions: await installExtensions(session, found, request.extensions) };
     }
     if (request.disable !== undefined) record = await disableLogins(session, found, record, request.disable);
-    let admit: string[] = [];
-    if (verifier !== undefined) {
-      const limit = server.parameters.connectionLimit;
-      [record, admit] = await prepareLogin(session, found, record, login, { verifier, limit });
+    const { connectionLimit } = server.parameters;
+    if (appliesLimit(request) && record.connectionLimit !== connectionLimit) {
+      await limitLogins(session, found, connectionLimit);
+      record = { ...record, connectionLimit };
     }
+    let admit: string[] = [];
+    if (verifier !== undefined) [record, admit] = await prepareLogin(session, found, record, login, verifier);
     const changed = JSON.stringify(record) !== JSON.stringify(found.record);
     const statements = [
       ...(changed ? [saveRecord(found, { ...record, address: server.label })] : []),

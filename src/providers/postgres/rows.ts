@@ -7,7 +7,7 @@ import { clientTokenOf, TAG } from "../../api/constants.ts";
 import { GIB } from "../../api/quantity.ts";
 import { printable } from "../classify.ts";
 import type { Database } from "../provider.ts";
-import { describeLogins } from "../sql/logins.ts";
+import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, databaseName, formatId, loginName } from "../sql/names.ts";
 import { parseRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
@@ -194,6 +194,7 @@ export interface RowOrigin {
   readonly identity: string;
   readonly endpoint: string;
   readonly tls?: Pick<NonNullable<Database["access"]>, "sslmode" | "caCert">;
+  readonly connectionLimit?: number | undefined;
 }
 
 /** Returns the id of a row's database, even if its metadata is invalid. */
@@ -249,7 +250,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       ...(conflict === undefined ? {} : { problem: { kind: "Conflict", message: conflict } }),
       configuration: {
         extensions: record && installedExtensions(record, row.extensions ?? []),
-        notices: record?.notice === undefined ? undefined : [record.notice],
+        ...configurationOf(record, origin.connectionLimit),
         settings: exists && row.settings ? immutableSettings(row.settings) : undefined,
       },
       ...(record?.lock === undefined ? {} : { lock: describeLock(record.lock, row.now.getTime()) }),

@@ -163,7 +163,8 @@ export class Server extends SqlServer<ServerInfo> {
    * be a clone of an unreachable server.
    */
   parse(row: CatalogRow, identity: string): CatalogEntry | undefined {
-    const found = toEntry(row, { identity, endpoint: this.endpoint, tls: this.clientTls });
+    const { endpoint, clientTls: tls, parameters: { connectionLimit } } = this;
+    const found = toEntry(row, { identity, endpoint, tls, connectionLimit });
     this.refuseCopy(found?.record?.address);
     return found;
   }

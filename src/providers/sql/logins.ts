@@ -11,7 +11,13 @@
  */
 import { z } from "zod";
 import { ACCESS_LEVELS, MAX_USERS } from "../../api/users.ts";
-import { type DisableRequest, type EnabledLogin, type Login, ProviderError } from "../provider.ts";
+import {
+  type Configuration,
+  type DisableRequest,
+  type EnabledLogin,
+  type Login,
+  ProviderError,
+} from "../provider.ts";
 
 /** The number of slots besides the main user's. */
 export const SLOTS = 4 * MAX_USERS;
@@ -31,6 +37,8 @@ const shape = z.object({
   lastSlot: z.int().optional(),
   /** What a removed `Owner` may have left behind. It is reported until the main user gets a password. */
   notice: z.string().optional(),
+  /** The class's `connectionLimit` that all logins were last given. */
+  connectionLimit: z.int().min(1).optional(),
 });
 
 /** The fields of a record that describe its logins. */
@@ -67,6 +75,19 @@ export function describeLogins(record: LoginRecord, nameOf: (n: number) => strin
     const { user, access } = userAt(record, n);
     return { ...(user === undefined ? {} : { user }), access, alternate: n % 2 === 1, username: nameOf(n) };
   });
+}
+
+/** Returns the part of a database's configuration that its record and the class's connection `limit` decide. */
+export function configurationOf(record: LoginRecord | undefined, limit: number | undefined): Configuration {
+  if (record === undefined) return {};
+  const [desired, actual] = [`${limit ?? "unset"}`, `${record.connectionLimit ?? "unset"}`];
+  return {
+    sizeIsQuota: true,
+    notices: record.notice === undefined ? undefined : [record.notice],
+    parameterDrift: desired === actual || enabledIn(record).length === 0
+      ? undefined
+      : { connectionLimit: { desired, actual, action: "repair", ofLogins: true } },
+  };
 }
 
 /** Returns a login's number, or `undefined` if its user has no slot. */

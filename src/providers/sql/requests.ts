@@ -24,16 +24,25 @@ export function requestDigest({ name, engine, version, sizeGb, tags }: CreateReq
   return createHash("sha256").update(JSON.stringify(parts)).digest("base64url").slice(0, 22);
 }
 
-/** Throws unless a database in this state and of this size accepts the change. Tags can change in any state. */
+/** Throws unless a database in this state accepts the change. Tags can change in any state. */
 export function checkChange(database: Database, request: ModifyRequest): void {
-  const { providerState, sizeGb } = database;
+  const { providerState } = database;
   if (!allowsChange(database, request)) {
     throw new ProviderError("busy", `The database is in state ${providerState}`, { code: "InvalidState" });
   }
-  if (request.sizeGb !== undefined && (!Number.isInteger(request.sizeGb) || request.sizeGb < sizeGb)) {
-    const text = `Cannot reduce sizeGb from ${sizeGb} to ${request.sizeGb}`;
-    throw new ProviderError("rejected", text, { code: "InvalidParameter" });
-  }
+  checkSize(request);
+}
+
+/** Throws unless a record can hold the requested size, if there is one. */
+export function checkSize({ sizeGb = 1 }: Pick<UpdateRequest, "sizeGb">): void {
+  if (Number.isInteger(sizeGb) && sizeGb > 0 && sizeGb < 2 ** 31) return;
+  const text = `sizeGb must be a positive 32-bit integer, not ${sizeGb}`;
+  throw new ProviderError("rejected", text, { code: "InvalidParameter" });
+}
+
+/** Returns whether a change gives all logins the class's connection limit. A new password does so too. */
+export function appliesLimit(request: ModifyRequest): boolean {
+  return (request.password ?? request["parameters.connectionLimit"]) !== undefined;
 }
 
 function allowsChange({ state }: Database, request: ModifyRequest): boolean {

@@ -159,6 +159,7 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
   sizeGb: {
     observed: (database) => database.sizeGb,
     compare: ({ sizeGb }, database) => {
+      if (database.sizeGb > sizeGb && database.configuration?.sizeIsQuota) return { change: { sizeGb } };
       if (database.sizeGb >= sizeGb) {
         return unwanted("sizeGb", database.sizeGb, database.updates?.pending?.sizeGb, database);
       }
@@ -204,7 +205,7 @@ const PARAMETER = "parameters.";
 /**
  * Returns {@linkcode COMPARED_FIELDS} plus an entry for each parameter that the spec overrides, that has a
  * pending change, or that differs from the class. Class parameters are not compared if the resource is
- * ObserveOnly or the database was created outside the operator.
+ * ObserveOnly. If the database was created outside the operator, only those of its logins are.
  */
 export function comparedFields(
   spec: Partial<ExternalDatabaseSpec>,
@@ -217,9 +218,9 @@ export function comparedFields(
     rows[PARAMETER + name] = { ...comparedSetting(name), desired: spec.parameters?.[name] };
   }
   const handmade = TAG.adopted in tags && !(TAG.provisioned in tags);
-  if (spec.managementPolicy === "ObserveOnly" || handmade) return rows;
-  for (const [name, { desired, actual, action }] of Object.entries(parameterDrift ?? {})) {
-    if (spec.parameters?.[name] !== undefined) continue;
+  if (spec.managementPolicy === "ObserveOnly") return rows;
+  for (const [name, { desired, actual, action, ofLogins }] of Object.entries(parameterDrift ?? {})) {
+    if (spec.parameters?.[name] !== undefined || (handmade && !ofLogins)) continue;
     const field = `${PARAMETER}${name}` as const;
     const differences: Record<typeof action, Difference> = {
       report: { reported: `${field} is ${actual} instead of ${desired}` },

@@ -200,7 +200,8 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
 
   await t.step("rejects invalid sizes and versions", async () => {
     const { id } = shared;
-    assertEquals(await classOf(provider.update(id, { sizeGb: 10 }, CALL)), "rejected");
+    const tooSmall = shared.configuration?.sizeIsQuota ? 0 : 10;
+    assertEquals(await classOf(provider.update(id, { sizeGb: tooSmall }, CALL)), "rejected");
     assertEquals(await classOf(provider.create(request({ sizeGb: -1 }), CALL)), "rejected");
     if (versions.next === undefined) {
       assertEquals(await classOf(provider.update(id, { version: "999.1" }, CALL)), "rejected");

@@ -4,6 +4,7 @@ import { sqlContract } from "../../contract/provider/sql/suite.ts";
 import { LONG } from "../../support/long.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import { REPAIR_TESTS } from "../providers/repairs.ts";
+import { SPEC_TESTS } from "../providers/specs.ts";
 import { ENGINES } from "../support/mysql.ts";
 import { MYSQL_REFUSAL_TESTS } from "./refusals.ts";
 import { subjectOn } from "./subject.ts";
@@ -52,5 +53,6 @@ for (const engine of LONG ? ENGINES : ["mariadb"] as const) {
     ...MYSQL_REFUSAL_TESTS,
     ...NEWER_FORMAT_TESTS,
     ...REPAIR_TESTS,
+    ...SPEC_TESTS,
   });
 }

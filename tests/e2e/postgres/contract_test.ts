@@ -8,6 +8,7 @@ import { LONG } from "../../support/long.ts";
 import { CALL, listAll } from "../../support/provider_calls.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import { EXPOSURE_TESTS, REPAIR_TESTS } from "../providers/repairs.ts";
+import { SPEC_TESTS } from "../providers/specs.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
 import { leftovers, logsIn, OPERATOR, providerOn, sharedServer } from "./support.ts";
 import { POSTGRES_REFUSAL_TESTS } from "./refusals.ts";
@@ -71,5 +72,6 @@ sqlContract("PostgreSQL 18", () => subjectOn(18), {
   ...TWO_COPY_CALL_TESTS,
   ...NEWER_FORMAT_TESTS,
   ...REPAIR_TESTS,
+  ...SPEC_TESTS,
   ...EXPOSURE_TESTS,
 });
