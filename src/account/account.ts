@@ -373,6 +373,7 @@ export class ProviderAccount {
         fields: info.fields,
         engines: info.engines,
         settings: info.settings,
+        validate: info.validate,
       },
       accountCheckedAt: identity.infoAt,
       accountCheckTimes: identity.confirmations,

@@ -233,7 +233,8 @@ export class AccountIdentity {
       this.#retryAt = Number.NEGATIVE_INFINITY;
       this.#failure = undefined;
       this.reviewServers(info.servers);
-      if (!equal(before && { ...before, servers: info.servers }, { ...info, servers: info.servers })) {
+      // `validate` is a new function each time, whose result changes only with the servers or the class.
+      if (!equal(before && { ...before, servers: info.servers, validate: info.validate }, info)) {
         log.log("info", "Connected to the provider", {
           code: "ProviderConnected",
           provider: client.name,

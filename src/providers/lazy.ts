@@ -17,7 +17,6 @@ const METHODS = [
   "get",
   "list",
   "events",
-  "checkCreate",
   "create",
   "update",
   "tag",

@@ -65,6 +65,11 @@ export interface ProviderInfo extends ServersInfo {
   readonly engines?: readonly string[] | undefined;
   /** The settings that `spec.parameters` can hold. @default none */
   readonly settings?: Settings | undefined;
+  /**
+   * Throws `rejected`, with the cause and the fix, if a create with this spec is known to fail, or another
+   * class if an outage leaves that open. It does no I/O, and uses only what was known when `info` returned.
+   */
+  readonly validate?: ((spec: NewSpec, className: string) => void) | undefined;
   /** Settings that work but are probably unintended, as complete sentences for the class's status. */
   readonly warnings?: readonly string[] | undefined;
 }
@@ -102,6 +107,9 @@ export interface CreateRequest {
   /** The tags that the resource and its class ask for. */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
 }
+
+/** What {@linkcode ProviderInfo.validate} checks. */
+export type NewSpec = Pick<CreateRequest, "engine" | "version" | "databaseName" | "settings" | "userTags">;
 
 /** Changes to a database. Omitted fields are left unchanged. */
 export interface UpdateRequest {
@@ -176,8 +184,6 @@ export interface DatabaseProvider {
    * failed update first. Required of providers that report {@linkcode Updates.disruptive}.
    */
   events?(id: string, seconds: number, options: CallOptions): Promise<readonly string[] | undefined>;
-  /** Fails as `create` would for a request that is known to be unsupported. Changes nothing. */
-  checkCreate?(request: CreateRequest, options: CallOptions): Promise<void>;
   /** Creates a database, or returns the database already created with the same client token. */
   create(request: CreateRequest, options: CallOptions): Promise<Database>;
   /** Changes a database. Fails as `busy` if its current state does not allow the change. */

@@ -93,6 +93,7 @@ export interface View {
     readonly fields?: readonly ProviderField[] | undefined;
     readonly engines?: ProviderInfo["engines"];
     readonly settings?: ProviderInfo["settings"];
+    readonly validate?: ProviderInfo["validate"];
   } | undefined;
   /**
    * When the last successful request for the provider account ID was sent, or -Infinity if there was none.

@@ -19,7 +19,7 @@ import {
 import { TAG } from "../../api/constants.ts";
 import { type Entropy, newPassword } from "../../util/passwords.ts";
 import { InvalidResponseError } from "../http/response.ts";
-import type { CreateRequest, Database } from "../provider.ts";
+import type { CreateRequest, Database, NewSpec } from "../provider.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "./call.ts";
 import type { AwsClients } from "./clients.ts";
@@ -124,12 +124,8 @@ function sameRequest(database: Database, request: CreateRequest): Database {
   return database;
 }
 
-/**
- * Builds the request fields that are common to creating an empty instance and restoring one. Throws
- * `rejected` for an unsupported engine or instance class, or an invalid tag.
- */
-export function commonInput(request: CreateRequest, p: RdsParameters) {
-  const origin = request.restoreFrom ?? request.copyFrom;
+/** Resolves a spec's engine and instance class. Throws `rejected` if they are unsupported or a tag is invalid. */
+export function validate(request: NewSpec, p: RdsParameters) {
   const engine = request.engine.toLowerCase();
   const known = engineOf(engine);
   if (known === undefined) throw rejected(unsupportedEngineMessage(request.engine), "InvalidEngine");
@@ -140,6 +136,14 @@ export function commonInput(request: CreateRequest, p: RdsParameters) {
       "InvalidInstanceClass",
     );
   }
+  requireValidTags(request.userTags ?? {});
+  return { engine, known, instanceClass };
+}
+
+/** Builds the request fields that are common to creating an empty instance and restoring one. */
+function commonInput(request: CreateRequest, p: RdsParameters) {
+  const origin = request.restoreFrom ?? request.copyFrom;
+  const { engine, known, instanceClass } = validate(request, p);
   const tags = {
     ...(origin && restoreTags(origin.tags)),
     ...(!origin && p.managedMasterPassword && { [TAG.managedPassword]: "true" }),

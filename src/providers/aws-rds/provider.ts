@@ -16,7 +16,7 @@ import { type CallOptions, type Database, type DatabaseProvider, ProviderError }
 import { createTransport, type Fetch } from "../transport.ts";
 import { Call } from "./call.ts";
 import { AwsClients, type AwsClientsOptions } from "./clients.ts";
-import { commonInput, create } from "./create.ts";
+import { create, validate } from "./create.ts";
 import { byIdOrName } from "./describe.ts";
 import { asProviderError } from "./errors.ts";
 import { recentEvents } from "./events.ts";
@@ -116,6 +116,7 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
           defaultOnMissing: "Report",
           deletionProtection: true,
           warnings,
+          validate: (spec) => void validate(spec, parameters),
           fields: [
             "tags",
             "restoreFrom.snapshot",
@@ -144,8 +145,6 @@ export function createRdsProvider(options: RdsProviderOptions): DatabaseProvider
     snapshots: {
       get: (name, options) => perform("get", options, (call) => snapshotByName(clients, call, name)),
     },
-    checkCreate: (request) =>
-      Promise.try(() => void commonInput(request, withSettings(parameters, request.settings))),
     async create(request, options) {
       const own = withSettings(parameters, request.settings);
       const work = (call: Call) => create(clients, call, request, own, { now, entropy });

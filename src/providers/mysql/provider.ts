@@ -11,14 +11,13 @@ import { type Operation, type SqlProvider, sqlProvider } from "../sql/provider.t
 import { checkSize, type ModifyRequest } from "../sql/requests.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
-import { requestedSettings } from "../sql/settings.ts";
 import { asProviderError, failure, loginRefusal } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
 import { IDLE_SECONDS } from "./session.ts";
-import { charsetSchema, PER_DATABASE } from "./settings.ts";
+import { PER_DATABASE } from "./settings.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServerListOptions, Omit<ServerOptions, "timeoutMs"> {
@@ -37,6 +36,8 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
     open: (address, peers) => new Server(address, peers, { ...options, timeoutMs }),
   });
 
+  const checkName = (name: string) => checkChosenName("mysql", name, chosenNameProblem(name, prefix));
+
   /** Validates a create request and chooses its server. */
   function serverFor(call: Call, request: CreateRequest): Promise<Server> {
     const engine = request.engine.toLowerCase();
@@ -44,8 +45,7 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
       throw invalid(`engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`);
     }
     validate(request);
-    const { databaseName: chosen } = request;
-    if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
+    if (request.databaseName !== undefined) checkName(request.databaseName);
     return servers.choose(call, request, engine);
   }
 
@@ -54,11 +54,8 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
     idleSeconds: IDLE_SECONDS,
     settings: PER_DATABASE,
     isManageable,
+    checkName,
     page: (server, ...rest) => server.page(...rest),
-    async checkCreate(request, call) {
-      await serverFor(call, request);
-      requestedSettings(charsetSchema, request);
-    },
     async create(request, call) {
       const server = await serverFor(call, request);
       const { databaseName: chosen } = request;

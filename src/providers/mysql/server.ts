@@ -114,17 +114,6 @@ export class Server extends SqlServer<ServerInfo> {
   }
 
   /**
-   * Returns true if the server runs this engine and the requested major and minor version. Its patch version
-   * may be higher than requested: 8.4.3 satisfies "8.4.1", but not "8.0".
-   */
-  override satisfies(version: string, engine: string | undefined = this.info?.engine): boolean {
-    if (this.info === undefined || engine !== this.info.engine) return false;
-    const actual = this.info.version.split(".").map(Number);
-    return /^\d+(\.\d+){0,2}$/.test(version) &&
-      version.split(".").map(Number).every((part, i) => i < 2 ? part === actual[i] : part <= actual[i]!);
-  }
-
-  /**
    * Whether users get `REQUIRE SSL`, because their Secrets require TLS. A proxy may reach the server without
    * TLS, so behind one, the server's own `sslmode` must require it too.
    */
@@ -228,6 +217,7 @@ export class Server extends SqlServer<ServerInfo> {
       engine,
       version,
       versionName: `${engine} ${version}`,
+      release: { engine, version },
       literalGrants: row.literalGrants === 1,
       collation: row.collated,
       tlsOnly: row.tlsOnly === 1,

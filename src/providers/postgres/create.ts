@@ -49,21 +49,6 @@ import { formatVersion, satisfies, versionOf } from "./versions.ts";
 const SYSTEM_NAME =
   /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
 
-/** Throws what {@linkcode create} would for an unsupported name, version, locale or extension. */
-export async function checkCreate(
-  servers: ServerSet<Server>,
-  request: CreateRequest,
-  call: Call,
-  { template }: PostgresParameters,
-): Promise<void> {
-  check(request, template);
-  const server = await servers.choose(call, request);
-  requestedSettings(localeSchema, request);
-  if (template === undefined && request.copyFrom === undefined) {
-    await server.run(call, (session) => requireTrusted(session, request.extensions ?? []));
-  }
-}
-
 /** Creates a database, or returns the database already created with the same idempotency token. */
 export async function create(
   servers: ServerSet<Server>,
@@ -308,8 +293,11 @@ function check(request: CreateRequest, template: string | undefined): void {
   checkSize(request);
   if (clientToken === "" || name === "") refuse("A name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
-  if (chosen !== undefined) {
-    const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;
-    checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
-  }
+  if (chosen !== undefined) checkName(chosen, template);
+}
+
+/** Throws `rejected` for a `spec.databaseName` that is invalid or reserved. */
+export function checkName(name: string, template: string | undefined): void {
+  const reserved = SYSTEM_NAME.test(name) || name === template || name === STORE;
+  checkChosenName("postgres", name, reserved ? "it is a system name" : undefined);
 }

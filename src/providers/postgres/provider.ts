@@ -11,7 +11,7 @@ import { unreadableRecord } from "../sql/record.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
 import { createCopier, withProgress } from "./copy.ts";
-import { checkCreate, create, repair } from "./create.ts";
+import { checkName, create, repair } from "./create.ts";
 import { asProviderError, loginRefusal } from "./errors.ts";
 import { modify } from "./modify.ts";
 import { tagFragment } from "./record.ts";
@@ -48,7 +48,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
     fields: ["extensions", "restoreFrom.database"],
     settings: PER_DATABASE,
     page: readPage,
-    checkCreate: (request, call) => checkCreate(servers, request, call, options),
+    checkName: (name) => checkName(name, options.template),
     create: (request, call) => create(servers, request, call, options),
     get: (server, id, call) =>
       server.run(

@@ -31,7 +31,7 @@ import type { ServerPool, Session } from "./session.ts";
 import type { Locale } from "./settings.ts";
 import { Sizes } from "./sizes.ts";
 import { hasTable, inspectStore, storeProblem, templateProblem } from "./store.ts";
-import { formatVersion, satisfies, type ServerVersion, versionOf } from "./versions.ts";
+import { formatVersion, type ServerVersion, versionOf } from "./versions.ts";
 
 /** The format of PostgreSQL connection URLs. */
 export const POSTGRES_URL: UrlFormat = {
@@ -83,11 +83,6 @@ export class Server extends SqlServer<ServerInfo> {
     super(address, peers);
     this.#sizes = new Sizes(clock);
     this.#plaintext = new PlaintextCheck(address, clock);
-  }
-
-  /** Returns true if the server has the requested major version and at least the requested minor version. */
-  satisfies(version: string): boolean {
-    return this.info !== undefined && satisfies(this.info.version, version);
   }
 
   /** Closes all connections. */
@@ -254,6 +249,7 @@ export class Server extends SqlServer<ServerInfo> {
       identity: row.identity,
       version,
       versionName: formatVersion(version),
+      release: { engine: "postgres", version: formatVersion(version) },
       setupProblem: storeProblem(row) ?? templateProblem(row, this.parameters.template) ??
         this.#findings?.setupProblem,
       tlsOnly: this.#plaintext.refused,

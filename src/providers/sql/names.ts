@@ -57,7 +57,9 @@ export function checkChosenName(provider: string, name: string, problem: string 
   if (why !== undefined) {
     throw new ProviderError(
       "rejected",
-      `spec.databaseName "${printable(name, 63)}" is not valid for the ${provider} provider: ${why}`,
+      `spec.databaseName "${
+        printable(name, 63)
+      }" is not valid for the ${provider} provider: ${why}. Choose another name`,
       { code: "InvalidParameter" },
     );
   }

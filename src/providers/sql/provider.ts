@@ -27,7 +27,8 @@ export interface SqlEngine<S extends SqlServer> extends Pick<api.ProviderInfo, "
   /** Returns false for the name of a database that must look absent, such as a system schema. */
   readonly isManageable?: (name: string) => boolean;
   readonly page: PageReader<S>;
-  readonly checkCreate: (request: api.CreateRequest, call: Call) => Promise<void>;
+  /** Throws `rejected` if no server can have a database with this `spec.databaseName`. */
+  readonly checkName: (name: string) => void;
   readonly create: (request: api.CreateRequest, call: Call) => Promise<Database>;
   readonly get: Operation<S, Database>;
   readonly modify: Operation<S, api.Tagged, ModifyRequest>;
@@ -63,7 +64,7 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
     name,
     info: (options) =>
       servers.perform("info", options, async (call) => ({
-        ...await servers.account(call, name),
+        ...await servers.account(call, name, engine.checkName),
         clientTokens: true,
         readLagSeconds: 0,
         effectBoundSeconds: Math.ceil(servers.options.timeoutMs / 1_000) + engine.idleSeconds,
@@ -75,8 +76,6 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
     get: (id, options) => method("get", engine.get)(id, undefined, options),
     list: (options) =>
       servers.perform("list", options, (call) => listPage(servers, call, options, engine.page)),
-    checkCreate: (request, options) =>
-      servers.perform("get", options, (call) => engine.checkCreate(request, call)),
     create: (request, options) => servers.perform("create", options, (call) => engine.create(request, call)),
     update: modify,
     tag: (id, tags, options) => modify(id, { tags }, options),

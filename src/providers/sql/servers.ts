@@ -10,6 +10,7 @@ import { type CallVerb, isDeniedHost, printable, withAllowNetAdvice } from "../c
 import {
   type CallOptions,
   type CreateRequest,
+  type NewSpec,
   noCredentials,
   ProviderError,
   type ProviderInfo,
@@ -17,6 +18,7 @@ import {
   type SslMode,
 } from "../provider.ts";
 import { Call, POOL_SIZE, statementMs } from "./call.ts";
+import { fits, noServer, type Release } from "./releases.ts";
 import { readServerList, type ServerAddress, type ServerListOptions, type UrlFormat } from "./server_list.ts";
 import { isVerified } from "./tls.ts";
 
@@ -45,6 +47,7 @@ export interface SqlServerInfo extends Partial<Findings> {
   readonly identity: string;
   /** The version, for messages. */
   readonly versionName: string;
+  readonly release: Release;
   /** Whether the server refuses applications that do not use TLS. Undefined if that is not known. */
   readonly tlsOnly?: boolean | undefined;
 }
@@ -67,14 +70,17 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
 
   /** Queries the server's identity and version, and passes them to {@linkcode identified}. */
   abstract probe(call: Call): Promise<Info>;
-  /** Returns true if the server can host a database of this version and engine. */
-  abstract satisfies(version: string, engine?: string): boolean;
   /** Closes all connections. */
   abstract close(): Promise<void>;
 
   /** The identity and version that the server last reported, or `undefined` if it is not known as a primary. */
   get info(): Info | undefined {
     return this.#info;
+  }
+
+  /** Returns true if the server can host a database of this version and engine. */
+  satisfies(version: string, engine = this.#info?.release.engine): boolean {
+    return this.#info !== undefined && fits(this.#info.release, { engine: engine!, version });
   }
 
   /** The identity that the server last reported, or else the one in its URL. */
@@ -288,8 +294,12 @@ export class ServerSet<S extends SqlServer> {
   async account(
     call: Call,
     provider: string,
+    checkName?: (name: string) => void,
   ): Promise<
-    Pick<ProviderInfo, "account" | "servers" | "insecureServers" | "sharedConnections" | "warnings">
+    Pick<
+      ProviderInfo,
+      "account" | "servers" | "insecureServers" | "sharedConnections" | "warnings" | "validate"
+    >
   > {
     const listed = (await this.#listed()).toSorted((a, b) => a.label < b.label ? -1 : 1);
     await this.#refresh(listed);
@@ -302,7 +312,16 @@ export class ServerSet<S extends SqlServer> {
       const labels = listed.filter(({ info }) => info?.warnings?.includes(text)).map(({ label }) => label);
       return `On ${labels.join(", ")}: ${text}`;
     });
-    return { account: provider, servers, insecureServers, sharedConnections: POOL_SIZE, warnings };
+    const releases = listed.flatMap(({ info }) => info?.release ?? []);
+    const outage = problemOf(listed.filter(({ spare }) => !spare));
+    const validate = (spec: NewSpec, className: string) => {
+      if (spec.databaseName !== undefined) checkName?.(spec.databaseName);
+      // An unusable server may come back with any version.
+      if (!releases.some((each) => fits(each, spec))) {
+        throw outage ?? noServer(`Class ${className}`, releases, spec);
+      }
+    };
+    return { account: provider, servers, insecureServers, sharedConnections: POOL_SIZE, warnings, validate };
   }
 
   /** Returns the servers in listed order. Fails as `unauthorized` if the list cannot be loaded. */
@@ -409,14 +428,8 @@ export class ServerSet<S extends SqlServer> {
     }
     if (fit.length === 0 && servers.every(({ spare }) => spare)) failure = problemOf(servers);
     if (failure !== undefined) throw during(call, failure);
-    const have = [
-      ...new Set(servers.flatMap(({ info }) => info === undefined ? [] : [info.versionName])),
-    ];
-    throw new ProviderError(
-      "rejected",
-      `No server has version "${printable(version, 63)}". Available versions: ${have.toSorted().join(", ")}`,
-      { code: "InvalidParameter" },
-    );
+    const releases = servers.flatMap(({ info }) => info?.release ?? []);
+    throw noServer("The class", releases, { engine: engine ?? request.engine, version });
   }
 
   /** Closes all pools. */

@@ -6,7 +6,8 @@
 import { canonicalEngine } from "../../api/engines.ts";
 import { unsupportedField } from "../../api/provider_fields.ts";
 import { settingProblem } from "../../api/settings.ts";
-import { quote } from "../../util/text.ts";
+import { ProviderError } from "../../providers/provider.ts";
+import { quote, sentence } from "../../util/text.ts";
 import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
 import { providerError } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
@@ -19,9 +20,11 @@ import {
 } from "../model/class.ts";
 import { policiesOf } from "../model/policies.ts";
 import { hasFinalizer, isNew, mayOwnDatabase } from "../model/resource.ts";
-import { isManagementKnown, isObserveOnly, specOf, specProblem } from "../model/spec.ts";
+import { desiredSpec, isManagementKnown, isObserveOnly, specOf, specProblem } from "../model/spec.ts";
+import type { View } from "../view.ts";
 import { accountConflict, isOtherAccount } from "./account.ts";
 import { passwordSupport } from "./connection_secret.ts";
+import { predecessorsOf } from "./discovery.ts";
 import { presentDatabase } from "./observation.ts";
 import { serverProblem } from "./servers.ts";
 
@@ -70,7 +73,32 @@ function resourceProblem(ctx: Context): ConditionValue | undefined {
     return no("Paused", "Reconciliation is paused. Set spec.paused to false to resume.");
   }
   return classCondition(object, view) ?? unsupportedSpec(ctx) ??
-    (isNew(object) && !isObserveOnly(object) ? classLimit(ctx) : undefined);
+    (isNew(object) && !isObserveOnly(object) ? classLimit(ctx) ?? impossibleCreate(ctx) : undefined);
+}
+
+/**
+ * Returns the provider's objection to the create that a new resource asks for. A resource with a predecessor may
+ * get that database instead, so the objection counts only once the provider's databases have been listed.
+ */
+function impossibleCreate(ctx: Context): ConditionValue | undefined {
+  const { object, view } = ctx;
+  const predecessors = predecessorsOf(ctx);
+  if (object.spec.providerId !== undefined || predecessors?.length) return undefined;
+  const { engine, version, databaseName, parameters: settings, tags: userTags } = desiredSpec(object);
+  try {
+    const spec = { engine: canonicalEngine(engine), version, databaseName, settings, userTags };
+    return void view.provider?.validate?.(spec, view.class.name);
+  } catch (error) {
+    if (!(error instanceof ProviderError)) throw error;
+    if (error.errorClass !== "rejected") return providerError(error, "The database cannot be created yet.");
+    return predecessors === undefined ? awaitingList(view) : no("InvalidSpec", sentence(error.message));
+  }
+}
+
+/** Returns the condition of a resource that cannot tell yet whether it has a predecessor. */
+export function awaitingList({ listError }: View): ConditionValue {
+  const message = "Waiting for the provider to list its databases, to check whether this one already exists.";
+  return listError ? providerError(listError, message) : transient(unknown("Pending", message));
 }
 
 function unsupportedSpec(ctx: Context): ConditionValue | undefined {

@@ -6,7 +6,7 @@
 import type { Database } from "../../providers/provider.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { quote, sentence } from "../../util/text.ts";
-import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
+import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
 import { providerError } from "../conditions/provider_failure.ts";
 import { failureCondition } from "../conditions/failure.ts";
 import { readiness } from "../conditions/readiness.ts";
@@ -35,7 +35,7 @@ import {
 import { blockingDatabases, needsAuthorization } from "../queries/observation.ts";
 import { isOwnPredecessor, recoveryObstacle } from "../queries/recovery.ts";
 import { adoptionRefusal, noOpenServer } from "../queries/servers.ts";
-import { classLimit } from "../queries/suspension.ts";
+import { awaitingList, classLimit } from "../queries/suspension.ts";
 import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
 import { EVERY_POLL, otherCluster, SLOWING, suspended, unlocking } from "./shared.ts";
 
@@ -252,9 +252,7 @@ function grantNote(ctx: Context, database: Database | undefined): string {
 function blockedCondition(ctx: Context): ConditionValue {
   const { log, view } = ctx;
   if (isCreatedElsewhere(ctx)) return accountConflict(view, log.unrecorded?.account);
-  const message = "Waiting for the provider to list its databases, to check whether this one already exists.";
-  return classLimit(ctx) ?? blockingServer(ctx) ??
-    (view.listError ? providerError(view.listError, message) : transient(unknown("Pending", message)));
+  return classLimit(ctx) ?? blockingServer(ctx) ?? awaitingList(view);
 }
 
 function blockingServer(ctx: Context): ConditionValue | undefined {

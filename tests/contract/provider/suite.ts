@@ -276,7 +276,6 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     await provider.info(CALL);
     await provider.get(id, CALL);
     await listAll(provider);
-    await provider.checkCreate?.(request(), CALL);
     await provider.events?.(id, 60, CALL);
     await provider.snapshots?.get("unknown", CALL);
     await provider.logins?.test?.(id, { user: access!.username, password: "wrong" }, CALL);

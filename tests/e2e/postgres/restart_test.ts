@@ -53,7 +53,7 @@ Deno.test("an unreachable server's databases are not absent, and other servers a
 
     const refused = await provider.create(requestFor(old, { version: "16" }), CALL).catch((e) => e);
     assertEquals(refused.errorClass, "rejected");
-    assert(refused.message.includes(`"16"`) && refused.message.includes(old.version), refused.message);
+    assert(refused.message.includes("16") && refused.message.includes(`${old.major}`), refused.message);
 
     await newest.halt();
     const { items, unreadable } = await listAll(provider);

@@ -158,9 +158,11 @@ const SCENARIOS = {
    */
   async deletion(cluster: InProcessCluster) {
     await cluster.apply("wrong", { version: "9.6" });
+    const { servers } = await cluster.backend.provider.info(CALL);
+    const refused = servers === undefined ? "False/CreateFailed" : "False/InvalidSpec";
     await cluster.until(
       "the create to be rejected",
-      async () => (await cluster.condition("wrong", "Ready")) === "False/CreateFailed",
+      async () => (await cluster.condition("wrong", "Ready")) === refused,
     );
     await cluster.delete("wrong");
     assertEquals(await cluster.databases(), []);

@@ -157,7 +157,8 @@ Deno.test("info reports the account, region and capabilities, using the configur
     ({ action }) => ok(action, "<Account>123456789012</Account><UserId>u</UserId>"),
     { parameters: { subnetGroup: "private", securityGroups: "sg-1" } },
   );
-  assertEquals(await provider.info(CALL), {
+  const { validate: _, ...info } = await provider.info(CALL);
+  assertEquals(info, {
     account: "aws/123456789012/eu-west-1",
     clientTokens: true,
     readLagSeconds: 30,
@@ -703,10 +704,18 @@ Deno.test("parameters are validated", () => {
   }
 });
 
-Deno.test("checking a create refuses an unsupported instance class without sending a request", async () => {
-  const { provider, requests } = stubRds(() => ok("CreateDBInstance", instance()));
-  await provider.checkCreate!(request(), CALL);
-  const unsupported = request({ engine: "sqlserver-ex", settings: { instanceClass: "db.t4g.small" } });
-  const [, code] = await failure(provider.checkCreate!(unsupported, CALL));
-  assertEquals([code, requests], ["InvalidInstanceClass", []]);
+Deno.test("validation refuses an unsupported instance class or tag without sending a request", async () => {
+  const { provider, requests } = stubRds(() =>
+    "<GetCallerIdentityResponse><GetCallerIdentityResult><Account>123456789012</Account></GetCallerIdentityResult></GetCallerIdentityResponse>"
+  );
+  const { validate } = await provider.info(CALL);
+  const codeOf = (change: object) =>
+    assertThrows(() => validate!(request(change), "rds"), ProviderError).code;
+  validate!(request(), "rds");
+  assertEquals(
+    codeOf({ engine: "sqlserver-ex", settings: { instanceClass: "db.t4g.small" } }),
+    "InvalidInstanceClass",
+  );
+  assertEquals(codeOf({ userTags: { "aws:team": "a" } }), "InvalidTag");
+  assertEquals(requests.length, 1);
 });

@@ -27,10 +27,10 @@ function stubServers(versions: Record<string, string>, identities: Record<string
       return this.identified(call, {
         identity: identities[host] ?? host,
         versionName: versions[host]!,
+        release: { engine: "postgres", version: versions[host]! },
         setupProblem: unprepared.has(host) ? "Run REVOKE" : undefined,
       });
     }
-    satisfies = (version: string) => this.info?.versionName === version;
     close = () => Promise.resolve();
   }
   const set = new ServerSet({
@@ -86,6 +86,24 @@ Deno.test("a create skips an unreachable server only if no earlier attempt can b
   assertEquals(await choose(request, true), first === "a" ? "b" : "a");
   down.add("a").add("b");
   assertEquals((await failure(choose(request, true))).errorClass, "retryable");
+});
+
+Deno.test("a version is invalid only if every server has answered with another", async () => {
+  const { set, down } = stubServers({ a: "16.4", b: "17.1" });
+  const verdict = async (version: string) => {
+    const { validate } = await set.perform("info", CALL, (call) => set.account(call, "sql"));
+    return await Promise.try(validate!, { engine: "postgres", version }, "gold").catch((error) =>
+      error.errorClass
+    );
+  };
+  down.add("b");
+  assertEquals([await verdict("16"), await verdict("17")], [undefined, "retryable"]);
+  down.clear();
+  assertEquals([await verdict("17"), await verdict("16.5"), await verdict("18")], [
+    undefined,
+    "rejected",
+    "rejected",
+  ]);
 });
 
 Deno.test("a database on an unreachable or unlisted server is never reported as absent", async () => {
