@@ -138,10 +138,11 @@ async function write(
   const rewritten = secret && published && isComplete(desiredDetails(ctx, published));
   if ((rewritten && storedExtrasVersion(secret!) === undefined) || (stored && !passwordOf(stored))) {
     throw new OperationError(
-      "taken",
+      "rejected",
       `An admission controller changed keys, labels or annotations that the operator wrote to the connection Secret. Remove those entries from ${
         secretField(object, user)
       }, or exempt the Secret from the admission controller`,
+      { code: "SecretConflict" },
     );
   }
   return [published, pending];

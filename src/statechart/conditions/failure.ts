@@ -47,6 +47,7 @@ export function failureReason(failure: Failure): Reason {
   switch (failure.code) {
     case "DeletionProtected":
     case "ProvisioningFailed":
+    case "SecretConflict":
     case "SnapshotFailed":
       return failure.code;
     case "NameTaken":

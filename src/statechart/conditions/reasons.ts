@@ -322,7 +322,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     actionBy: "user",
     means:
       "A Secret with this name exists and the resource does not own it, or the resource's Secret needs an update but is immutable.",
-    operator: "Leaves the Secret unchanged and retries with a backoff of up to 10 minutes.",
+    operator: "Leaves the Secret unchanged and checks it again within 20 seconds.",
     user:
       "Choose another name in `spec.connectionSecretRef.name` or the user's `secretRef.name`, or delete the Secret so that the operator can create it.",
     commands: [`${PATCH} '{"spec":{"connectionSecretRef":{"name":"orders-login"}}}'`],

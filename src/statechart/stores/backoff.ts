@@ -159,6 +159,9 @@ const BUSY: BackoffPolicy = { baseMs: SECOND, capMs: 240 * SECOND };
 /** Backoff for errors that usually need user action. */
 const REJECTED: BackoffPolicy = { baseMs: 15 * SECOND, capMs: 600 * SECOND };
 
+/** Backoff for a Secret that is in the way. No watch shows its deletion, and a retry only reads from Kubernetes. */
+const SECRET_TAKEN: BackoffPolicy = { baseMs: 15 * SECOND, capMs: 20 * SECOND };
+
 /** Backoff for write conflicts, where the next attempt usually succeeds. */
 const CONFLICT: BackoffPolicy = { baseMs: 50, capMs: 30 * SECOND };
 
@@ -211,8 +214,9 @@ export function longestDelayMs(
 
 function policy(operation: Operation, errorClass: OperationErrorClass): BackoffPolicy {
   switch (errorClass) {
-    case "rejected":
     case "taken":
+      return operation === "writeSecret" ? SECRET_TAKEN : REJECTED;
+    case "rejected":
       return REJECTED;
     case "conflict":
       return CONFLICT;

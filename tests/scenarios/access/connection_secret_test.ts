@@ -185,11 +185,27 @@ Deno.test("an unrelated Secret with the same name is reported and left unchanged
     await world.run(30 * MINUTE);
     assertEquals([world.secrets.store.get(KEY).data, world.effects()], [data, []]);
     const reads = world.secrets.calls.filter((c) => c === `get ${NAME}`).length;
-    assert(reads < 12, `${reads} reads in half an hour`);
+    assert(reads < 180, `${reads} reads in half an hour`);
     world.cluster.edit("default", "orders", { connectionSecretRef: { name: "orders-login" } });
     await world.available("orders");
     assert(logsIn(world, "orders-login"));
     assertEquals(world.secrets.store.get(KEY).data, data);
+  }));
+
+Deno.test("a resource is ready soon after a long Secret conflict ends, and the wait costs no provider call", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    world.start();
+    world.secrets.store.create({ metadata: KEY, type: "Opaque", data: {} }, "user");
+    world.cluster.create("default", "orders", { connectionSecretRef: {} });
+    await world.run(10 * MINUTE);
+    const mark = world.cloud.ledger.mark();
+    await world.run(60 * MINUTE);
+    const verbs = world.cloud.ledger.calls().filter(({ seq }) => seq > mark).map(({ verb }) => verb);
+    assertEquals(verbs.filter((verb) => verb !== "info" && verb !== "list"), []);
+    assert(verbs.filter((verb) => verb === "list").length <= 65 * MINUTE / POLL_INTERVAL, "only polls list");
+    world.secrets.store.delete(KEY, undefined, "user");
+    await world.waitFor(() => world.effects().length > 0, 25_000);
+    await world.available("orders");
   }));
 
 Deno.test("resolving a Secret conflict emits a Normal Event", () =>

@@ -163,6 +163,18 @@ test("a forged Secret does not supply the password of an adopted database", {
   assertNotEquals(rig.secret("orders-admin").password, password);
 });
 
+test("a user gets its Secret soon after a long conflict ends", {}, async (rig, world) => {
+  world.secrets.store.create({ metadata: keyOf("orders-admin"), type: "Opaque", data: {} }, "user");
+  rig.edit({ users: [ADMIN] });
+  await world.run(10 * MINUTE);
+  const mark = world.cloud.ledger.mark();
+  await world.run(HOUR);
+  assertEquals(world.cloud.ledger.calls().filter(({ seq, verb }) => seq > mark && verb === "get"), []);
+  world.secrets.store.delete(keyOf("orders-admin"), undefined, "user");
+  await world.run(30_000);
+  assert(rig.works(rig.secret("orders-admin")));
+});
+
 test("a user whose Secret name is taken delays no other user", { rotation: ROTATION }, async (rig, world) => {
   world.secrets.store.create({ metadata: keyOf("orders-admin"), type: "Opaque", data: {} }, "user");
   rig.edit({ users: [ADMIN, APP] });
