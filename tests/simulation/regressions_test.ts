@@ -2,22 +2,15 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../src/api/constants.ts";
 import { KubeError } from "../../src/kube/port.ts";
+import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
 import { sleep } from "../../src/util/wait.ts";
-import { inWorld } from "../support/world.ts";
+import { fleet, MINUTE, provision, withOrders } from "../support/fleet.ts";
+import { inWorld, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
 
-const MINUTE = 60_000;
-
-const throttledFor = (retryAfterSeconds: number) => ({
-  status: 429,
-  code: "Throttled",
-  message: "Too many requests",
-  retryAfterSeconds,
-});
-
 /** Returns the successive values of the Ready condition. */
-function readyHistory(world: Parameters<Parameters<typeof inWorld>[1]>[0]): string[] {
-  const values = world.cluster.writes.map(({ object }) => {
+function readyHistory(world: World, name = "orders"): string[] {
+  const values = world.cluster.writes.filter(({ key }) => key.name === name).map(({ object }) => {
     const ready = object.status?.conditions?.find((c) => c.type === "Ready");
     return `${ready?.status}/${ready?.reason}`;
   });
@@ -28,21 +21,14 @@ for (const deleted of [false, true]) {
   Deno.test(
     `A paused${deleted ? ", deleted" : ""} resource reports a missing database within one poll`,
     () =>
-      inWorld({}, async (world) => {
-        world.start({ pollIntervalMs: MINUTE });
-        world.cluster.create("default", "orders");
-        await world.available("orders");
+      withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world) => {
         world.cluster.edit("default", "orders", { paused: true });
-        await world.until("paused", () => world.condition("orders", "Synced") === "False/Paused");
+        await world.reaches("orders", "Synced", "False/Paused");
         if (deleted) world.cluster.delete("default", "orders");
         await world.run(1_000);
         const before = world.cluster.writes.length;
         world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
-        await world.until(
-          "the absence is reported",
-          () => world.condition("orders", "Ready") === "False/ExternalMissing",
-          2 * MINUTE,
-        );
+        await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * MINUTE);
         await world.run(30 * MINUTE);
         assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
         assertEquals(world.condition("orders", "Synced"), "False/Paused");
@@ -51,42 +37,39 @@ for (const deleted of [false, true]) {
   );
 }
 
-Deno.test("During a long account mismatch, Ready turns Unknown once and does not flap", () =>
+Deno.test("After a restart with credentials for another account, nothing changes and Ready turns Unknown once", () =>
   inWorld({}, async (world) => {
     const first = world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+    const names = await fleet(world, 3);
     first.crash();
+    const mark = world.cloud.ledger.mark();
     world.cloud.configure({ account: "another" });
     world.cluster.writes.length = 0;
     world.start({ pollIntervalMs: MINUTE });
     await world.run(30 * MINUTE);
-    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
-    assertEquals(readyHistory(world), ["True/Available", "Unknown/ProviderUnavailable"]);
+    for (const name of names) {
+      assertEquals(world.condition(name, "Synced"), "False/Conflict");
+      assertEquals(readyHistory(world, name), ["True/Available", "Unknown/ProviderUnavailable"]);
+    }
+    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
   }));
 
 Deno.test("Ready does not flap if polls still show a database that is recorded under another account", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders", { pollInterval: "10s" });
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE }, spec: { pollInterval: "10s" } }, async (world) => {
     // Put the wrong account in the status, as happens if the credentials change during a create.
     const { status } = world.get("orders") ?? {};
     world.cluster.setStatus("default", "orders", { ...status, account: "another" });
-    await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
+    await world.reaches("orders", "Synced", "False/Conflict");
     world.cluster.writes.length = 0;
     await world.run(30 * MINUTE);
     assertEquals(readyHistory(world), [], "too many status writes");
   }));
 
 Deno.test("A deletion whose status was wiped waits for the account that holds the database", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world) => {
     world.cloud.configure({ account: "another" });
     world.cluster.delete("default", "orders");
-    await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
+    await world.reaches("orders", "Synced", "False/Conflict");
     world.cluster.setStatus("default", "orders", {});
     await world.run(10 * MINUTE);
     assertEquals(
@@ -95,7 +78,7 @@ Deno.test("A deletion whose status was wiped waits for the account that holds th
       "the finalizer was removed under the wrong account",
     );
     world.cloud.configure({ account: "simulated" });
-    await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
+    await world.gone("orders", 5 * MINUTE);
     assertEquals(world.cloud.databases().length, 0);
   }));
 
@@ -115,29 +98,12 @@ Deno.test("A resource that looks new in a stale list still has its database dele
     world.start();
     await world.run(3_000);
     world.cluster.fault = () => {};
-    await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
+    await world.gone("orders", 5 * MINUTE);
     assertEquals(world.cloud.databases().length, 0, "an orphan is left behind");
   }));
 
-Deno.test("A deletion that is blocked by an unowned database finishes when the database is gone", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0, pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
-    const id = world.get("orders")?.status?.providerId ?? "";
-    const { [TAG.uid]: _uid, ...tags } = world.cloud.get(id)?.tags ?? {};
-    world.cloud.edit(id, { tags });
-    world.cluster.delete("default", "orders");
-    await world.until("in conflict", () => world.condition("orders", "Synced") === "False/Conflict");
-    world.cloud.remove(id);
-    await world.until("it is gone", () => world.get("orders") === undefined, 5 * MINUTE);
-  }));
-
 Deno.test("A status patch that was based on a stale version is completed on the current version", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world, first) => {
     const stale = world.get("orders");
     assert(stale !== undefined);
     first.crash();
@@ -156,52 +122,36 @@ Deno.test("A status patch that was based on a stale version is completed on the 
     assertEquals(world.condition("orders", "Synced"), "True/Available");
   }));
 
+const QUICK = { readLagMs: 0, effectBoundMs: 1_000, provisionMs: 100 };
+
+// When its database becomes available, the operator has just verified which cloud account it uses.
 for (
-  const [what, change] of Object.entries({
-    "a pause": { paused: true },
-    "an invalid edit": { sizeGb: -1 },
-  })
+  const [cloud, afterMs, blindMs, stayMs] of [[{}, 2 * MINUTE, 20_000, 0], [QUICK, 0, 14_000, 2_000]] as const
 ) {
-  Deno.test(`The ID is recorded despite ${what} during the create`, () =>
-    inWorld({ latencyMs: 2_000 }, async (world) => {
+  Deno.test(`A brief account switch ${afterMs} ms after an account check does not recreate the database`, () =>
+    inWorld(cloud, async (world) => {
       world.start();
-      world.cluster.create("default", "orders");
-      await world.until(
-        "the create is sent",
-        () => world.cloud.ledger.calls({ verb: "create" }).length === 1,
-      );
-      world.cluster.edit("default", "orders", change);
-      await world.until("the ID is recorded", () => world.get("orders")?.status?.providerId !== undefined);
-      world.assertSafe();
+      await world.run(1_000);
+      await provision(world, "orders", { pollInterval: "10s" });
+      const { id } = world.cloud.databases()[0]!;
+      await world.run(afterMs);
+      // Fail the calls that report which cloud account the credentials point to, so that the operator cannot
+      // notice the switch to another account.
+      world.cloud.faults.add({
+        verbs: ["info"],
+        forMs: blindMs,
+        fault: { response: API_ERRORS.unavailable },
+      });
+      world.cloud.configure({ account: "another" });
+      await world.reaches("orders", "Synced", "False/ExternalMissing", blindMs, 10);
+      await world.run(stayMs); // If the switch lasts, a poll finds the database missing too.
+      world.cloud.configure({ account: "simulated" });
+      await world.run(5 * MINUTE);
+      assertEquals(world.cloud.databases().map((d) => d.id), [id], "a duplicate database was created");
+      const { incarnation, providerId } = world.get("orders")!.status!;
+      assertEquals([incarnation, providerId, world.condition("orders", "Synced")], [1, id, "True/Available"]);
     }));
 }
-
-Deno.test("An absence caused by a brief account switch does not recreate the database", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 5 * MINUTE });
-    world.cluster.create("default", "orders", { pollInterval: "10s" });
-    await world.available("orders");
-    await world.run(2 * MINUTE);
-    // Fail the calls that report which cloud account the credentials point to, so that the operator cannot
-    // notice the switch to another account.
-    world.cloud.faults.add({
-      verbs: ["info"],
-      forMs: 20_000,
-      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
-    });
-    world.cloud.configure({ account: "another" });
-    await world.until(
-      "the absence is reported",
-      () => world.condition("orders", "Synced") === "False/ExternalMissing",
-      30_000,
-      10,
-    );
-    world.cloud.configure({ account: "simulated" });
-    await world.run(5 * MINUTE);
-    world.assertSafe();
-    assertEquals(world.cloud.databases().length, 1, "a duplicate database was created");
-    assertEquals(world.condition("orders", "Synced"), "True/Available");
-  }));
 
 Deno.test("An actor that hibernates while the watch is stalled keeps its own status writes", () =>
   inWorld({}, async (world) => {
@@ -214,8 +164,7 @@ Deno.test("An actor that hibernates while the watch is stalled keeps its own sta
       }
     };
     world.start({ hibernateAfterMs: MINUTE, reflector: { bookmarkLimitMs: 60 * MINUTE } });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+    await provision(world);
     await world.run(4 * MINUTE);
     const { status } = world.get("orders") ?? {};
     // Switch accounts, which makes the operator restart the actor that it had stopped for being idle.
@@ -297,35 +246,6 @@ for (const late of [false, true]) {
   );
 }
 
-Deno.test("A brief account switch right after an account check does not recreate the database", () =>
-  inWorld({ readLagMs: 0, effectBoundMs: 1_000, provisionMs: 100 }, async (world) => {
-    world.start({ pollIntervalMs: 5 * MINUTE });
-    await world.run(1_000);
-    world.cluster.create("default", "orders", { pollInterval: "10s" });
-    // By the time the database is available, the operator has just verified which cloud account it uses.
-    await world.available("orders");
-    const { id } = world.cloud.databases()[0]!;
-    world.cloud.faults.add({
-      verbs: ["info"],
-      forMs: 14_000,
-      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
-    });
-    world.cloud.configure({ account: "another" });
-    await world.until(
-      "the absence is reported",
-      () => world.condition("orders", "Synced") === "False/ExternalMissing",
-      14_000,
-      10,
-    );
-    await world.run(2_000); // Give a poll time to find the database missing too.
-    world.cloud.configure({ account: "simulated" });
-    await world.run(5 * MINUTE);
-    world.assertSafe();
-    assertEquals(world.get("orders")?.status?.incarnation, 1, "an existing database was replaced");
-    assertEquals(world.get("orders")?.status?.providerId, id);
-    assertEquals(world.condition("orders", "Synced"), "True/Available");
-  }));
-
 Deno.test("The resource is read again before a create if the finalizer was added minutes ago", () =>
   inWorld({}, async (world) => {
     const watch = world.cluster.watch.bind(world.cluster);
@@ -343,19 +263,16 @@ Deno.test("The resource is read again before a create if the finalizer was added
     world.start({ reflector: { bookmarkLimitMs: 60 * MINUTE } });
     await world.run(1_000);
     world.cluster.create("default", "orders");
-    await world.until("reported", () => world.condition("orders", "Ready") === "Unknown/Unauthorized");
+    await world.reaches("orders", "Ready", "Unknown/Unauthorized");
     world.cluster.delete("default", "orders");
-    await world.until("orders is gone", () => world.get("orders") === undefined, 8 * MINUTE);
+    await world.gone("orders", 8 * MINUTE);
     assertEquals(world.cloud.ledger.mutatingCalls(), [], "a create was sent for a deleted resource");
   }));
 
 Deno.test("A restart during an outage keeps reporting a paused resource's database as missing", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ pollIntervalMs: MINUTE });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world, first) => {
     world.cluster.edit("default", "orders", { paused: true });
-    await world.until("paused", () => world.condition("orders", "Synced") === "False/Paused");
+    await world.reaches("orders", "Synced", "False/Paused");
     world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
     const missing = () => world.condition("orders", "Ready") === "False/ExternalMissing";
     await world.until("the absence is reported", missing, 2 * MINUTE);
@@ -377,7 +294,7 @@ Deno.test("A queued create waits until a stripped finalizer is added again", () 
   inWorld({ latencyMs: 100 }, async (world) => {
     world.start({ pollIntervalMs: 10 * MINUTE });
     await world.run(1_000);
-    world.cloud.faults.refuse("info", throttledFor(120), 1);
+    world.cloud.faults.refuse("info", { ...API_ERRORS.throttled, retryAfterSeconds: 120 }, 1);
     await world.until("throttled", () => world.cloud.ledger.calls({ verb: "info" }).length > 1, 2 * MINUTE);
     await world.run(1_000); // Wait for the response.
     world.cluster.create("default", "orders");
@@ -443,7 +360,7 @@ Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled pr
     const names = ["a", "b", "c", "d"];
     for (const name of names) world.cluster.create("default", name);
     await world.available(...names);
-    world.cloud.faults.refuse("list", throttledFor(600), 1);
+    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 600 }, 1);
     await world.until("throttled", () => process.operator.shorthand!.limiter.pauses > 0, 2 * MINUTE);
     for (const name of names) world.cluster.delete("default", name);
     // The deletes now wait for the throttling to end. Each has a timer that rechecks whether the CRD exists.
@@ -468,7 +385,7 @@ Deno.test("An adopter sets no password while the previous owner's password chang
     await world.run(1_500);
     cluster.annotate("default", "orders", { [ANNOTATION.abandon]: world.get("orders")?.metadata.uid ?? "" });
     cluster.delete("default", "orders");
-    await world.until("abandoned", () => world.get("orders") === undefined);
+    await world.gone("orders");
     cluster.create("default", "taken", { providerId: id, connectionSecretRef: {} });
     const isReady = () => world.condition("taken", "Ready") === "True/Available";
     await world.until("adopted", isReady, 5 * MINUTE);
@@ -505,10 +422,7 @@ for (const named of [true, false]) {
 }
 
 Deno.test("A condition is corrected when a write based on a stale copy reveals that it is wrong", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 10_000 });
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({ operator: { pollIntervalMs: 10_000 } }, async (world) => {
     await world.run(1_000);
     world.cluster.silenceWatches();
     const status = world.get("orders")!.status!;

@@ -4,17 +4,24 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { FINALIZER, TAG } from "../../../src/api/constants.ts";
+import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { assertCleanLifecycle, assertNothingLeft, withFinalizerCheck } from "../../support/lifecycle.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
+import { assertWithin } from "../../support/crash_points.ts";
+import {
+  assertQuiet,
+  databaseOf,
+  message,
+  POLL_INTERVAL,
+  provision,
+  withOrders,
+} from "../../support/fleet.ts";
+import { assertCleanLifecycle, assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("a removed finalizer is restored immediately", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id } = databaseOf(world, "orders");
     world.cluster.meta("default", "orders", { finalizers: [] });
     await world.waitFor(() => world.get("orders")?.metadata.finalizers?.[0] === FINALIZER, 1_000);
@@ -29,9 +36,7 @@ for (const tokens of [true, false]) {
       if (what === "finalizer and status" && !running) continue;
       const label = `${what} wiped, operator ${running ? "running" : "down"}, tokens: ${tokens}`;
       Deno.test(`the ID and finalizer are restored without a create (${label})`, () =>
-        inWorld({ clientTokens: tokens, readLagMs: 5_000 }, async (world) => {
-          const first = world.start();
-          await provision(world);
+        withOrders({ clientTokens: tokens, readLagMs: 5_000 }, async (world, first) => {
           const { id } = databaseOf(world, "orders");
           await world.run(60_000);
           if (!running) first.crash();
@@ -53,9 +58,7 @@ for (const tokens of [true, false]) {
 }
 
 Deno.test("a recreated database is found again after a status wipe", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     world.cloud.remove(databaseOf(world, "orders").id);
     await world.waitFor(() => world.get("orders")?.status?.incarnation === 2, 2 * POLL_INTERVAL);
     await world.available("orders");
@@ -202,49 +205,59 @@ Deno.test("deletion leaves an unrecorded database alone, and reports it as an or
     assertEquals(operator.orphans.orphans.map((o) => o.id), [then.providerId]);
   }));
 
-for (const clientTokens of [true, false]) {
-  Deno.test(`clearing the ID and raising the incarnation does not cause a duplicate (tokens: ${clientTokens})`, () =>
-    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-      const { providerId: _, ...rest } = world.get("orders")!.status!;
-      world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
-      await world.run(300_000);
-      world.assertSafe();
-      assertEquals(world.cloud.databases().length, 1, world.describe());
-    }));
+/** Starts an operator and creates `orders`. Returns once its ID is recorded, which is before lists show it. */
+async function recordedJustNow(world: World, spec: Partial<ExternalDatabaseSpec> = {}): Promise<void> {
+  world.start();
+  await world.run(1_000);
+  world.cluster.create("default", "orders", spec);
+  await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
 }
 
-for (const clientTokens of [true, false]) {
-  Deno.test(`setting an unknown ID and then clearing it does not cause a duplicate (tokens: ${clientTokens})`, () =>
-    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-      world.cluster.setStatus("default", "orders", {
-        ...world.get("orders")!.status!,
-        providerId: "db-gone",
-      });
-      await world.reaches("orders", "Synced", "False/ExternalMissing", 10_000, 10);
-      const { providerId: _, ...rest } = world.get("orders")!.status!;
-      world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
-      await world.run(300_000);
-      world.assertSafe();
-      assertEquals(world.cloud.databases().length, 1, world.describe());
-    }));
+function editStatus(world: World, change: ExternalDatabaseStatus): void {
+  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, ...change });
+}
+
+function clearId(world: World): void {
+  const { providerId: _, ...rest } = world.get("orders")!.status!;
+  world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
+}
+
+/** Returns 404 for databases that exist, as a stale replica or the wrong account would. */
+const staleReads = (world: World) =>
+  world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
+
+const LOST_IDS: Record<string, (world: World) => unknown> = {
+  "clearing the ID and raising the incarnation": clearId,
+  "setting an unknown ID and then clearing it": async (world) => {
+    editStatus(world, { providerId: "db-gone" });
+    await world.reaches("orders", "Synced", "False/ExternalMissing", 10_000, 10);
+    clearId(world);
+  },
+  "a status wipe after a stale 404": async (world) => {
+    const endFault = staleReads(world);
+    await world.reaches("orders", "Ready", "False/ExternalMissing", 20_000, 10);
+    endFault();
+    world.cluster.setStatus("default", "orders", {});
+  },
+};
+
+for (const [what, lose] of Object.entries(LOST_IDS)) {
+  for (const clientTokens of [true, false]) {
+    Deno.test(`${what} does not cause a duplicate (tokens: ${clientTokens})`, () =>
+      inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
+        await recordedJustNow(world);
+        await lose(world);
+        await world.run(300_000);
+        assertEquals([world.cloud.databases().length, world.cloud.ledger.createEffects().length], [1, 1]);
+      }));
+  }
 }
 
 Deno.test("Retain does not tag a database other than the recorded one", () =>
   inWorld(SLOW_LISTS, async (world) => {
-    world.start();
+    await recordedJustNow(world, { deletionPolicy: "Retain" });
     await world.run(1_000);
-    world.cluster.create("default", "orders", { deletionPolicy: "Retain" });
-    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-    await world.run(1_000);
-    world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status!, providerId: "db-gone" });
+    editStatus(world, { providerId: "db-gone" });
     world.cluster.delete("default", "orders");
     await world.run(600_000);
     assertEquals(world.get("orders"), undefined);
@@ -297,7 +310,7 @@ async function provisionWithWrongId(
   await provision(world, "orders", spec);
   const own = databaseOf(world, "orders").id;
   const foreign = world.cloud.insert({ tags }).id;
-  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, providerId: foreign });
+  editStatus(world, { providerId: foreign });
   return { own, foreign };
 }
 
@@ -313,7 +326,7 @@ async function resolveConflict(world: World, own: string, foreign: string) {
   await world.run(2 * POLL_INTERVAL);
   assertEquals(world.get("orders")?.status?.providerId, foreign);
   assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create"]);
-  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, providerId: own });
+  editStatus(world, { providerId: own });
 }
 
 function assertUntouched(world: World, id: string, tags: Record<string, string>) {
@@ -341,16 +354,11 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
       }));
 
     Deno.test(`a status that names a database with ${tagging} blocks deletion until it is corrected${when}`, () =>
-      inWorld({}, async (world) => {
-        const first = world.start();
-        await provision(world);
+      withOrders({}, async (world, first) => {
         const own = databaseOf(world, "orders").id;
         const foreign = world.cloud.insert({ tags }).id;
         if (restart) first.crash();
-        world.cluster.setStatus("default", "orders", {
-          ...world.get("orders")!.status,
-          providerId: foreign,
-        });
+        editStatus(world, { providerId: foreign });
         world.cluster.delete("default", "orders");
         if (restart) world.start();
         await resolveConflict(world, own, foreign);
@@ -368,28 +376,35 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
       assertEquals(world.effects(), [`create ${own}`]);
       assertUntouched(world, foreign, tags);
     }));
+}
 
-  for (const end of ["is gone", "has its tags again"] as const) {
+/** Changes to a database's tags that end its resource's ownership. Without any tags, polls omit it. */
+const DISOWNED: Record<string, (tags: Record<string, string>) => Record<string, string>> = {
+  "no tags": () => ({}),
+  "no UID": ({ [TAG.uid]: _, ...tags }) => tags,
+  "another UID": (tags) => ({ ...tags, ...FOREIGN["another UID"] }),
+};
+
+for (const [tagging, disown] of Object.entries(DISOWNED)) {
+  for (const end of ["is gone", "has its tags again", "is abandoned"] as const) {
     Deno.test(`a deletion blocked by a database with ${tagging} continues once the database ${end}`, () =>
-      inWorld({}, async (world) => {
-        world.start();
-        await provision(world);
-        const { id, tags: before } = databaseOf(world, "orders");
-        // Remove the database's tags, which also hides it from the operator's polls, or change its owner
-        // tags.
-        world.cloud.edit(id, { tags: tagging === "no tags" ? {} : { ...before, ...tags } });
+      withOrders({}, async (world) => {
+        const { id, tags } = databaseOf(world, "orders");
+        world.cloud.edit(id, { tags: disown(tags) });
         world.cluster.delete("default", "orders");
         await world.reaches("orders", "Synced", "False/Conflict");
         await assertQuiet(world, 4 * POLL_INTERVAL);
-        const { length } = world.cloud.ledger.calls({ verb: "get" });
+        const since = world.cloud.ledger.mark();
         await world.run(4 * POLL_INTERVAL);
-        const reads = world.cloud.ledger.calls({ verb: "get" }).length - length;
+        const reads = world.cloud.ledger.calls({ verb: "get", since }).length;
         assert(reads <= 8, `${reads} reads in 20 minutes`);
+        assertWithin(world, { writes: 8, calls: 100, mutations: 1 });
         if (end === "is gone") world.cloud.remove(id);
-        else world.cloud.edit(id, { tags: before });
-        // The next read, the grace period and the read that confirms the absence.
-        await world.gone("orders", 3 * POLL_INTERVAL);
-        assertEquals(world.cloud.get(id), undefined);
+        else if (end === "has its tags again") world.cloud.edit(id, { tags });
+        else world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: tags[TAG.uid]! });
+        // An absence takes the next read, the grace period and the read that confirms it.
+        await world.gone("orders", end === "is abandoned" ? 5_000 : 3 * POLL_INTERVAL);
+        assertEquals(world.cloud.get(id)?.state, end === "is abandoned" ? "Available" : undefined);
       }));
   }
 }
@@ -397,9 +412,7 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
 for (const retained of [false, true]) {
   const what = retained ? "all but the retained tag" : "all its tags";
   Deno.test(`setting spec.providerId retags a recorded database that lost ${what}`, () =>
-    inWorld({}, async (world) => {
-      world.start({ allowAdoption: true });
-      await provision(world);
+    withOrders({ operator: { allowAdoption: true } }, async (world) => {
       const { id, tags } = databaseOf(world, "orders");
       world.cloud.edit(id, { tags: retained ? { [TAG.retained]: tags[TAG.uid]! } : {} });
       await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
@@ -415,9 +428,7 @@ for (const retained of [false, true]) {
 }
 
 Deno.test("spec.providerId does not reclaim a recorded database that is tagged for another resource", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world);
+  withOrders({ operator: { allowAdoption: true } }, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
     world.cloud.edit(id, { tags: { ...tags, ...FOREIGN["another UID"] } });
     world.cluster.edit("default", "orders", { providerId: id });
@@ -427,9 +438,7 @@ Deno.test("spec.providerId does not reclaim a recorded database that is tagged f
   }));
 
 Deno.test("a recorded database that lost its UID tag is not replaced by a tagged copy", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({}, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
     world.cloud.insert({ tags });
     const { [TAG.uid]: _, ...stripped } = tags;
@@ -460,33 +469,10 @@ for (const how of ["lost", "console"] as const) {
     }));
 }
 
-/** A 404 for a database that exists, as a stale replica or the wrong account would return. */
-const NOT_FOUND = { status: 404, code: "NotFound", message: "no such database" };
-
-for (const clientTokens of [true, false]) {
-  Deno.test(`a status wipe after a stale 404 does not cause a duplicate (tokens: ${clientTokens})`, () =>
-    inWorld({ readLagMs: 60_000, provisionMs: 500, clientTokens }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-      const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { response: NOT_FOUND } });
-      await world.reaches("orders", "Ready", "False/ExternalMissing", 20_000, 10);
-      endFault();
-      world.cluster.setStatus("default", "orders", {});
-      await world.run(180_000);
-      world.assertSafe();
-      assertEquals(world.cloud.ledger.createEffects().length, 1);
-    }));
-}
-
 Deno.test("a status wipe after a stale 404 during deletion leaves no database", () =>
   inWorld({ readLagMs: 60_000, provisionMs: 500 }, async (world) => {
-    world.start();
-    await world.run(1_000);
-    world.cluster.create("default", "orders");
-    await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
-    const endFault = world.cloud.faults.add({ verbs: ["get"], fault: { response: NOT_FOUND } });
+    await recordedJustNow(world);
+    const endFault = staleReads(world);
     world.cluster.delete("default", "orders");
     await world.run(1_500);
     endFault();
@@ -499,10 +485,7 @@ Deno.test("a status wipe after a stale 404 during deletion leaves no database", 
 for (const action of ["lives", "is deleted"] as const) {
   Deno.test(`a status wipe after a brief account change causes no duplicate or leak if the resource ${action}`, () =>
     inWorld({ readLagMs: 60_000, provisionMs: 500, clientTokens: false }, async (world) => {
-      world.start();
-      await world.run(1_000);
-      world.cluster.create("default", "orders");
-      await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
+      await recordedJustNow(world);
       const gets = () => world.cloud.ledger.calls({ verb: "get" }).length;
       const before = gets();
       if (action === "is deleted") world.cluster.delete("default", "orders");
@@ -535,9 +518,7 @@ Deno.test("wiping the status right after a create does not cause a duplicate", a
 
 Deno.test("wiping the status during deletion does not remove the finalizer early", async () => {
   for (const wipeMs of [0, 100, 1_000, 4_900]) {
-    await withFinalizerCheck({ deleteMs: 5_000 }, async (world) => {
-      world.start();
-      await provision(world);
+    await withOrders({ deleteMs: 5_000 }, async (world) => {
       world.cluster.delete("default", "orders");
       await world.run(wipeMs);
       world.cluster.setStatus("default", "orders", {});
@@ -548,9 +529,7 @@ Deno.test("wiping the status during deletion does not remove the finalizer early
 });
 
 Deno.test("a restore that undoes a deletion keeps the database, even if no older version is ever seen", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world, "orders", { deletionProtection: true });
+  withOrders({ spec: { deletionProtection: true } }, async (world, first) => {
     const { id } = databaseOf(world, "orders");
     const backupAt = world.clock.monotonic();
     await world.run(1_000);

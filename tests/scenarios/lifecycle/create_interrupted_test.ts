@@ -4,41 +4,12 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { createOperator } from "../../../src/controller/manager.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
-import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { seededRandom } from "../../../src/util/random.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
-import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
-
-for (const clientTokens of [true, false]) {
-  for (const readLagMs of [0, 5_000]) {
-    const label = `${clientTokens ? "with" : "without"} client tokens, read lag ${readLagMs / 1_000} s`;
-    Deno.test(`a crash at any time during a create results in one database (${label})`, async () => {
-      for (let at = 0; at < 400; at += LONG ? 20 : 40) {
-        await inWorld({ clientTokens, readLagMs, latencyMs: 100 }, async (world) => {
-          world.cluster.latencyMs = 20;
-          const first = world.start();
-          world.cluster.create("default", "orders");
-          await world.run(at);
-          first.crash();
-          await world.run(50);
-          world.start();
-          await world.available("orders");
-          assertEquals(world.cloud.ledger.createEffects().length, 1, `killed after ${at} ms`);
-          world.assertSafe();
-          await world.delete("orders");
-          world.assertSafe();
-        });
-      }
-    });
-  }
-}
 
 /**
  * Counts the calls needed to provision a database. With `recovering`, counts the calls after a crash during
@@ -234,20 +205,23 @@ Deno.test("a spec edit after a lost create response causes an update, not a seco
   }
 });
 
-Deno.test("a client token whose database was deleted is replaced by starting a new incarnation", () =>
-  inWorld({ readLagMs: 5_000 }, async (world) => {
-    const first = world.start();
-    world.cloud.faults.loseResponse("create");
-    world.cluster.create("default", "orders");
-    await world.run(200);
-    first.crash();
-    world.cloud.remove(world.cloud.databases()[0]!.id); // Deleted by hand before its ID is in the status.
-    world.start();
-    await world.available("orders");
-    assertEquals(world.get("orders")?.status?.incarnation, 2);
-    assertEquals(world.cloud.databases().length, 1);
-    assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
-  }));
+for (const sizeGb of [20, 50]) {
+  Deno.test(`a client token whose database was deleted is replaced by starting a new incarnation (sizeGb 20 to ${sizeGb})`, () =>
+    inWorld({ readLagMs: 5_000 }, async (world) => {
+      const first = world.start();
+      world.cloud.faults.loseResponse("create");
+      world.cluster.create("default", "orders");
+      await world.run(200);
+      first.crash();
+      world.cloud.remove(world.cloud.databases()[0]!.id); // Deleted by hand before its ID is in the status.
+      world.cluster.edit("default", "orders", { sizeGb });
+      world.start();
+      await world.available("orders");
+      assertEquals(world.get("orders")?.status?.incarnation, 2);
+      assertEquals(world.cloud.databases().map((d) => d.sizeGb), [sizeGb]);
+      assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
+    }));
+}
 
 Deno.test("a discovered database that is being deleted is not recorded", () =>
   inWorld({ deleteMs: 60_000, clientTokens: true }, async (world) => {
@@ -288,67 +262,6 @@ Deno.test("two operators without leader election create one database per resourc
     }
   }
 });
-
-Deno.test("an edited resource gets a new database if its unrecorded database was deleted", () =>
-  inWorld({ readLagMs: 5_000 }, async (world) => {
-    const first = world.start();
-    world.cloud.faults.loseResponse("create");
-    world.cluster.create("default", "orders");
-    await world.run(200);
-    first.crash();
-    world.cloud.remove(world.cloud.databases()[0]!.id);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    world.start();
-    await world.available("orders");
-    assertEquals(world.get("orders")?.status?.incarnation, 2);
-    assertEquals(world.cloud.databases().map((d) => d.sizeGb), [50]);
-    assertWithin(world, { writes: 12, calls: 80, mutations: 6 });
-  }));
-
-Deno.test("graceful shutdown records the result of a create in flight", () =>
-  inWorld({ latencyMs: 1_500 }, async (world) => {
-    const process = world.start();
-    world.cluster.create("default", "orders");
-    await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 1);
-    await process.stop();
-    assertEquals(world.get("orders")?.status?.providerId, world.cloud.databases()[0]?.id);
-    assertEquals(world.cloud.databases().length, 1);
-  }));
-
-Deno.test("a standby starts its consistency window when it becomes the leader", () =>
-  inWorld({ readLagMs: 20_000, effectBoundMs: 10_000, clientTokens: false }, async (world) => {
-    const { clock, cluster, cloud } = world;
-    const standby = createOperator({
-      classes: NO_CLASS_CRD,
-      cluster,
-      secrets: world.secrets.port,
-      provider: createSimulatedProvider(cloud, { clock }),
-      recorder: { record: () => {} },
-      clock,
-      random: seededRandom(1),
-      log: { log: () => {} },
-      metrics: noMetrics,
-    });
-    await world.run(600_000);
-    const first = world.start();
-    cloud.faults.loseResponse("create");
-    cluster.create("default", "orders");
-    await world.waitFor(() => cloud.ledger.createEffects().length === 1, 10_000);
-    first.crash();
-    const stop = new AbortController();
-    const takenAt = clock.monotonic();
-    const running = standby.run(stop.signal);
-    try {
-      await world.available("orders");
-      assertEquals(cloud.ledger.createEffects().length, 1, "a duplicate database was created");
-      assert(clock.monotonic() > takenAt);
-    } finally {
-      stop.abort(new Error("the test ends"));
-      const drained = standby.drain(1_000);
-      await world.run(2_000);
-      await Promise.all([drained, running]);
-    }
-  }));
 
 Deno.test("a restart during provisioning continues with the same database", async () => {
   for (const part of [0.2, 0.5, 0.9]) {

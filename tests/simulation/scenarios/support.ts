@@ -82,6 +82,11 @@ export class Simulation {
     return this.world.time;
   }
 
+  /** Whether this run crashes the operator. Events are best effort, so a crash may lose them. */
+  get crashes(): boolean {
+    return this.world.plan.crashes.length > 0;
+  }
+
   advance(ms: number): Promise<void> {
     return this.world.run(ms);
   }
@@ -108,6 +113,13 @@ export class Simulation {
 
   create(names: string | readonly string[], spec: Partial<ExternalDatabaseSpec> = {}): void {
     for (const name of [names].flat()) this.do({ do: "create", name, spec: { ...SPEC, ...spec } });
+  }
+
+  /** Creates a resource, waits until it is in sync, and returns the ID of its database. */
+  async provision(name: string, spec: Partial<ExternalDatabaseSpec> = {}): Promise<string> {
+    this.create(name, spec);
+    await this.available(name);
+    return this.id(name);
   }
 
   edit(name: string, change: Partial<ExternalDatabaseSpec>): void {
