@@ -8,16 +8,15 @@ import { type CreateRequest, type Database, isSameLogin, MAIN_LOGIN } from "../p
 import type { Call } from "../sql/call.ts";
 import { checkChosenName, DEFAULT_PREFIX } from "../sql/names.ts";
 import { type Operation, type SqlProvider, sqlProvider } from "../sql/provider.ts";
-import type { ModifyRequest } from "../sql/requests.ts";
+import { checkSize, type ModifyRequest } from "../sql/requests.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
-import { requestedSettings } from "../sql/settings.ts";
 import { asProviderError, failure, loginRefusal } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
-import { charsetSchema, PER_DATABASE } from "./settings.ts";
+import { PER_DATABASE } from "./settings.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServerListOptions, Omit<ServerOptions, "timeoutMs"> {
@@ -36,6 +35,8 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
     open: (address, peers) => new Server(address, peers, { ...options, timeoutMs }),
   });
 
+  const checkName = (name: string) => checkChosenName("mysql", name, chosenNameProblem(name, prefix));
+
   /** Validates a create request and chooses its server. */
   function serverFor(call: Call, request: CreateRequest): Promise<Server> {
     const engine = request.engine.toLowerCase();
@@ -43,8 +44,7 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
       throw invalid(`engine "${engine}" is not supported by the mysql provider. Use mysql or mariadb`);
     }
     validate(request);
-    const { databaseName: chosen } = request;
-    if (chosen !== undefined) checkChosenName("mysql", chosen, chosenNameProblem(chosen, prefix));
+    if (request.databaseName !== undefined) checkName(request.databaseName);
     return servers.choose(call, request, engine);
   }
 
@@ -52,11 +52,8 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
     name: "mysql",
     settings: PER_DATABASE,
     isManageable,
+    checkName,
     page: (server, ...rest) => server.page(...rest),
-    async checkCreate(request, call) {
-      await serverFor(call, request);
-      requestedSettings(charsetSchema, request);
-    },
     async create(request, call) {
       const server = await serverFor(call, request);
       const { databaseName: chosen } = request;
@@ -113,9 +110,7 @@ async function cachePassword(
 }
 
 function validate({ sizeGb, password }: CreateRequest | ModifyRequest): void {
-  if (sizeGb !== undefined && !(Number.isInteger(sizeGb) && sizeGb > 0 && sizeGb < 2 ** 31)) {
-    throw invalid(`sizeGb must be a positive 32-bit integer, not ${sizeGb}`);
-  }
+  checkSize({ sizeGb });
   if (password !== undefined && !/^[ -~]{1,256}$/.test(password)) {
     throw invalid("the password must have 1 to 256 printable ASCII characters");
   }

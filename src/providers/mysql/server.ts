@@ -11,7 +11,7 @@ import { printable } from "../classify.ts";
 import { type Database, type Problem, ProviderError, type UnreadableDatabase } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
-import { describeLogins } from "../sql/logins.ts";
+import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
 import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
@@ -111,17 +111,6 @@ export class Server extends SqlServer<ServerInfo> {
         throw explained ? new ProviderError("retryable", setupProblem, { code: "SetupProblem" }) : error;
       });
     });
-  }
-
-  /**
-   * Returns true if the server runs this engine and the requested major and minor version. Its patch version
-   * may be higher than requested: 8.4.3 satisfies "8.4.1", but not "8.0".
-   */
-  override satisfies(version: string, engine: string | undefined = this.info?.engine): boolean {
-    if (this.info === undefined || engine !== this.info.engine) return false;
-    const actual = this.info.version.split(".").map(Number);
-    return /^\d+(\.\d+){0,2}$/.test(version) &&
-      version.split(".").map(Number).every((part, i) => i < 2 ? part === actual[i] : part <= actual[i]!);
   }
 
   /**
@@ -228,6 +217,7 @@ export class Server extends SqlServer<ServerInfo> {
       engine,
       version,
       versionName: `${engine} ${version}`,
+      release: { engine, version },
       literalGrants: row.literalGrants === 1,
       collation: row.collated,
       tlsOnly: row.tlsOnly === 1,
@@ -305,7 +295,7 @@ export class Server extends SqlServer<ServerInfo> {
       ...(record === undefined || usedBytes === undefined ? {} : { usedBytes }),
       ...state,
       configuration: {
-        notices: record?.notice === undefined ? undefined : [record.notice],
+        ...configurationOf(record, this.options.connectionLimit),
         settings: exists && collation !== MARKER_COLLATION
           ? immutableSettings({ encoding: encodingOf(collation), collation })
           : undefined,

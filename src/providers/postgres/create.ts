@@ -17,7 +17,7 @@ import { force } from "./access.ts";
 import { classifySqlState, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
 import { installExtensions, requireTrusted } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
-import { requestDigest } from "../sql/requests.ts";
+import { checkSize, requestDigest } from "../sql/requests.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { freeName } from "./remove.ts";
 import { type CatalogEntry, NAME_IN_USE } from "./rows.ts";
@@ -49,27 +49,12 @@ import { formatVersion, satisfies, versionOf } from "./versions.ts";
 const SYSTEM_NAME =
   /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
 
-/** Throws what {@linkcode create} would for an unsupported name, version, locale or extension. */
-export async function checkCreate(
-  servers: ServerSet<Server>,
-  request: CreateRequest,
-  call: Call,
-  { template }: PostgresParameters,
-): Promise<void> {
-  check(request, template);
-  const server = await servers.choose(call, request);
-  requestedSettings(localeSchema, request);
-  if (template === undefined && request.copyFrom === undefined) {
-    await server.run(call, (session) => requireTrusted(session, request.extensions ?? []));
-  }
-}
-
 /** Creates a database, or returns the database already created with the same idempotency token. */
 export async function create(
   servers: ServerSet<Server>,
   request: CreateRequest,
   call: Call,
-  { template, connectionLimit }: PostgresParameters,
+  { template }: PostgresParameters,
 ): Promise<Database> {
   check(request, template);
   const { tags, clientToken, password, databaseName: chosen } = request;
@@ -100,7 +85,7 @@ export async function create(
       const role = createRole(owner, server.info!.version.major, verifier);
       const save = saveRecord({ key: owner, name, owner }, record);
       await session.mutate(
-        [role, allowLogin(owner, false), save, ...limitConnections(owner, connectionLimit)].join("; "),
+        [role, allowLogin(owner, false), save, ...limitConnections(owner, record.connectionLimit)].join("; "),
       );
     }
     const progress = { key: owner, name, owner, exists: found?.exists === true, record };
@@ -289,6 +274,7 @@ async function firstRecord(
     address: server.label,
     ready: false,
     unchecked: true,
+    connectionLimit: server.parameters.connectionLimit,
     template,
     locale: localeOf({ ...server.parameters, template }, requestedSettings(localeSchema, request)),
     pendingExtensions: extensions.length === 0 || isCopy ? undefined : extensions,
@@ -297,18 +283,21 @@ async function firstRecord(
 }
 
 function check(request: CreateRequest, template: string | undefined): void {
-  const { engine, sizeGb, clientToken, name, password, databaseName: chosen } = request;
+  const { engine, clientToken, name, password, databaseName: chosen } = request;
   const refuse = (what: string) => {
     throw new ProviderError("rejected", what, { code: "InvalidParameter" });
   };
   if (!/^postgres(ql)?$/i.test(engine)) {
     refuse(`Engine "${printable(engine, 63)}" is not supported by this provider. Use postgres`);
   }
-  if (!Number.isInteger(sizeGb) || sizeGb < 1) refuse(`sizeGb must be a positive integer, not ${sizeGb}`);
+  checkSize(request);
   if (clientToken === "" || name === "") refuse("A name and a client token are required");
   if (password !== undefined && !isUsablePassword(password)) refuse(UNUSABLE_PASSWORD);
-  if (chosen !== undefined) {
-    const reserved = SYSTEM_NAME.test(chosen) || chosen === template || chosen === STORE;
-    checkChosenName("postgres", chosen, reserved ? "it is a system name" : undefined);
-  }
+  if (chosen !== undefined) checkName(chosen, template);
+}
+
+/** Throws `rejected` for a `spec.databaseName` that is invalid or reserved. */
+export function checkName(name: string, template: string | undefined): void {
+  const reserved = SYSTEM_NAME.test(name) || name === template || name === STORE;
+  checkChosenName("postgres", name, reserved ? "it is a system name" : undefined);
 }

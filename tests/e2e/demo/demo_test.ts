@@ -115,7 +115,8 @@ Deno.test("the demo on PostgreSQL", async (t) => {
 
 Deno.test("a killed demo leaves no server behind", async () => {
   await using cwd = await tempDirectory();
-  for (const signal of LONG ? ["SIGKILL", "SIGHUP"] as const : ["SIGKILL"] as const) {
+  // SIGKILL leaves the demo's folder behind, and the next run removes it.
+  for (const signal of ["SIGKILL", "SIGHUP"] as const) {
     await using demo = demoIn(cwd.path, ["--samples=1"]);
     const server = await serverOf(demo);
     demo.kill(signal);

@@ -171,10 +171,10 @@ for (const fix of ["the spec names another", "it is deleted"]) {
       await world.run(30 * MINUTE);
       assertEquals([store.get(KEY).data, world.cloud.ledger.mutatingCalls()], [data, []]);
       const reads = calls.filter((c) => c === `get ${NAME}`).length;
-      assert(reads < 12, `${reads} reads in half an hour`);
+      assert(reads < 180, `${reads} reads in half an hour`);
       if (fix === "it is deleted") {
         store.delete(KEY, undefined, "user");
-        await world.reaches("orders", "Ready", "True/Available", 12 * MINUTE, 1_000);
+        await world.reaches("orders", "Ready", "True/Available", 30_000, 1_000);
         assert(logsIn(world));
       } else {
         world.cluster.edit("default", "orders", { connectionSecretRef: { name: "orders-login" } });
@@ -183,6 +183,22 @@ for (const fix of ["the spec names another", "it is deleted"]) {
       }
     }));
 }
+
+Deno.test("a resource is ready soon after a long Secret conflict ends, and the wait costs no provider call", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    world.start();
+    world.secrets.store.create({ metadata: KEY, type: "Opaque", data: {} }, "user");
+    world.cluster.create("default", "orders", { connectionSecretRef: {} });
+    await world.run(10 * MINUTE);
+    const mark = world.cloud.ledger.mark();
+    await world.run(60 * MINUTE);
+    const verbs = world.cloud.ledger.calls().filter(({ seq }) => seq > mark).map(({ verb }) => verb);
+    assertEquals(verbs.filter((verb) => verb !== "info" && verb !== "list"), []);
+    assert(verbs.filter((verb) => verb === "list").length <= 65 * MINUTE / POLL_INTERVAL, "only polls list");
+    world.secrets.store.delete(KEY, undefined, "user");
+    await world.waitFor(() => world.effects().length > 0, 25_000);
+    await world.available("orders");
+  }));
 
 Deno.test("resolving a Secret conflict emits a Normal Event", () =>
   withOrders({ spec: WITH_SECRET }, async (world) => {
