@@ -5,7 +5,6 @@ import { runTool as runConsole } from "../../../src/demo/tools/console.ts";
 import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
 import { eventually } from "../../support/eventually.ts";
-import { LONG } from "../../support/long.ts";
 import { type Child, tempDirectory } from "../../unit/cli/support.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import { inOrder } from "../support/steps.ts";
