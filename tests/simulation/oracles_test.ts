@@ -512,7 +512,7 @@ for (const { oracle, what, actions, change, at = 10_000, act } of ALL_VIOLATIONS
 }
 
 /** Wraps a provider so that one kind of call always fails. */
-function refusing(verb: "create" | "delete" | "modify"): RunOptions["wrapProvider"] {
+function refusing(verb: "create" | "delete" | "update"): RunOptions["wrapProvider"] {
   return (provider): DatabaseProvider => ({
     ...provider,
     [verb]: () => Promise.reject(new ProviderError("retryable", "not today")),
@@ -522,11 +522,11 @@ function refusing(verb: "create" | "delete" | "modify"): RunOptions["wrapProvide
 for (
   const [verb, actions] of [
     ["create", [CREATE]],
-    ["modify", [CREATE, { at: 5_000, do: "edit", name: "a", change: { sizeGb: 40 } }]],
+    ["update", [CREATE, { at: 5_000, do: "edit", name: "a", change: { sizeGb: 40 } }]],
     ["delete", [CREATE, { at: 5_000, do: "delete", name: "a" }]],
   ] as const
 ) {
-  Deno.test(`The L1 oracle fails a ${verb} that never succeeds after ${CONVERGENCE_LIMIT_MS / MINUTE} minutes`, async () => {
+  Deno.test(`The L1 oracle fails ${verb} calls that never succeed after ${CONVERGENCE_LIMIT_MS / MINUTE} minutes`, async () => {
     const { violation } = await runPlan(quiet(actions), { wrapProvider: refusing(verb) });
     assertEquals(violation?.oracle, "L1");
     assert((violation?.at ?? 0) > CONVERGENCE_LIMIT_MS, "reported too early");

@@ -29,6 +29,7 @@ export interface PostgresProviderOptions extends ServerListOptions, PostgresPara
   readonly onStatement?: ((text: string) => void) | undefined;
 }
 
+/** A SQL provider that can also copy databases. */
 export type PostgresProvider = SqlProvider & { readonly copier: Copier };
 
 /** Creates the provider. It performs no I/O until the first call. */
