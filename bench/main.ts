@@ -6,26 +6,35 @@
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import type { PostgresMajor } from "../tests/e2e/support/postgres.ts";
 import { printLine } from "../tools/output.ts";
 import { ROOT } from "../tools/release/packages.ts";
+import type { Build } from "./operator.ts";
 import { MEASUREMENTS, type Row } from "./postgres/measurements.ts";
 import { PostgresRig } from "./postgres/rig.ts";
 import { phaseTable, summaryTable, table } from "./report.ts";
 import { SUBJECTS } from "./rig.ts";
 import { type Run, runWorkload } from "./workload.ts";
 
+const RAM = "/dev/shm";
 const USAGE = `Usage: deno task bench [RESOURCES] [${SUBJECTS.join("|")}] [OPTIONS]
        deno task bench postgres [RESOURCES] [${Object.keys(MEASUREMENTS).join("|")}]... [OPTIONS]
 
-  --checkout=FOLDER  measure the operator of another checkout
-  --unbundled        run the sources, as "deno task start" does, instead of the image's bundle`;
+  --checkout=FOLDER  measure the operator of this checkout; repeat it to let several take turns
+  --major=VERSION    the major version of PostgreSQL (default: 16)
+  --unbundled        run the sources, as "deno task start" does, instead of the image's bundle
+
+The servers keep their data in TMPDIR, which defaults to ${RAM} on Linux.`;
 
 const { values, positionals } = parseArgs({
   args: Deno.args,
   allowPositionals: true,
-  options: { checkout: { type: "string" }, unbundled: { type: "boolean" } },
+  options: {
+    checkout: { type: "string", multiple: true },
+    unbundled: { type: "boolean" },
+    major: { type: "string", default: "16" },
+  },
 });
-const build = { checkout: resolve(values.checkout ?? ROOT), unbundled: values.unbundled ?? false };
 const onPostgres = positionals[0] === "postgres";
 const [countText = onPostgres ? "200" : "1000", ...only] = positionals.slice(onPostgres ? 1 : 0);
 const count = Number(countText);
@@ -36,7 +45,7 @@ if (!Number.isInteger(count) || count < 1 || only.some((part) => !parts.includes
 }
 const isSelected = (part: string) => only.length === 0 || only.includes(part);
 
-async function compareOnCloud(): Promise<void> {
+async function compareOnCloud(build: Build): Promise<void> {
   const runs: Run[] = [];
   for (const subject of SUBJECTS.filter(isSelected)) {
     printLine(`Running the ${subject} on a new API server...\n`);
@@ -47,9 +56,9 @@ async function compareOnCloud(): Promise<void> {
   printLine(summaryTable(runs, count));
 }
 
-async function compareOnPostgres(): Promise<void> {
+async function compareOnPostgres(build: Build): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const rig = await PostgresRig.start(stack, build);
+  const rig = await PostgresRig.start(stack, build, Number(values.major) as PostgresMajor);
   const rows: Row[] = [];
   for (const [name, measure] of Object.entries(MEASUREMENTS).filter(([name]) => isSelected(name))) {
     printLine(`Measuring "${name}"...`);
@@ -58,4 +67,9 @@ async function compareOnPostgres(): Promise<void> {
   printLine(`\n${table([["On PostgreSQL", "Operator", "Compared with", "Ratio"], ...rows])}`);
 }
 
-await (onPostgres ? compareOnPostgres() : compareOnCloud());
+if (Deno.build.os === "linux" && !Deno.env.get("TMPDIR")) Deno.env.set("TMPDIR", RAM);
+for (const checkout of values.checkout ?? [ROOT]) {
+  printLine(`Checkout ${resolve(checkout)}`);
+  const build = { checkout: resolve(checkout), unbundled: values.unbundled ?? false };
+  await (onPostgres ? compareOnPostgres(build) : compareOnCloud(build));
+}

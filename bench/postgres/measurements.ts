@@ -4,9 +4,10 @@
  * @module
  */
 import { delay } from "@std/async";
-import { sql } from "../../tests/e2e/postgres/support.ts";
+import { OPERATOR, providerOn, sql } from "../../tests/e2e/postgres/support.ts";
 import { request } from "../../tests/e2e/support/namespace.ts";
 import { FaultProxy, postgresProtocol } from "../../tests/support/fault_proxy.ts";
+import { CALL } from "../../tests/support/provider_calls.ts";
 import { logIn } from "./bare_sql.ts";
 import type { PostgresRig } from "./rig.ts";
 
@@ -17,21 +18,33 @@ export type Row = readonly [string, string, string, string];
 type Measurement = (rig: PostgresRig, count: number) => Promise<Row[]>;
 
 /** The measurements, in the order in which they run. */
-export const MEASUREMENTS: Readonly<Record<string, Measurement>> = { single, bulk, handover, slow };
+export const MEASUREMENTS: Readonly<Record<string, Measurement>> = {
+  single,
+  bulk,
+  handover,
+  slow,
+  full,
+  roles,
+};
 
 const SAMPLES = 15;
 /** The first samples load code and open connections, and are discarded. */
 const WARM_UP = 3;
 /** The pause before each sample, in which the operator finishes writing the status and Events. */
 const GAP_MS = 100;
+const ROLES = 6_000;
 const HANDOVER_COUNT = 30;
 const SLOW_CREATE_MS = 2_000;
 
 /** Creates and deletes one database at a time. The operator and the bare SQL take turns. */
 async function single(rig: PostgresRig, count: number): Promise<Row[]> {
   await using _ = await rig.startOperator();
+  return await oneAtATime(rig, "single", count);
+}
+
+async function oneAtATime(rig: PostgresRig, prefix: string, count: number): Promise<Row[]> {
   const samples: number[][] = [];
-  for (const name of namesOf("single", WARM_UP + Math.min(count, SAMPLES))) {
+  for (const name of namesOf(prefix, WARM_UP + Math.min(count, SAMPLES))) {
     const create = await time(() => rig.apply(name).then(() => rig.uri(name)).then(logIn));
     await rig.ready(name);
     const remove = await time(() => rig.delete(name));
@@ -109,6 +122,51 @@ async function slow(rig: PostgresRig, count: number): Promise<Row[]> {
   ];
 }
 
+/** Fills the server with five times `count` databases, and measures a poll, a restart, a create and a delete. */
+async function full(rig: PostgresRig, count: number): Promise<Row[]> {
+  const names = namesOf("full", 5 * count);
+  {
+    await using _ = await rig.startOperator();
+    for (let n = 0; n < names.length; n += count) {
+      await Promise.all(names.slice(n, n + count).map((name) => rig.provision(name)));
+    }
+  }
+  await using provider = providerOn(rig.server.urlOf(OPERATOR));
+  await provider.info(CALL);
+  const poll = await time(async () => {
+    let pageToken: string | undefined;
+    do pageToken = (await provider.list({ ...CALL, tags: {}, pageToken })).nextPageToken; while (pageToken);
+  });
+  await using stack = new AsyncDisposableStack();
+  const restart = await time(async () => {
+    stack.use(await rig.startOperator());
+    await rig.provision("restarted");
+  });
+  await expectDatabases(rig, "full", names.length);
+  const rows: Row[] = [
+    ["A poll", format(poll), "", ""],
+    ["A restart, until a new resource is Ready", format(restart), "", ""],
+    ...await oneAtATime(rig, "among", count),
+  ];
+  return labeled(rows, `with ${names.length} databases`);
+}
+
+/** Like `single`, after granting the operator's role as many roles as thousands of databases would. */
+async function roles(rig: PostgresRig, count: number): Promise<Row[]> {
+  await sql(
+    rig.server,
+    `DO $$ BEGIN FOR n IN 1..${ROLES} LOOP
+      EXECUTE format('CREATE ROLE %I LOGIN ADMIN %I', 'db_' || n || '_' || repeat('a', 20), '${OPERATOR.user}');
+    END LOOP; END $$; ANALYZE`,
+  );
+  await using _ = await rig.startOperator();
+  return labeled(await oneAtATime(rig, "roles", count), `with ${ROLES} roles`);
+}
+
+function labeled(rows: readonly Row[], suffix: string): Row[] {
+  return rows.map(([label, ...rest]) => [`${label}, ${suffix}`, ...rest]);
+}
+
 function namesOf(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}-${i}`);
 }
@@ -121,8 +179,11 @@ async function time(action: () => Promise<unknown>): Promise<number> {
   return performance.now() - startedAt;
 }
 
+function format(ms: number): string {
+  return ms < 1_000 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`;
+}
+
 function compared(label: string, ms: number, baselineMs: number): Row {
-  const format = (ms: number) => ms < 1_000 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`;
   return [label, format(ms), format(baselineMs), (ms / baselineMs).toFixed(2)];
 }
 

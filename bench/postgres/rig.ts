@@ -11,7 +11,7 @@ import { newServer, OPERATOR } from "../../tests/e2e/postgres/support.ts";
 import { installCrd } from "../../tests/e2e/support/crd.ts";
 import { type Kube, startKube } from "../../tests/e2e/support/kube.ts";
 import { conditionOf, manifest } from "../../tests/e2e/support/operator.ts";
-import type { PostgresServer } from "../../tests/e2e/support/postgres.ts";
+import type { PostgresMajor, PostgresServer } from "../../tests/e2e/support/postgres.ts";
 import { startBackground, stopBackground } from "../../tests/e2e/support/process.ts";
 import { eventually } from "../../tests/support/eventually.ts";
 import { Api } from "../api.ts";
@@ -19,7 +19,6 @@ import { type Build, startCommand } from "../operator.ts";
 import { BareSql } from "./bare_sql.ts";
 import { applyDefaultClass } from "./default_class.ts";
 
-const MAJOR = 16;
 /** How long any one wait may take, in milliseconds. */
 const TIMEOUT_MS = 300_000;
 
@@ -62,10 +61,10 @@ export class PostgresRig {
   }
 
   /** Starts both servers and builds the operator. Disposing `stack` stops the servers. */
-  static async start(stack: AsyncDisposableStack, build: Build): Promise<PostgresRig> {
+  static async start(stack: AsyncDisposableStack, build: Build, major: PostgresMajor): Promise<PostgresRig> {
     const kube = stack.use(await startKube());
     await installCrd(kube, `${build.checkout}/crds`);
-    const server = stack.use(await newServer(MAJOR));
+    const server = stack.use(await newServer(major));
     const command = await startCommand(build, kube.dir);
     const watching = stack.adopt(new AbortController(), (watching) => watching.abort());
     return new PostgresRig(kube, server, stack.use(new BareSql(server)), command, watching.signal);
@@ -94,7 +93,7 @@ export class PostgresRig {
 
   /** Applies a resource whose database is dropped at once when it is deleted. */
   apply(name: string, spec: Record<string, unknown> = {}): Promise<void> {
-    const defaults = { version: `${MAJOR}`, recoveryWindow: "0s" };
+    const defaults = { version: `${this.server.major}`, recoveryWindow: "0s" };
     return this.#api.send("POST", "", manifest("default", name, { ...defaults, ...spec }));
   }
 
