@@ -65,6 +65,7 @@ export async function endPrepared(
     `SELECT gid, owner::text AS role, database::text FROM pg_prepared_xacts
     WHERE owner = ANY($2) OR (database = $1 AND owner ~ '${GENERATED}') LIMIT 20`,
     [found.exists ? name : null, roles],
+    true,
   );
   for (const { gid, role, database } of prepared) {
     if (database === name) {
@@ -92,18 +93,22 @@ interface Access {
   readonly sessions: readonly string[];
 }
 
-/** Selects {@linkcode Access}. $1 is the database, $2 lists its roles, and $3 the logins that had one of them. */
-const ACCESS = `SELECT
-  array(SELECT DISTINCT CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee)::text END
+const OWN = "ANY(array(SELECT oid FROM pg_roles WHERE rolname = ANY($2)))";
+
+/**
+ * Selects {@linkcode Access}. $1 is the database, $2 lists its roles, and $3 the logins that had one of them.
+ * It follows the memberships of those roles, because asking about each role is slow on a server with thousands.
+ */
+const ACCESS = `WITH RECURSIVE heirs AS (SELECT member FROM pg_auth_members WHERE roleid = ${OWN}
+  UNION SELECT m.member FROM heirs JOIN pg_auth_members m ON m.roleid = heirs.member),
+crossing AS MATERIALIZED (SELECT roleid, member FROM pg_auth_members WHERE (roleid = ${OWN}) <> (member = ${OWN}))
+SELECT array(SELECT DISTINCT CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee)::text END
     FROM pg_database, aclexplode(coalesce(datacl, acldefault('d', datdba)))
     WHERE datname = $1 AND grantee <> datdba AND (grantee = 0 OR ${IS_TENANT("grantee")})) AS grantees,
-  array(SELECT DISTINCT ARRAY[r.rolname, m.rolname]::text[]
-    FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
-    WHERE (r.rolname = ANY($2)) <> (m.rolname = ANY($2)) AND r.rolname ~ '${GENERATED}'
-      AND ${IS_TENANT("m.oid")}) AS memberships,
-  array(SELECT DISTINCT m.rolname::text FROM pg_roles m, pg_roles r
-    WHERE r.rolname = ANY($2) AND m.rolname <> ALL($2) AND m.rolname ~ '${GENERATED}'
-      AND pg_has_role(m.oid, r.oid, 'MEMBER')) AS members,
+  array(SELECT DISTINCT ARRAY[pg_get_userbyid(roleid), pg_get_userbyid(member)]::text[] FROM crossing
+    WHERE pg_get_userbyid(roleid) ~ '${GENERATED}' AND ${IS_TENANT("crossing.member")}) AS memberships,
+  array(SELECT pg_get_userbyid(member)::text FROM heirs
+    WHERE NOT member = ${OWN} AND pg_get_userbyid(member) ~ '${GENERATED}') AS members,
   array(SELECT DISTINCT usename::text FROM pg_stat_activity
     WHERE usename = ANY($2) OR usename = ANY($3) OR (datname = $1 AND usename ~ '${GENERATED}')) AS sessions`;
 
@@ -134,7 +139,11 @@ export async function endAccess(
   const former = new Set<string>();
   // A session can grant more until it ends, so repeat until nothing is left.
   for (let round = 0;; round++) {
-    const [access] = await session.query<Access>(ACCESS, [found.exists ? name : null, own, [...former]]);
+    const [access] = await session.query<Access>(
+      ACCESS,
+      [found.exists ? name : null, own, [...former]],
+      true,
+    );
     const { memberships, members } = access!;
     const grantees = access!.grantees.filter((role) => role === null || !kept.includes(role));
     const sessions = access!.sessions.filter((role) => !kept.includes(role));

@@ -21,7 +21,6 @@ import { checkSize, requestDigest } from "../sql/requests.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { freeName } from "./remove.ts";
 import { type CatalogEntry, NAME_IN_USE } from "./rows.ts";
-import { openPublicSchema } from "./public_schema.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { localeOf, localeSchema } from "./settings.ts";
 import type { ServerSet } from "../sql/servers.ts";
@@ -131,7 +130,7 @@ export async function completeSteps(
     await session.mutate([...open, saveRecord(entry, record = { ...record, ready: true })].join("; "));
   }
   if (record.unchecked) {
-    const obstacle = await openPublicSchema(session, name, owner);
+    const obstacle = await server.publicSchema.open(session, name, owner, record.template);
     if (obstacle !== undefined) {
       if (obstacle !== record.obstacle) await session.mutate(saveRecord(entry, { ...record, obstacle }));
       return;

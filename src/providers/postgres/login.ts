@@ -95,15 +95,16 @@ export function ownRoles(session: Session, key: string): Promise<OwnRole[]> {
       array(SELECT datname::text FROM pg_database WHERE datdba = r.oid) AS owns,
       EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = r.oid
         AND deptype = 'o' AND dbid <> 0 AND classid <> 'pg_default_acl'::regclass) AS "hasObjects"
-    FROM pg_roles r WHERE (rolname = ANY($1) OR starts_with(rolname, $2)) AND (pg_has_role(oid, 'MEMBER')
+    FROM pg_roles r WHERE CASE WHEN rolname = ANY($1) OR starts_with(rolname, $2) THEN pg_has_role(oid, 'MEMBER')
       OR current_setting('server_version_num')::int < 150000
-        AND (rolcanlogin OR oid IN (SELECT datdba FROM pg_database UNION ALL SELECT usesysid FROM pg_stat_activity)))
+        AND (rolcanlogin OR oid IN (SELECT datdba FROM pg_database UNION ALL SELECT usesysid FROM pg_stat_activity)) END
     ORDER BY 1`,
     [[
       ...allLogins(SLOTS).map((n) => usernameOf(key, n)),
       ...Object.values(GROUPS).map((label) => loginName(key, label)),
       visitorName(key),
     ], copyPrefix(key)],
+    true,
   );
 }
 

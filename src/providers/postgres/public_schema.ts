@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";
 import { askToRun } from "../sql/servers.ts";
@@ -18,33 +19,47 @@ const SCHEMA =
     ELSE pg_get_userbyid(nspowner) END::text AS grantor
 FROM pg_namespace WHERE nspname = 'public'`;
 
-/**
- * Checks the owner's privileges, and grants what is missing. Returns the cause and the fix if that is refused.
- *
- * The operator connects as itself, so the owner must never have been able to log in. The database then holds
- * no tenant's code.
- */
-export async function openPublicSchema(
-  session: Session,
-  database: string,
-  owner: string,
-): Promise<string | undefined> {
-  const grant = `GRANT ALL ON SCHEMA public TO ${identifier(owner)} WITH GRANT OPTION`;
-  try {
-    await session.alongside(async (inner) => {
-      const [schema] = await inner.query<{ usable: boolean; grantor: string }>(SCHEMA, [owner]);
-      if (schema === undefined) await inner.mutate(asRole(owner, "CREATE SCHEMA public"));
-      else if (!schema.usable) await inner.mutate(asRole(schema.grantor, grant));
-    }, database);
-    return undefined;
-  } catch (error) {
-    const state = sqlState(error);
-    if (state === undefined || !["rejected", "unauthorized"].includes(classifySqlState(state))) throw error;
-    const why = printable(messageOf(error));
-    return state === "42501"
-      ? `The owner of database ${database} cannot create tables, and the operator cannot grant that (${why}). ` +
-        askToRun(grant, "in that database")
-      : `The operator cannot check the privileges in database ${database} (${why}). ` +
-        "Ask an administrator to let the operator connect to it.";
+/** After a copy of `template0` needed no grant, further copies are not checked for this long. */
+const USABLE_MS = 300_000;
+
+/** The schema `public` in one server's new databases. */
+export class PublicSchema {
+  #usableUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly clock: Pick<Clock, "monotonic">) {}
+
+  /**
+   * Checks the owner's privileges, and grants what is missing. Returns the cause and the fix if that is refused.
+   *
+   * The operator connects as itself, so the owner must never have been able to log in. The database then holds
+   * no tenant's code.
+   */
+  async open(
+    session: Session,
+    database: string,
+    owner: string,
+    template = "template0",
+  ): Promise<string | undefined> {
+    const isDefault = template === "template0";
+    if (isDefault && this.clock.monotonic() < this.#usableUntil) return undefined;
+    const grant = `GRANT ALL ON SCHEMA public TO ${identifier(owner)} WITH GRANT OPTION`;
+    try {
+      await session.alongside(async (inner) => {
+        const [schema] = await inner.query<{ usable: boolean; grantor: string }>(SCHEMA, [owner]);
+        if (schema === undefined) await inner.mutate(asRole(owner, "CREATE SCHEMA public"));
+        else if (!schema.usable) await inner.mutate(asRole(schema.grantor, grant));
+        else if (isDefault) this.#usableUntil = this.clock.monotonic() + USABLE_MS;
+      }, database);
+      return undefined;
+    } catch (error) {
+      const state = sqlState(error);
+      if (state === undefined || !["rejected", "unauthorized"].includes(classifySqlState(state))) throw error;
+      const why = printable(messageOf(error));
+      return state === "42501"
+        ? `The owner of database ${database} cannot create tables, and the operator cannot grant that (${why}). ` +
+          askToRun(grant, "in that database")
+        : `The operator cannot check the privileges in database ${database} (${why}). ` +
+          "Ask an administrator to let the operator connect to it.";
+    }
   }
 }

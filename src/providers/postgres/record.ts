@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { LOGIN_FIELDS } from "../sql/logins.ts";
 import { lockSchema } from "../sql/recovery.ts";
 import { localeSchema } from "./settings.ts";

@@ -27,6 +27,7 @@ import { type Findings, SqlServer, type SqlServerInfo } from "../sql/servers.ts"
 import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
 import { requiresTls } from "../sql/tls.ts";
 import { PlaintextCheck } from "./plaintext.ts";
+import { PublicSchema } from "./public_schema.ts";
 import type { ServerPool, Session } from "./session.ts";
 import type { Locale } from "./settings.ts";
 import { Sizes } from "./sizes.ts";
@@ -66,6 +67,7 @@ function untrusted(problem: string): ProviderError {
 
 /** A PostgreSQL server and its connection pool. */
 export class Server extends SqlServer<ServerInfo> {
+  readonly publicSchema: PublicSchema;
   readonly #sizes: Sizes;
   readonly #plaintext: PlaintextCheck;
   /** Whether the operator's own database is known to exist and to be out of tenants' reach. */
@@ -81,6 +83,7 @@ export class Server extends SqlServer<ServerInfo> {
     readonly parameters: PostgresParameters = {},
   ) {
     super(address, peers);
+    this.publicSchema = new PublicSchema(clock);
     this.#sizes = new Sizes(clock);
     this.#plaintext = new PlaintextCheck(address, clock);
   }
@@ -183,7 +186,7 @@ export class Server extends SqlServer<ServerInfo> {
     const values = [keyOf(id), name, loginName(name)];
     const ask = (sizes: boolean) =>
       session.query<CatalogRow>(oneSql(this.#infoSql, sizes, session.inStore), values, this.#prepares);
-    const [row] = await this.#sizes.rows(ask);
+    const [row] = await (call.verb === "delete" ? ask(false) : this.#sizes.rows(ask));
     const info = this.#trusted(call, row);
     if (info.identity !== identity) {
       throw new ProviderError(

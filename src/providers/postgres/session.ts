@@ -41,8 +41,7 @@ export const LOCK_CLASS = 0x45444201;
  * operator sends when it connects, and that connection poolers do not forward. Through a pooler, the
  * operator's timeouts would not apply, and its advisory locks would stay held after it disconnects.
  */
-export const IS_DIRECT =
-  "EXISTS (SELECT 1 FROM pg_settings WHERE name = 'idle_session_timeout' AND source = 'client')";
+export const IS_DIRECT = `(current_setting('${STORE}.direct', true) IS NOT DISTINCT FROM 'on')`;
 
 /** Options for {@linkcode ServerPool}. */
 export interface PoolOptions {
@@ -59,6 +58,7 @@ export interface PoolOptions {
  * can run on its own database.
  */
 const SETTINGS = [
+  `${STORE}.direct=on`,
   `idle_session_timeout=${IDLE_SECONDS * 1_000}`,
   "search_path=pg_catalog",
   "role=none",

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { Settings } from "../../api/settings.ts";
 
 /** PostgreSQL's server encodings, except MULE_INTERNAL, to which a UTF-8 client cannot connect. */

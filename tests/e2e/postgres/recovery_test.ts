@@ -69,7 +69,8 @@ for (const action of ["lock", "adoption by another namespace", "delete"] as cons
   onSharedServer(
     `no grant, setting or open transaction keeps a tenant in after ${action}`,
     async (server, provider) => {
-      const [a, b, c] = [
+      const [a, b, c, heir] = [
+        await newTenant(server, provider),
         await newTenant(server, provider),
         await newTenant(server, provider),
         await newTenant(server, provider),
@@ -83,7 +84,10 @@ for (const action of ["lock", "adoption by another namespace", "delete"] as cons
       if (server.major === 14) await sql(server, `GRANT ${a.user} TO ${b.user} WITH ADMIN OPTION`, a.login);
       await using sessions = new AsyncDisposableStack();
       const held = [await hold(server, a.login), await hold(server, third)];
-      if (server.major === 14) held.push(await hold(server, b.login, `SET ROLE ${a.user}`));
+      if (server.major === 14) {
+        await sql(server, `GRANT ${b.user} TO ${heir.user}`, b.login);
+        for (const { login } of [b, heir]) held.push(await hold(server, login, `SET ROLE ${a.user}`));
+      }
       // This session has passed every check, but is not in pg_stat_activity yet.
       const paused = runOrThrow("psql", ["-Xwc", "SELECT 1", server.urlOf(third)], {
         env: { PGOPTIONS: "-c post_auth_delay=100" },
@@ -129,7 +133,7 @@ for (const action of ["lock", "adoption by another namespace", "delete"] as cons
         await provider.delete(a.id, CALL);
       }
       assertEquals([await paused, await bystander.isOpen()], ["ended", true]);
-      for (const { id } of [b, c]) await provider.delete(id, CALL);
+      for (const { id } of [b, c, heir]) await provider.delete(id, CALL);
     },
     [14, 18],
   );

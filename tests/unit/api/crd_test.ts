@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
-import { z } from "zod";
+import * as z from "zod";
 import { classResourceDefinition, customResourceDefinition, structuralSchema } from "../../../src/api/crd.ts";
 import { statusSchema } from "../../../src/api/schema.ts";
 import { ROOT_VALIDATIONS } from "../../../src/api/creation_rules.ts";
