@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { NAMESPACE, OBJECT_NAME } from "./formats.ts";
 import { matching, text } from "./rules.ts";
 

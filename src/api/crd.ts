@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { ProviderSummary } from "./class_rules.ts";
 import { classSpecSchemaFor, classStatusSchema } from "./class_schema.ts";
 import { CLASS_KIND, CLASS_PLURAL, GROUP, KIND, PLURAL, VERSION } from "./constants.ts";

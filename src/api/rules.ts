@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 
 /** A requirement on a value of type `T`. */
 export interface Rule<T> {

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { copyStatusSchema, restoreFromSchema } from "./copy.ts";
 import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
 import { DATABASE_NAME, ENGINE, ENGINE_VERSION, OBJECT_NAME, OPTIONAL_NAME } from "./formats.ts";

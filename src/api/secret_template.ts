@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { MANAGED_BY } from "./constants.ts";
 import { LABEL_KEY, LABEL_VALUE } from "./formats.ts";
 import { matching, notMatching, stringMap, text } from "./rules.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { z } from "zod";
+import type * as z from "zod";
 import type { ExternalDatabaseSpec } from "./schema.ts";
 
 /** A setting that a class can list in `allowed.parameters`, and a resource can then set in `spec.parameters`. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { z } from "zod";
+import type * as z from "zod";
 import { escapeUnsafe } from "../util/text.ts";
 import { CREATION_RULES } from "./creation_rules.ts";
 import { type ExternalDatabaseSpec, specSchema } from "./schema.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { z } from "zod";
+import type * as z from "zod";
 import type { ProviderSummary } from "../api/class_rules.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Random } from "../util/random.ts";

@@ -7,7 +7,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { SECRET_ANNOTATION } from "../../api/constants.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import { checksum } from "../../util/checksum.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { MASTER_USERNAME } from "../access.ts";
 import { engineOf, majorOf } from "./engines.ts";
 import { isWindow, windowsOverlap } from "./windows.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { Settings } from "../../api/settings.ts";
 import type { CreateRequest } from "../provider.ts";
 import { type RdsParameters, rdsParametersSchema } from "./parameters.ts";

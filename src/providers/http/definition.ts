@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { type ProviderDefinition, secretValue } from "../definition.ts";
 import { createHttpProvider } from "./provider.ts";
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { clientTokenOf } from "../../api/constants.ts";
 import { GIB } from "../../api/quantity.ts";
 import { isObject, tryParseJson } from "../../util/json.ts";

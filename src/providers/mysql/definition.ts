@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { createLazyProvider } from "../lazy.ts";
 import { connectionLimit, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";

@@ -6,7 +6,7 @@
  * @module
  */
 import { hash, randomBytes } from "node:crypto";
-import { z } from "zod";
+import * as z from "zod";
 import { allLogins, LOGIN_FIELDS } from "../sql/logins.ts";
 import { type DatabaseId, databaseName, type NameParts } from "../sql/names.ts";
 import { lockSchema } from "../sql/recovery.ts";

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { Settings } from "../../api/settings.ts";
 
 // Aliases are refused, because the server reports another name: utf8mb3 for utf8, and MariaDB adds the

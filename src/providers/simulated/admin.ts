@@ -16,7 +16,7 @@
  * @module
  */
 import { Hono } from "hono";
-import { z } from "zod";
+import * as z from "zod";
 import { VERBS } from "../classify.ts";
 import { noRoute, readBody } from "./request.ts";
 import type { SimulatedCloud } from "./cloud.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { SimulatedCloud } from "./cloud.ts";
 import { createSimulatedProvider } from "./provider.ts";

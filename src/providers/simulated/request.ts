@@ -4,7 +4,7 @@
  * @module
  */
 import type { Context } from "hono";
-import { z } from "zod";
+import * as z from "zod";
 import { tryParseJson } from "../../util/json.ts";
 import { type CreateBody, invalid, type ModifyBody } from "../http/protocol.ts";
 import { InvalidResponseError, readText } from "../http/response.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 
 const milliseconds = z.number().min(0);
 const fraction = z.number().min(0).max(1);

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import type { Clock } from "../../util/clock.ts";
 import type { CloudModel } from "./model.ts";
 import { type CloudSettings, parseSettings } from "./settings.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { ClassError, type ClassRequest } from "../definition.ts";
 import { noCredentials, SSL_MODES } from "../provider.ts";
 import { IDENTITY, isEndpoint, type ServerListOptions } from "./server_list.ts";

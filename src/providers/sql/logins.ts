@@ -9,7 +9,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { ACCESS_LEVELS, MAX_USERS } from "../../api/users.ts";
 import {
   type Configuration,

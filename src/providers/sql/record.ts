@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { tryParseJson } from "../../util/json.ts";
 import { messageOf } from "../../util/text.ts";
 import { printable } from "../classify.ts";

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { z } from "zod";
+import * as z from "zod";
 import { TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
 import {

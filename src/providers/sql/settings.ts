@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { z } from "zod";
+import type * as z from "zod";
 import { type Configuration, type CreateRequest, ProviderError } from "../provider.ts";
 
 /** Parses the settings of a request. Throws `rejected` if one is invalid. */
