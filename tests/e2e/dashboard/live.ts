@@ -132,7 +132,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
   await step("copies the history as text", async () => {
     await browser.overridePermissions(operator.url, [
       "clipboard-read",
-      "clipboard-write",
+      "clipboard-sanitized-write",
     ]);
     await page.click(".view-header .copy");
     await waitForText(page, "Copied", ".view-header .copy");

@@ -44,7 +44,7 @@ browserTest("reasons link to their help entries, and commands can be copied", as
   await waitForText(page, "kubectl -n shop annotate edb orders", ".conditions");
   await browser.overridePermissions(operator.url, [
     "clipboard-read",
-    "clipboard-write",
+    "clipboard-sanitized-write",
   ]);
   await page.click(".conditions .command .copy");
   await waitForText(page, "Copied", ".conditions .command .copy");

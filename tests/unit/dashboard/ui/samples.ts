@@ -121,7 +121,7 @@ export function sampleFleet(count: number, now = NOW): FleetRow[] {
 function sampleAccounts(now = NOW): AccountSummary[] {
   return [
     {
-      class: "",
+      class: "shared",
       isDefault: false,
       provider: "postgres",
       problem: { reason: "ProviderUnavailable", message: "Server pg-2.example:5432 refused the connection." },
@@ -195,7 +195,7 @@ export const sampleOrphans: readonly OrphanRow[] = [{
 
 /** Returns a retained database and two locked ones, of which one cannot be purged. */
 export function sampleKept(now = NOW): KeptRow[] {
-  const retained = { ...sampleOrphans[0]!, class: "" };
+  const retained = { ...sampleOrphans[0]!, class: "shared" };
   const locked = { ...retained, state: "Locked" };
   return [
     { ...retained, providerId: "db-1", name: "archive" },
