@@ -27,16 +27,13 @@ export interface FleetSnapshot {
 
 /** Returns a function that returns a recent snapshot of `view`. */
 export function recentSnapshots(view: Pick<FleetView, "rows">, clock: Clock): () => FleetSnapshot {
-  // The reference is weak, so that the rows use no memory after the last page has closed.
-  let last: WeakRef<FleetSnapshot> | undefined;
+  let last: FleetSnapshot | undefined;
   let expiresAt = 0;
   return () => {
-    const recent = clock.monotonic() < expiresAt ? last?.deref() : undefined;
-    if (recent !== undefined) return recent;
-    const snapshot = takeSnapshot(view.rows());
-    last = new WeakRef(snapshot);
-    expiresAt = clock.monotonic() + Math.floor(snapshot.rows.length / 1_000) * REUSE_MS_PER_THOUSAND;
-    return snapshot;
+    if (last !== undefined && clock.monotonic() < expiresAt) return last;
+    last = takeSnapshot(view.rows());
+    expiresAt = clock.monotonic() + Math.floor(last.rows.length / 1_000) * REUSE_MS_PER_THOUSAND;
+    return last;
   };
 }
 
