@@ -80,7 +80,11 @@ export class Oracles implements ProcessObserver {
     const uid = String(fields["uid"]);
     if (code === "ClusterRestored") {
       this.#exiting.add(process);
-      if (!this.#wasRestored) this.fail("restore", `${process.name} exits, but the cluster was not restored`);
+      // Lists that predate a deleted resource look like a restore that lost it. See docs/safety.md.
+      const isMisled = this.world.plan.kube.staleList > 0 && !this.world.store.byUid(uid);
+      if (!this.#wasRestored && !isMisled) {
+        this.fail("restore", `${process.name} exits, but the cluster was not restored`);
+      }
     }
     if (code === "OrphanFound" && this.world.store.byUid(uid) && !ledger.isTainted(uid, "restored")) {
       this.fail("false-orphan", `${providerId} is reported as an orphan, but ${name} exists`);
