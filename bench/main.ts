@@ -16,7 +16,6 @@ import { phaseTable, summaryTable, table } from "./report.ts";
 import { SUBJECTS } from "./rig.ts";
 import { type Run, runWorkload } from "./workload.ts";
 
-const RAM = "/dev/shm";
 const USAGE = `Usage: deno task bench [RESOURCES] [${SUBJECTS.join("|")}] [OPTIONS]
        deno task bench postgres [RESOURCES] [${Object.keys(MEASUREMENTS).join("|")}]... [OPTIONS]
 
@@ -24,7 +23,7 @@ const USAGE = `Usage: deno task bench [RESOURCES] [${SUBJECTS.join("|")}] [OPTIO
   --major=VERSION    the major version of PostgreSQL (default: 16)
   --unbundled        run the sources, as "deno task start" does, instead of the image's bundle
 
-The servers keep their data in TMPDIR, which defaults to ${RAM} on Linux.`;
+PostgreSQL keeps its data in RAM on Linux, unless TMPDIR is set.`;
 
 const { values, positionals } = parseArgs({
   args: Deno.args,
@@ -67,7 +66,6 @@ async function compareOnPostgres(build: Build): Promise<void> {
   printLine(`\n${table([["On PostgreSQL", "Operator", "Compared with", "Ratio"], ...rows])}`);
 }
 
-if (Deno.build.os === "linux" && !Deno.env.get("TMPDIR")) Deno.env.set("TMPDIR", RAM);
 for (const checkout of values.checkout ?? [ROOT]) {
   printLine(`Checkout ${resolve(checkout)}`);
   const build = { checkout: resolve(checkout), unbundled: values.unbundled ?? false };

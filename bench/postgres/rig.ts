@@ -22,6 +22,13 @@ import { applyDefaultClass } from "./default_class.ts";
 /** How long any one wait may take, in milliseconds. */
 const TIMEOUT_MS = 300_000;
 
+/** Only this server moves to RAM, because Deno does not let the operator read its kubeconfig below /dev. */
+async function serverInRam(major: PostgresMajor): Promise<PostgresServer> {
+  if (Deno.build.os !== "linux" || Deno.env.has("TMPDIR")) return await newServer(major);
+  Deno.env.set("TMPDIR", "/dev/shm");
+  return await newServer(major).finally(() => Deno.env.delete("TMPDIR"));
+}
+
 /** An operator process. Disposing it sends SIGTERM and waits for it to exit. */
 export interface Replica extends AsyncDisposable {
   /** Returns the log so far. */
@@ -64,7 +71,7 @@ export class PostgresRig {
   static async start(stack: AsyncDisposableStack, build: Build, major: PostgresMajor): Promise<PostgresRig> {
     const kube = stack.use(await startKube());
     await installCrd(kube, `${build.checkout}/crds`);
-    const server = stack.use(await newServer(major));
+    const server = stack.use(await serverInRam(major));
     const command = await startCommand(build, kube.dir);
     const watching = stack.adopt(new AbortController(), (watching) => watching.abort());
     return new PostgresRig(kube, server, stack.use(new BareSql(server)), command, watching.signal);
