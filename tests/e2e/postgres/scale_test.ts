@@ -68,7 +68,8 @@ Deno.test(`${COUNT} databases need one list query and a limited number of connec
   statements = 0;
   await forEach([...ids], (id) => provider.delete(id, CALL));
   const remove = statements / COUNT;
-  assertEquals([create, remove], [11, 10]);
+  assert(create < 11, `${create} statements per create, although only the first ones check the schema`);
+  assertEquals(remove, 10);
   assertEquals(await leftovers(server), []);
 });
 
