@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ProviderErrorClass } from "../../providers/error_class.ts";
 import { backoffMs, type BackoffPolicy, exponentialMs } from "../../util/backoff.ts";
 import type { Random } from "../../util/random.ts";
 import type { View } from "../view.ts";
@@ -16,14 +17,7 @@ import type { Operation } from "../vocabulary.ts";
  * exception).
  */
 export type OperationErrorClass =
-  | "absent"
-  | "throttled"
-  | "busy"
-  | "exists"
-  | "unauthorized"
-  | "retryable"
-  | "unknown"
-  | "rejected"
+  | ProviderErrorClass
   | "taken"
   | "conflict"
   | "kubernetes"
