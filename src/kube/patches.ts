@@ -166,7 +166,7 @@ export function patchStatus(
   const { internal = {}, ...fields } = change;
   const internalWrites = setFields("/status/internal", status.internal ?? {}, internal);
   if (internalWrites.length > 0 && status.internal === undefined) {
-    // Without the test, a delayed write could erase fields that were added in the meantime.
+    // Without the JSON Patch `test` operation, a delayed write could erase fields that were added in the meantime.
     const path = "/status/internal";
     internalWrites.unshift({ op: "test", path, value: null }, { op: "add", path, value: {} });
   }

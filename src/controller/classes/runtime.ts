@@ -375,7 +375,7 @@ export class ClassRuntime {
   }
 }
 
-/** Returns the part of a class's state that its provider account decides. */
+/** Returns what a class reports about its provider account, such as its servers and whether it is reachable. */
 export function accountState({ identity: { info, failure }, servers }: ProviderAccount): ClassState {
   return {
     servers,

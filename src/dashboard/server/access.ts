@@ -68,7 +68,7 @@ export class AccessGate {
     this.#untrusted = group();
   }
 
-  /** Decides on a request with this `Authorization` header. Never rejects. */
+  /** Returns whether this `Authorization` header may read the metrics. A failed check is an outcome, not an error. */
   async authorize(header: string | undefined): Promise<AccessOutcome> {
     const token = /^Bearer +(\S+)$/i.exec(header ?? "")?.[1];
     const outcome = token === undefined || token.length > MAX_TOKEN_LENGTH

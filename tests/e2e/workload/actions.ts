@@ -13,7 +13,7 @@ import type { Replicas } from "./replicas.ts";
 import type { Server } from "./servers.ts";
 import { MAIN, NAME, type Tenant } from "./tenant.ts";
 
-/** Makes a seeded choice, and adds it to the step's description. */
+/** Picks one of `choices` with the run's seed, and records it in the steps that a failure prints. */
 export type Pick = <const T>(choices: readonly T[]) => T;
 
 interface Action {
