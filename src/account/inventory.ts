@@ -8,7 +8,7 @@
 import { TAG } from "../api/constants.ts";
 import { keyText, type ObjectMeta } from "../api/schema.ts";
 import type { Database, UnreadableDatabase } from "../providers/provider.ts";
-import { isRetained } from "../statechart/model/database.ts";
+import { isReplaced, isRetained } from "../statechart/model/database.ts";
 import type { Predecessor } from "../statechart/view.ts";
 
 /** An account's databases from the last complete list, updated with the results of more recent calls. */
@@ -78,10 +78,12 @@ export class Inventory {
     if (database !== undefined && database.state !== "Deleting") this.#index(id, database.tags);
   }
 
-  /** Returns false if the tags name no resource. */
+  /** Returns false if the tags name no resource, or one that has switched to another database. */
   #index(id: string, tags: Database["tags"]): boolean {
     const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = tags;
-    if (namespace === undefined || name === undefined || uid === undefined) return false;
+    if (namespace === undefined || name === undefined || uid === undefined || isReplaced({ tags })) {
+      return false;
+    }
     const key = keyText({ namespace, name });
     this.#nameById.set(id, key);
     this.#byName.set(key, (this.#byName.get(key) ?? new Map()).set(id, uid));

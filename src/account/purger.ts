@@ -11,7 +11,7 @@ import { type ExternalDatabase, keyText } from "../api/schema.ts";
 import { listAll } from "../kube/list_all.ts";
 import type { Cluster } from "../kube/port.ts";
 import { type Database, ProviderError } from "../providers/provider.ts";
-import { isRetained } from "../statechart/model/database.ts";
+import { isReplaced, isRetained } from "../statechart/model/database.ts";
 import { isOriginal } from "../statechart/model/ownership.ts";
 import { ifExistsOf } from "../statechart/model/policies.ts";
 import { hasFinalizer, isTerminating } from "../statechart/model/resource.ts";
@@ -216,7 +216,8 @@ function dependsOn(object: ExternalDatabase, { id, tags, databaseName }: Databas
   if (status.providerId === id || status.internal?.repointingTo === id) return true;
   if (metadata.namespace !== tags[TAG.namespace]) return false;
   const spec = specOf(object);
-  const sameName = (metadata.name === tags[TAG.crName] && ifExistsOf(object) !== "Create") ||
+  const sameName =
+    (metadata.name === tags[TAG.crName] && !isReplaced({ tags }) && ifExistsOf(object) !== "Create") ||
     (databaseName !== undefined && spec.databaseName === databaseName);
   return spec.providerId === id || (status.providerId === undefined && sameName);
 }

@@ -265,6 +265,7 @@ function ownerTags(
     ...tagsOf(ctx.object, env.clusterId(), namespaceUid),
     [TAG.original]: originalTag(database),
     [TAG.retained]: null,
+    ...(TAG.replaced in database.tags && { [TAG.replaced]: null }),
   };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Switches ("repoints") a resource to the database that `spec.providerId` names. The previous database is
- * kept and tagged as retained.
+ * kept and tagged as retained and replaced.
  *
  * Every step is idempotent, so the operation resumes after a crash by running again. If the resource is
  * deleted during the switch, while `status.internal.repointingTo` is set, both databases are kept.
@@ -47,7 +47,7 @@ export function repoint(run: OperationRun): Promise<void> {
     return exclusively(env, target, object, () => guardedMutation(run, options, (m) => advance(m, target)));
   }
   return guardedMutation(run, options, async (mutation) => {
-    if (intent !== undefined) await retainTarget(mutation, intent);
+    if (intent !== undefined) await retainTarget(mutation, intent, true);
     await setRetained(mutation, await readPrevious(mutation), false);
     await new StatusWriter(run).patch(object, { internal: { repointingTo: undefined } });
   });
@@ -70,7 +70,7 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
   }
 
   await archiveCredentials(env, object, signal);
-  await setRetained(mutation, await readPrevious(mutation), true);
+  await setRetained(mutation, await readPrevious(mutation), true, true);
   const observation = await writeOwnerTags(mutation, adoption);
   const ctx = requireUnchanged(run);
   if (!await writeId(run, ctx, observation, ctx.view.provider?.account)) return;

@@ -6,7 +6,7 @@
 import { TAG } from "../../api/constants.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
 import { keepsDatabase } from "../../statechart/guards/deletion.ts";
-import { isRenamed, isRetained } from "../../statechart/model/database.ts";
+import { isRenamed, isReplaced, isRetained } from "../../statechart/model/database.ts";
 import { isOriginal, originalTag, ownership } from "../../statechart/model/ownership.ts";
 import { type OperationRun, precondition } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
@@ -31,26 +31,32 @@ export function retain(run: OperationRun): Promise<void> {
  * Sets the retained tag on the database that the resource was switching to. Skips a database that has the
  * resource's tags only because it was copied from another database.
  */
-export async function retainTarget(mutation: Mutation, id: string): Promise<void> {
+export async function retainTarget(mutation: Mutation, id: string, replaced = false): Promise<void> {
   const target = await readById(mutation.run, id);
   if (target.kind === "present" && isOriginal(target.database)) {
-    await setRetained(mutation, target.database, true);
+    await setRetained(mutation, target.database, true, replaced);
   }
 }
 
-/** Sets or removes the retained tag. Does nothing if the database is gone, being deleted or not the resource's. */
+/**
+ * Sets or removes the retained and replaced tags. Does nothing if the database is gone, being deleted or not the
+ * resource's.
+ */
 export async function setRetained(
   mutation: Mutation,
   database: Database | undefined,
   retained: boolean,
+  replaced = false,
 ): Promise<void> {
   const { ctx } = mutation.run;
   if (database === undefined || ownership(ctx, database) !== "ours") return;
-  if (database.state === "Deleting" || (isRetained(database) === retained && !database.lock)) return;
+  const isTagged = isRetained(database) === retained && isReplaced(database) === replaced;
+  if (database.state === "Deleting" || (isTagged && !database.lock)) return;
   try {
     // The resource wants to keep the database, so a purge must not follow.
     await mutation[database.lock ? "unlock" : "tag"]("tag", database, {
       [TAG.retained]: retained ? ctx.object.metadata.uid : null,
+      ...(isReplaced(database) !== replaced && { [TAG.replaced]: replaced ? ctx.object.metadata.uid : null }),
       [TAG.original]: originalTag(database),
     });
   } catch (error) {

@@ -38,6 +38,14 @@ export function isRetained({ tags }: Pick<Database, "tags">): boolean {
   return tags[TAG.retained] !== undefined && tags[TAG.retained] === tags[TAG.uid];
 }
 
+/**
+ * Returns whether the database's resource switched to another one. Only `spec.providerId` gets it back. Like the
+ * retained tag, the mark counts only for the current owner.
+ */
+export function isReplaced({ tags }: Pick<Database, "tags">): boolean {
+  return tags[TAG.replaced] !== undefined && tags[TAG.replaced] === tags[TAG.uid];
+}
+
 /** Returns whether the resource's database now has a different name than `status.identifier`. */
 export function isRenamed(
   { metadata, status }: ExternalDatabase,

@@ -187,6 +187,19 @@ test(
   },
 );
 
+test("a database that a repoint replaced is no match, and returns only by its ID", {}, async (s) => {
+  const providerId = s.cloud.insert().id;
+  await s.editClass({ adoption: [{ namespace: "default", providerIds: [providerId] }] });
+  s.world.cluster.edit("default", "orders", { providerId, deletionPolicy: "Delete", recoveryWindow: "0s" });
+  await s.world.waitFor(() => s.world.get("orders")?.status?.providerId === providerId);
+  for (const spec of [{}, { providerId: s.id }]) {
+    await s.world.delete("orders");
+    await provision(s.world, "orders", spec);
+    assertEquals(s.world.get("orders")?.status?.providerId === s.id, "providerId" in spec);
+  }
+  assertEquals(s.cloud.get(s.id)?.tags[TAG.replaced], undefined);
+});
+
 test("another namespace can neither take a locked database nor delay its purge", ONE_HOUR, async (s) => {
   await s.world.delete("orders");
   s.world.cluster.create("hostile", "orders", { providerId: s.id });
