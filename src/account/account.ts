@@ -7,6 +7,7 @@
  *
  * @module
  */
+import type { ClassRecovery } from "../api/class_schema.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Clock } from "../util/clock.ts";
@@ -16,7 +17,7 @@ import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Cluster } from "../kube/port.ts";
 import { type Database, type DatabaseProvider, ProviderError, serverOf } from "../providers/provider.ts";
-import { isFromClass } from "../statechart/model/ownership.ts";
+import { isInherited } from "../statechart/model/tenancy.ts";
 import type { ServerView, View } from "../statechart/view.ts";
 import { CircuitBreaker } from "./circuit_breaker.ts";
 import { AccountIdentity } from "./identity.ts";
@@ -113,8 +114,10 @@ export class ProviderAccount {
   readonly orphans: OrphanDetector;
   readonly purger: Purger;
   readonly inventory: Inventory = new Inventory((database) => this.purger.schedule(database));
-  /** Returns the locked and retained databases of this cluster and class, in the watched namespaces. */
+  /** Returns the locked and retained databases of this class, in the watched namespaces of this or a previous cluster. */
   readonly kept: () => readonly Database[];
+  /** The class's `spec.recovery`. */
+  recovery: ClassRecovery | undefined;
   /**
    * Why creates, updates and deletes are blocked, for example an invalid class. Undefined if they are
    * allowed.
@@ -130,6 +133,7 @@ export class ProviderAccount {
   #servers: View["servers"];
   #serversChangedAt = Number.NEGATIVE_INFINITY;
   #listError: ProviderError | undefined;
+  #hasPolled = false;
 
   constructor(options: ProviderAccountOptions) {
     this.name = options.name;
@@ -209,6 +213,8 @@ export class ProviderAccount {
         resources.onAccountChanged(this);
       },
     });
+    const inherited = ({ tags }: Database) =>
+      tags[TAG.className] === this.name && isInherited(tags, options.clusterId(), this.recovery);
     this.poller = new Poller({
       client: this.client,
       clock,
@@ -234,12 +240,14 @@ export class ProviderAccount {
           this.#updateServers();
           // If the list disagrees with the last probe, a server has failed, returned or changed.
           if (this.#missedServer() || this.#usable.length !== completed.size) this.identity.requestRefresh();
+          this.#hasPolled ||= !this.#missedServer() || outage !== undefined;
           if (wasBlocked) resources.onAccountChanged(this);
         },
         onList: async (list) => {
           await resources.onList(list, this);
-          await this.orphans.scan(list, options.stopped);
+          await this.orphans.scan(list, options.stopped, list.others.filter(inherited));
         },
+        onFailed: () => this.#hasPolled = true,
         onUnreadable: (error) => {
           this.#listError = error;
           resources.onUnreadable(error, this);
@@ -256,7 +264,8 @@ export class ProviderAccount {
     });
     this.kept = () =>
       [...this.inventory.kept.values()].filter((database) =>
-        isFromClass(database, options.clusterId(), this.name) &&
+        (database.tags[TAG.cluster] === options.clusterId() || inherited(database)) &&
+        database.tags[TAG.className] === this.name &&
         resources.isWatched(database.tags[TAG.namespace] ?? "")
       );
     this.purger = new Purger({
@@ -266,6 +275,7 @@ export class ProviderAccount {
       log,
       periodMs,
       kept: this.kept,
+      heir: (database) => inherited(database) ? options.clusterId() : undefined,
       resources: () => resources.all(),
       // The circuit breaker knows of missing databases only after a poll.
       synced: () => resources.isSynced() && this.poller.listedAt > -Infinity,
@@ -287,6 +297,11 @@ export class ProviderAccount {
     return Number.isFinite(this.#listedAt) &&
       this.#listedAt >= Math.max(this.identity.changedAt, this.identity.replacedAt) &&
       (this.#servers?.every(({ databases, spare }) => spare || databases !== undefined) ?? true);
+  }
+
+  /** Whether the account has listed its databases or failed once. Until then, no class creates a database. */
+  get hasAnswered(): boolean {
+    return this.#hasPolled || (this.identity.failure ?? this.blockedReason) !== undefined;
   }
 
   /** The account's SQL servers, if it has any. */

@@ -17,6 +17,7 @@ import {
   type DatabasePage,
   type DatabaseProvider,
   type DisableRequest,
+  type Handover,
   type LockRequest,
   type LoginCredentials,
   type PasswordRequest,
@@ -296,8 +297,14 @@ export class ProviderClient {
     return this.#modify(id, kindOf(request), request, how, (o) => this.#provider.update(id, request, o));
   }
 
-  tag(id: string, tags: TagPatch, how: MutationCall) {
-    return this.#modify(id, "metadata", { tags }, how, (o) => this.#provider.tag(id, tags, o));
+  tag(id: string, tags: TagPatch, how: MutationCall, handover?: Handover) {
+    return this.#modify(
+      id,
+      "metadata",
+      { tags },
+      how,
+      (o) => this.#provider.tag(id, tags, { ...o, handover }),
+    );
   }
 
   repair(id: string, how: MutationCall) {

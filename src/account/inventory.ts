@@ -1,6 +1,6 @@
 /**
- * Indexes an account's databases by the namespace and name of the resource that they are tagged with. For
- * `spec.ifExists`, this finds the database of an earlier resource with the same name without a provider call.
+ * Indexes an account's databases by the namespace and name of the resource that they are tagged with.
+ * This finds the database of an earlier resource with the same name without a provider call.
  * It also holds the databases that outlived their resource on purpose, because they are locked or retained.
  *
  * @module
@@ -8,19 +8,23 @@
 import { TAG } from "../api/constants.ts";
 import { keyText, type ObjectMeta } from "../api/schema.ts";
 import type { Database, UnreadableDatabase } from "../providers/provider.ts";
-import { isReplaced, isRetained } from "../statechart/model/database.ts";
-import type { Predecessor } from "../statechart/view.ts";
+import { isReleased } from "../statechart/model/database.ts";
+import { equal } from "../util/equal.ts";
+
+/** A database with a resource's tags. One that cannot be read still counts, or an empty one would take its place. */
+export interface Namesake extends Pick<Database, "id" | "tags"> {
+  readonly database?: Database;
+  readonly error?: string;
+}
 
 /** An account's databases from the last complete list, updated with the results of more recent calls. */
 export class Inventory {
-  /** Maps a resource's `namespace/name` to the databases tagged with it: database ID to owner UID. */
-  readonly #byName = new Map<string, Map<string, string>>();
-  readonly #nameById = new Map<string, string>();
+  /** Maps a resource's `namespace/name` to the databases tagged with it. */
+  readonly #byName = new Map<string, Namesake[]>();
+  readonly #byId = new Map<string, Namesake>();
   /** Monotonic time of the last response about each database, in milliseconds. */
   readonly #updatedAt = new Map<string, number>();
   readonly #kept = new Map<string, Database>();
-  /** Why a database cannot be read. It still counts, or an empty database would take its place. */
-  readonly #errors = new Map<string, string>();
 
   /** `onLocked` is called for each locked database in a list or response. */
   constructor(private readonly onLocked: (database: Database) => void = () => {}) {}
@@ -42,14 +46,15 @@ export class Inventory {
     unreadable: readonly UnreadableDatabase[] = [],
   ): void {
     for (const [id, at] of this.#updatedAt) if (at < asOf) this.#updatedAt.delete(id);
-    for (const id of [...this.#nameById.keys(), ...this.#kept.keys()]) {
-      if (!partial && !this.#updatedAt.has(id)) this.#set(id, undefined);
+    const listed = new Map([...databases].map((database) => [database.id, database]));
+    const omitted = partial ? [] : [...this.#byId.keys(), ...this.#kept.keys()];
+    for (const id of new Set([...omitted, ...listed.keys()])) {
+      if (!this.#updatedAt.has(id)) this.#set(id, listed.get(id));
     }
-    for (const database of databases) if (!this.#updatedAt.has(database.id)) this.#set(database.id, database);
     for (const { id, tags, message } of unreadable) {
       if (id === undefined || tags === undefined || this.#updatedAt.has(id)) continue;
       this.#set(id, undefined);
-      if (this.#index(id, tags)) this.#errors.set(id, message);
+      this.#index({ id, tags, error: message });
     }
   }
 
@@ -60,33 +65,41 @@ export class Inventory {
   }
 
   /** Returns the databases tagged with the resource's namespace and name but another UID. */
-  predecessors(metadata: ObjectMeta): readonly Predecessor[] {
-    const owners = this.#byName.get(keyText(metadata)) ?? [];
-    return [...owners].filter(([, uid]) => uid !== metadata.uid).map(([id]) => id).sort()
-      .map((id) => ({ id, kept: this.#kept.get(id), error: this.#errors.get(id) }));
+  namesakes(metadata: ObjectMeta): readonly Namesake[] {
+    return this.#byName.get(keyText(metadata))?.filter(({ tags }) => tags[TAG.uid] !== metadata.uid) ?? [];
   }
 
   #set(id: string, database: Database | undefined): void {
-    const previous = this.#nameById.get(id) ?? "";
-    const owners = this.#byName.get(previous);
-    if (owners?.delete(id) && owners.size === 0) this.#byName.delete(previous);
-    this.#nameById.delete(id);
-    this.#errors.delete(id);
-    if (database && (database.lock || isRetained(database))) this.#kept.set(id, database);
+    if (database && isReleased(database)) this.#kept.set(id, database);
     else this.#kept.delete(id);
     if (database?.lock) this.onLocked(database);
-    if (database !== undefined && database.state !== "Deleting") this.#index(id, database.tags);
+    const known = this.#byId.get(id);
+    if (known !== undefined) {
+      // The actor's cache also keeps the object of an unchanged database, so the two share its memory.
+      if (database !== undefined && equal(known.database, database)) return;
+      const key = keyOf(known)!;
+      const others = this.#byName.get(key)!.filter((each) => each !== known);
+      if (others.length === 0) this.#byName.delete(key);
+      else this.#byName.set(key, others);
+      this.#byId.delete(id);
+    }
+    if (database !== undefined && database.state !== "Deleting") {
+      this.#index({ id, tags: database.tags, database });
+    }
   }
 
-  /** Returns false if the tags name no resource, or one that has switched to another database. */
-  #index(id: string, tags: Database["tags"]): boolean {
-    const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = tags;
-    if (namespace === undefined || name === undefined || uid === undefined || isReplaced({ tags })) {
-      return false;
-    }
-    const key = keyText({ namespace, name });
-    this.#nameById.set(id, key);
-    this.#byName.set(key, (this.#byName.get(key) ?? new Map()).set(id, uid));
-    return true;
+  #index(entry: Namesake): void {
+    const key = keyOf(entry);
+    if (key === undefined) return;
+    this.#byId.set(entry.id, entry);
+    this.#byName.set(key, [...this.#byName.get(key) ?? [], entry]);
   }
+}
+
+/** Returns the `namespace/name` of the resource that the tags name, if they name one. */
+function keyOf({ tags }: Namesake): string | undefined {
+  const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = tags;
+  return namespace === undefined || name === undefined || uid === undefined
+    ? undefined
+    : keyText({ namespace, name });
 }

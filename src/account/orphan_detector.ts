@@ -46,13 +46,20 @@ export class OrphanDetector {
     return [...this.#orphans.values()];
   }
 
-  /** Updates the set of orphans from a complete list. */
-  async scan(list: ListResult, signal: AbortSignal): Promise<void> {
+  /** Updates the set of orphans from a complete list, and the databases of the clusters that this one replaces. */
+  async scan(
+    list: Omit<ListResult, "others">,
+    signal: AbortSignal,
+    inherited: readonly Database[] = [],
+  ): Promise<void> {
     const { synced } = this.options;
     const { byId, unreadable } = list;
-    for (const [id] of this.#orphans) if (!byId.has(id) && !unreadable.has(id)) this.#orphans.delete(id);
+    const isListed = (id: string) => byId.has(id) || unreadable.has(id) || inherited.some((d) => d.id === id);
+    for (const [id] of this.#orphans) if (!isListed(id)) this.#orphans.delete(id);
     if (!synced()) return;
-    const ownerless = [...list.byId.values()].map((l) => l.database).filter((d) => this.#lacksResource(d));
+    const ownerless = [...byId.values().map((l) => l.database), ...inherited].filter((d) =>
+      this.#lacksResource(d)
+    );
     const repeated = ownerless.filter(({ id }) =>
       this.#suspects.has(id) && !this.#orphans.has(id) && !this.#owned.has(id)
     ).slice(0, MAX_CHECKS);

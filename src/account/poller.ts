@@ -31,6 +31,8 @@ export interface ListResult {
   readonly pages: number;
   readonly byId: ReadonlyMap<string, ListedDatabase>;
   readonly byUid: ReadonlyMap<string, readonly ListedDatabase[]>;
+  /** The databases that are tagged with another cluster's ID. */
+  readonly others: readonly Database[];
   /** Error messages, by ID, for databases that exist but could not be parsed. */
   readonly unreadable: ReadonlyMap<string, string>;
   /**
@@ -61,6 +63,8 @@ export interface PollerSink {
   ): void;
   /** Called with each complete list. */
   onList(list: ListResult): Promise<void> | void;
+  /** Called for each failed poll. */
+  onFailed?(): void;
   /** Called for each failed poll once two or more have failed in a row. */
   onUnreadable(error: ProviderError): void;
 }
@@ -203,6 +207,7 @@ export class Poller {
         error: known.message,
         failures: failures + 1,
       });
+      sink.onFailed?.();
       if (failures + 1 >= REPORT_AFTER_FAILURES) {
         // Lists are failing, so let waiting resources poll their own databases, which may still work.
         this.demand.review(Infinity);
@@ -273,6 +278,7 @@ export class Poller {
     this.#o.sink.onInventory?.(all, allUnreadable, sentAt, { servers, outage });
     const owned = byId.values().filter(({ database }) => database.tags[TAG.uid] !== undefined);
     const byUid = Map.groupBy(owned, ({ database }) => database.tags[TAG.uid]!);
-    return { sentAt, pages, byId, byUid, unreadable, unidentified, servers, outage };
+    const others = all.filter(({ id }) => !byId.has(id));
+    return { sentAt, pages, byId, byUid, others, unreadable, unidentified, servers, outage };
   }
 }

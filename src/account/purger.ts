@@ -7,13 +7,15 @@
  * @module
  */
 import { TAG } from "../api/constants.ts";
+import { durationMs, parseDuration } from "../api/duration.ts";
 import { type ExternalDatabase, keyText } from "../api/schema.ts";
 import { listAll } from "../kube/list_all.ts";
 import type { Cluster } from "../kube/port.ts";
 import { type Database, ProviderError } from "../providers/provider.ts";
 import { isReplaced, isRetained } from "../statechart/model/database.ts";
 import { isOriginal } from "../statechart/model/ownership.ts";
-import { ifExistsOf } from "../statechart/model/policies.ts";
+import { ifExistsOf, taggedPolicies } from "../statechart/model/policies.ts";
+import { DEFAULT_WINDOW } from "../statechart/model/recovery_window.ts";
 import { hasFinalizer, isTerminating } from "../statechart/model/resource.ts";
 import { specOf } from "../statechart/model/spec.ts";
 import type { Logger } from "../telemetry/log.ts";
@@ -37,8 +39,10 @@ export interface PurgerOptions {
   readonly cluster: Pick<Cluster, "list">;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Returns the locked and retained databases of this cluster and class, in the watched namespaces. */
+  /** Returns the locked and retained databases of this class, in the watched namespaces. */
   readonly kept: () => readonly Database[];
+  /** Returns this cluster's ID if the database comes from a cluster that it replaces. */
+  readonly heir: (database: Database) => string | undefined;
   /** Returns the resources in this process's cache. */
   readonly resources: () => Iterable<ExternalDatabase>;
   /** Returns whether all resources have been listed. */
@@ -53,6 +57,7 @@ export interface PurgerOptions {
 /** The purge of one database. Times are monotonic milliseconds. */
 interface Purge {
   readonly purgeAt: string;
+  readonly firstSeenAt: number;
   /** When to read the database next. The server's clock then decides whether the purge is due. */
   checkAt: number;
   /** When the purge was last seen to be due. */
@@ -79,12 +84,13 @@ export class Purger {
   schedule({ id, lock }: Database): void {
     if (lock === undefined) return;
     const known = this.#purges.get(id);
-    const checkAt = this.#o.clock.monotonic() + lock.remainingSeconds * 1_000;
+    const now = this.#o.clock.monotonic();
+    const checkAt = now + lock.remainingSeconds * 1_000;
     if (known?.purgeAt === lock.purgeAt) {
       // The server's clock can jump. A purge that was already tried keeps its retry time.
       if (known.obstacle !== undefined || checkAt > known.checkAt - 1_000) return;
       known.checkAt = checkAt;
-    } else this.#purges.set(id, { purgeAt: lock.purgeAt, checkAt, seenDueAt: -Infinity });
+    } else this.#purges.set(id, { purgeAt: lock.purgeAt, firstSeenAt: now, checkAt, seenDueAt: -Infinity });
     this.#trigger.request();
   }
 
@@ -150,6 +156,7 @@ export class Purger {
 
     // The data of a database in the state Deleting is already lost, so only its logins and record remain.
     const intact = database.state !== "Deleting";
+    if (intact && await this.#extendWindow(database, purge, signal)) return undefined;
     const unseenMs = Math.min(-lock.remainingSeconds * 1_000, clock.monotonic() - purge.seenDueAt);
     if (intact && unseenMs > OVERDUE_MS + periodMs()) {
       const { value } = await client.postponePurge(id, POSTPONE_SECONDS, how);
@@ -179,6 +186,23 @@ export class Purger {
     return undefined;
   }
 
+  /**
+   * Gives a previous cluster's database a full window from the time it was first seen, because its tenant may
+   * have had no cluster to undo the deletion in. A tag keeps a restart from doing so again.
+   */
+  async #extendWindow(database: Database, { firstSeenAt }: Purge, signal: AbortSignal): Promise<boolean> {
+    const { client, clock, heir } = this.#o;
+    const mark = `${heir(database)} ${database.tags[TAG.uid]}`;
+    if (heir(database) === undefined || database.tags[TAG.extendedBy] === mark) return false;
+    const windowMs = durationMs(taggedPolicies(database)?.recoveryWindow) ?? parseDuration(DEFAULT_WINDOW);
+    const seconds = Math.ceil((firstSeenAt + windowMs - clock.monotonic()) / 1_000);
+    if (seconds <= 0) return false;
+    const how = { priority: "poll", context: { signal }, precondition: () => {} } as const;
+    await client.postponePurge(database.id, seconds, how);
+    await client.tag(database.id, { [TAG.extendedBy]: mark }, how);
+    return true;
+  }
+
   #assertUnused(database: Database, listed: readonly ExternalDatabase[]): void {
     if (this.#o.isBreakerOpen()) {
       throw new Error(
@@ -206,8 +230,8 @@ export class Purger {
 }
 
 /**
- * Returns whether a resource records a locked database, or has no database and could get an empty one once the
- * locked one is gone. Only the database's own namespace can wait for it. Otherwise, any tenant could keep
+ * Returns whether a resource records a locked database, could get an empty one once the locked one is gone, or
+ * got an empty one without knowing of it. Only the database's own namespace can wait for it. Otherwise, any tenant could keep
  * another's data from being purged by asking for its name.
  */
 function dependsOn(object: ExternalDatabase, { id, tags, databaseName }: Database): boolean {
@@ -216,8 +240,9 @@ function dependsOn(object: ExternalDatabase, { id, tags, databaseName }: Databas
   if (status.providerId === id || status.internal?.repointingTo === id) return true;
   if (metadata.namespace !== tags[TAG.namespace]) return false;
   const spec = specOf(object);
-  const sameName =
-    (metadata.name === tags[TAG.crName] && !isReplaced({ tags }) && ifExistsOf(object) !== "Create") ||
-    (databaseName !== undefined && spec.databaseName === databaseName);
-  return spec.providerId === id || (status.providerId === undefined && sameName);
+  const isSuccessor = metadata.name === tags[TAG.crName] && !isReplaced({ tags }) &&
+    ifExistsOf(object) !== "Create" && !(status.providerId && status.internal?.ignoresPredecessors);
+  const wantsName = status.providerId === undefined && databaseName !== undefined &&
+    spec.databaseName === databaseName;
+  return spec.providerId === id || isSuccessor || wantsName;
 }

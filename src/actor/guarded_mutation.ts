@@ -15,6 +15,7 @@ import {
   type CreateRequest,
   type Database,
   type DisableRequest,
+  type Handover,
   type PasswordRequest,
   type Placement,
   ProviderError,
@@ -155,14 +156,22 @@ export class Mutation {
     storeRead(this.run, { kind: "present", database: value, sentAt: receivedAt });
   }
 
-  /** Changes a database's tags. `isAllowed` is an additional precondition. */
-  async tag(kind: "adopt" | "tag", { id }: Database, tags: TagPatch, isAllowed?: Check): Promise<Tagged> {
-    return (await this.#send(kind, id, (how) => this.run.env.client.tag(id, tags, how), isAllowed)).value;
-  }
-
-  /** Like {@linkcode tag} for a locked database, whose purge the same request cancels. */
-  async unlock(kind: "adopt" | "tag", { id, lock }: Database, tags: TagPatch, isAllowed?: Check) {
-    const send = (how: MutationCall) => this.run.env.client.unlock(id, { lock: lock!, tags }, how);
+  /**
+   * Changes a database's tags. If it is locked, the same request cancels its purge. `isAllowed` is an additional
+   * precondition.
+   */
+  async tag(
+    kind: "adopt" | "tag",
+    { id, lock }: Database,
+    tags: TagPatch,
+    isAllowed?: Check,
+    handover?: Handover,
+  ): Promise<Tagged> {
+    const { client } = this.run.env;
+    const send = (how: MutationCall) =>
+      lock
+        ? client.unlock(id, { lock, tags, ...(handover && { handover }) }, how)
+        : client.tag(id, tags, how, handover);
     return (await this.#send(kind, id, send, isAllowed)).value;
   }
 

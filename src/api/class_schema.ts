@@ -33,24 +33,15 @@ const labelSelectorSchema = z.object({
   })).max(64).optional().describe("Requirements that the namespace's labels must all meet."),
 });
 
-const adoptionGrantSchema = withRules(
-  z.object({
-    namespace: text(63, { cel: NAMESPACE.cel, message: NAMESPACE.message }).describe(
-      "Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.",
+const adoptionGrantSchema = z.object({
+  namespace: text(63, { cel: NAMESPACE.cel, message: NAMESPACE.message }).describe(
+    "Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.",
+  ),
+  providerIds: z.array(z.string().min(1).max(253)).max(256).meta({ "x-kubernetes-list-type": "set" })
+    .describe(
+      "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
     ),
-    providerIds: z.array(z.string().min(1).max(253)).max(256).meta({ "x-kubernetes-list-type": "set" })
-      .optional().describe(
-        "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
-      ),
-    fromCluster: z.string().min(1).max(256).optional().describe(
-      "Limits access to databases and snapshots that are tagged with this cluster ID. If providerIds is unset, the namespace gets access to all that belonged to a namespace of the same name in that cluster.",
-    ),
-  }),
-  {
-    cel: (grant) => `has(${grant}.providerIds) || has(${grant}.fromCluster)`,
-    message: "a grant needs providerIds, fromCluster or both",
-  },
-);
+});
 
 const copyGrantSchema = z.object({
   namespace: z.string().min(1).max(63).describe("Namespace of the resources that may be copied."),
@@ -126,6 +117,15 @@ const classSpecSchema = z.object({
   tags: tagsSchema.optional().describe(
     "Up to 16 tags for every database of this class, for aws-rds only. They override a resource's tags with the same key.",
   ),
+  recovery: z.object({
+    namespaceMatch: z.enum(["UID", "Name"]).optional().describe(
+      "UID: a namespace that is created again is another tenant. Name: it gets back the locked and retained databases, and the snapshots, of the earlier namespace. Do not use Name if a namespace's name can pass to another team, or for CI and previews. Default: UID.",
+    ),
+    previousClusters: z.array(z.string().min(1).max(256)).max(64).meta({ "x-kubernetes-list-type": "set" })
+      .optional().describe(
+        "IDs of clusters that are gone for good and that this one replaces, which may include its own. Their databases and snapshots return to the namespaces of the same name, and their locked databases are purged. Remove an entry once its databases are back.",
+      ),
+  }).optional().describe("Who counts as the tenant that left a database behind, and so gets it back."),
   adoption: z.array(adoptionGrantSchema).max(256).meta({ ...mapList("namespace"), ...APPENDABLE }).optional()
     .describe(
       "Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A namespace can have one entry. A database that another resource in this cluster still owns cannot be adopted or observed.",
@@ -220,6 +220,8 @@ export type ClassStatus = z.infer<typeof classStatusSchema>;
 export type LabelSelector = z.infer<typeof labelSelectorSchema>;
 /** An administrator's permission for one namespace to adopt databases. */
 export type AdoptionGrant = z.infer<typeof adoptionGrantSchema>;
+/** Who gets back the databases that earlier resources left behind. */
+export type ClassRecovery = NonNullable<ClassSpec["recovery"]>;
 /** A class's limits on its resources. */
 export type ClassBounds = NonNullable<ClassSpec["allowed"]>;
 /** A class's defaults for fields that a resource does not set. */

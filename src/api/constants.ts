@@ -110,6 +110,12 @@ export const TAG = {
    * password.
    */
   provisioned: "db.my.domain/provisioned",
+  /** The policies that protect the database, for a resource that returns. */
+  policies: "db.my.domain/policies",
+  /** Lists checksums of the clusters from which another cluster took the database. */
+  lostBy: "db.my.domain/lost-by",
+  /** Marks a previous cluster's locked database whose recovery window this cluster has started again. */
+  extendedBy: "db.my.domain/extended-by",
   /** Name of the snapshot from which the database was restored. */
   restoredFrom: "db.my.domain/restored-from",
   /** Marks a restored database that still has the password and some settings of its snapshot. */

@@ -112,7 +112,7 @@ export const specSchema = z.object({
     ),
   ifExists: z.enum(["Report", "Adopt", "Create"]).optional()
     .describe(
-      "What to do when the provider account already holds a database from another resource with the same namespace and name, such as an earlier resource or one in another cluster. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Unless this is Create, a database that is within its recoveryWindow is recovered instead. Default: the class default, else Report.",
+      "What to do when an earlier resource with the same namespace and name left a database. Unless this is Create, the resource takes that database back if it is the only match, belongs to the same tenant and fits the spec. Otherwise, Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report.",
     ),
   pollInterval: text(32, POLL_INTERVAL).optional()
     .describe(
@@ -241,6 +241,9 @@ const internalStatusSchema = z.object({
   lastHandledConfirmation: z.string().max(262144).optional().describe(
     "Last handled value of the db.my.domain/confirm-absence annotation.",
   ),
+  ignoresPredecessors: z.boolean().optional().describe(
+    "Set if the resource chose its database, by spec.ifExists or by getting an existing one. The databases of earlier resources are then neither reported nor kept for it.",
+  ),
   rememberedPolicies: z.object({
     deletionPolicy: z.enum(["Snapshot", "Retain"]).optional().describe(
       "The safest default for spec.deletionPolicy that the class has had. Does not apply to an adopted database.",
@@ -249,7 +252,7 @@ const internalStatusSchema = z.object({
       "Set if the default for spec.onMissing has ever been Report.",
     ),
     driftPolicy: specSchema.shape.driftPolicy.describe(
-      "The default for spec.driftPolicy of an adopted database. Set if an earlier resource with this namespace and name created the database.",
+      "The default for spec.driftPolicy, if an earlier resource with this namespace and name set one for the database.",
     ),
     recoveryWindow: z.string().max(32).optional().describe(
       "The recovery window in effect. It is the longest that the class has allowed since spec.recoveryWindow last changed.",

@@ -32,7 +32,10 @@ import { sharedNamespaceReads } from "./shared_namespace_reads.ts";
 import { Supervisor } from "./supervisor.ts";
 import { listByProviderId } from "./shards/recorded_by.ts";
 import { Shard } from "./shards/shard.ts";
-import { isClassUnrecorded } from "../statechart/model/class.ts";
+import { findPredecessors } from "../account/predecessors.ts";
+import { specOf } from "../statechart/model/spec.ts";
+import { soleMatch } from "../statechart/queries/recovery.ts";
+import { isClassUnrecorded, UNRESOLVED_CLASS } from "../statechart/model/class.ts";
 import { hasRecorded } from "../statechart/model/ownership.ts";
 import { consistentAt } from "../statechart/queries/deadlines.ts";
 import type { ActorRunner } from "../actor/runner.ts";
@@ -146,6 +149,7 @@ export class Operator {
         restores.check();
       },
       resourcesOf: (account) => this.supervisor.resourcesOf(account),
+      earlierClass: (object) => this.#earlierClass(object),
       users: {
         cluster,
         namespaces: deps.namespaces ?? [],
@@ -294,6 +298,8 @@ export class Operator {
     // When a shard starts serving another class, it lists the resources again, and then their Secrets. Until
     // both lists finish, a Secret that is not in the cache may still exist.
     const reassigning = this.shard !== undefined && (this.reflector.listing || this.secretInformer.listing);
+    const others = this.#servedAccounts().filter((each) => each !== account);
+    const awaitedClass = others.find(({ hasAnswered }) => !hasAnswered)?.name;
     return {
       ...account.view(uid),
       now: clock.monotonic(),
@@ -303,14 +309,34 @@ export class Operator {
       clusterId: this.clusterId,
       cacheTtlMs,
       missingGraceMs,
-      predecessors: object !== undefined && account.listed
-        ? account.inventory.predecessors(object.metadata)
+      predecessors: object !== undefined && account.listed && awaitedClass === undefined
+        ? findPredecessors(object, [account, ...others], account)
         : undefined,
+      awaitedClass,
       secrets: object === undefined ? [] : this.secretInformer.of(object.metadata),
       secretsListed: this.secretInformer.listed && !reassigning,
       class: object === undefined ? { name: account.name } : this.classes.view(object),
       activeCopies: object && awaitsAttempt(object) ? this.#activeCopies(uid) : undefined,
     };
+  }
+
+  /** Returns the accounts of the existing classes that this process polls. */
+  #servedAccounts(): ProviderAccount[] {
+    return [...this.accounts()].filter((account) =>
+      account === this.shorthand ? this.#deps.shard?.isDefault ?? true : this.classes.has(account.name)
+    );
+  }
+
+  #earlierClass(object: ExternalDatabase): string | undefined {
+    const { namespace, uid } = object.metadata;
+    // Every other shard leaves a resource without a class to the shard of the default class.
+    if (this.shard?.serves(this.classes.defaultClass ?? UNRESOLVED_CLASS) === false) return undefined;
+    const accounts = this.#servedAccounts();
+    const namespaceUid = this.supervisor.runner(uid)?.stores.resource.namespaceUid;
+    const tenant = { clusterId: this.clusterId, namespace, namespaceUid };
+    const { className } = soleMatch(object, findPredecessors(object, accounts), tenant) ?? {};
+    const ifExists = specOf(object).ifExists ?? this.classes.specOf(className ?? "")?.defaults?.ifExists;
+    return ifExists !== "Create" && accounts.some(({ name }) => name === className) ? className : undefined;
   }
 
   /** A start counts before its status is written. An attempt stops counting once its Job must have ended. */

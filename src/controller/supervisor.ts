@@ -32,6 +32,7 @@ import { isNotFound } from "../statechart/guards/drift.ts";
 import { userConfirmedAbsence } from "../statechart/model/resource.ts";
 import { isObserveOnly } from "../statechart/model/spec.ts";
 import { isDeleteRequested, presentDatabase } from "../statechart/queries/observation.ts";
+import { latePredecessors } from "../statechart/queries/recovery.ts";
 import type { SecretEvent } from "../statechart/stores/secret_store.ts";
 import type { SecretOwner } from "./secret_informer.ts";
 
@@ -195,6 +196,14 @@ export class Supervisor {
     const runners = [...this.#runnersOf(account)];
     await fanOut(list, runners, account, this.#o.clock);
     this.onAccountChanged(account);
+    // The list may show the earlier database of a resource in any class.
+    for (const runner of this.#runners.values()) {
+      if (
+        runner.report?.synced.status !== "True" ||
+        account.inventory.namesakes(runner.object.metadata).length === 0
+      ) continue;
+      if (latePredecessors(runner.context()).length > 0) runner.resync();
+    }
     this.#logins.start(account, runners);
   }
 

@@ -186,5 +186,13 @@ export function patched(tags: Database["tags"], patch: TagPatch = {}): Database[
   return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== null));
 }
 
+/** How a database passes to the owner that its new tags name. */
+export interface Handover {
+  /** The new owner is the same tenant, even in another cluster or namespace, so all logins stay as they are. */
+  readonly sameTenant: boolean;
+  /** Fail as `busy` with the code `InUse` if a client has a session. Ignored by a provider that cannot tell. */
+  readonly unlessInUse?: boolean;
+}
+
 /** A database after a change of its tags. `otherLogins` is set if the change gave it to another tenant. */
 export type Tagged = Database & Partial<Pick<DatabaseLock, "otherLogins">>;

@@ -15,7 +15,7 @@ import type { Recovery } from "./capabilities/recovery.ts";
 import type { ServersInfo, ServerStatus } from "./capabilities/servers.ts";
 import type { Snapshot, Snapshots } from "./capabilities/snapshots.ts";
 import type { CallOptions } from "./call.ts";
-import type { Database, Tagged, TagPatch } from "./database.ts";
+import type { Database, Handover, Tagged, TagPatch } from "./database.ts";
 import type { ProviderErrorClass } from "./error_class.ts";
 import { messageOf, truncateText, withoutUnsafe } from "../util/text.ts";
 
@@ -189,7 +189,11 @@ export interface DatabaseProvider {
   /** Changes a database. Fails as `busy` if its current state does not allow the change. */
   update(id: string, request: UpdateRequest, options: CallOptions): Promise<Database>;
   /** Changes a database's tags, which name its owner. Tagging an unmanaged database adopts it. */
-  tag(id: string, tags: TagPatch, options: CallOptions): Promise<Tagged>;
+  tag(
+    id: string,
+    tags: TagPatch,
+    options: CallOptions & { readonly handover?: Handover | undefined },
+  ): Promise<Tagged>;
   /** Resolves the problems `Unfinished`, `Blocked` and `Exposed`. Required of providers that report them. */
   repair?(id: string, options: CallOptions): Promise<Database>;
   /**

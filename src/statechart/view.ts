@@ -3,7 +3,13 @@
  *
  * @module
  */
-import type { AdoptionGrant, ClassBounds, ClassDefaults, ClassSpec } from "../api/class_schema.ts";
+import type {
+  AdoptionGrant,
+  ClassBounds,
+  ClassDefaults,
+  ClassRecovery,
+  ClassSpec,
+} from "../api/class_schema.ts";
 import type { ProviderField } from "../api/provider_fields.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
@@ -27,6 +33,7 @@ export interface ClassView {
   readonly defaults?: ClassDefaults | undefined;
   readonly tags?: ClassSpec["tags"];
   readonly adoption?: readonly AdoptionGrant[] | undefined;
+  readonly recovery?: ClassRecovery | undefined;
   /** When the class's spec last changed, in monotonic milliseconds. */
   readonly changedAt?: number | undefined;
   /**
@@ -49,8 +56,13 @@ export interface PollNeed {
 /** A database that an earlier resource with the same namespace and name left behind. */
 export interface Predecessor {
   readonly id: string;
-  /** The database as last seen, if it is locked or retained. */
-  readonly kept?: Database | undefined;
+  /** The class in the database's tag, and that class's `spec.recovery`. */
+  readonly className: string;
+  readonly recovery: ClassRecovery | undefined;
+  /** Whether the resource's class can reach the database. */
+  readonly inAccount: boolean;
+  /** The database as last seen, unless it cannot be read. */
+  readonly database?: Database | undefined;
   /** Why the database cannot be read, if it cannot. */
   readonly error?: string | undefined;
 }
@@ -125,10 +137,12 @@ export interface View {
   /** How long a database must be missing before it counts as gone. */
   readonly missingGraceMs: number;
   /**
-   * The databases tagged with this resource's namespace and name but another UID. Undefined until the
-   * provider's databases have been listed.
+   * The databases tagged with this resource's namespace and name but another UID, in all classes. Undefined until
+   * this class's databases have been listed, and while `awaitedClass` is set.
    */
   readonly predecessors: readonly Predecessor[] | undefined;
+  /** Another class that has neither listed its databases nor failed yet. */
+  readonly awaitedClass?: string | undefined;
   /** Why the last attempt to list the provider's databases failed, if it did. */
   readonly listError?: ProviderFailure | undefined;
   /** The provider's SQL servers, if it has any. */

@@ -157,9 +157,10 @@ export const INVALID_CLASSES: readonly Case[] = [
   ["allowed.parameters", { provider: "http", allowed: { parameters: [{ name: "multiAz" }] } }],
   ...each("adoption", [
     [{ namespace: "a" }],
-    [{ namespace: "Team A", fromCluster: "a" }],
-    [{ namespace: "a", fromCluster: "a" }, { namespace: "a", providerIds: ["a"] }],
+    [{ namespace: "Team A", providerIds: ["a"] }],
+    [{ namespace: "a", providerIds: ["b"] }, { namespace: "a", providerIds: ["a"] }],
   ]),
+  ...each("recovery", [{ namespaceMatch: "name" }, { previousClusters: [""] }]),
   ...each("copyGrants", [
     ...[...EMPTY_SELECTORS, ...MALFORMED_SELECTORS, { matchLabels: null }, { matchLabels: { a: null } }]
       .map((selector) => [grant(SELECTOR), grant(selector)]),

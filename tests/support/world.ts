@@ -5,7 +5,6 @@
  * @module
  */
 import { assert } from "@std/assert";
-import { TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
 import type { LogCode, LogFields, LogLevel } from "../../src/telemetry/log.ts";
 import { seededRandom } from "../../src/util/random.ts";
@@ -113,16 +112,21 @@ export class World implements Observed {
   }
 
   isGranted(namespace: string, id: string): boolean {
-    const cluster = this.database(id)?.tags[TAG.cluster];
-    return this.#deps.some(({ allowAdoption, classes }) =>
-      allowAdoption ||
-      classes?.port instanceof FakeClasses && classes.port.all().some(({ spec }) =>
-          spec.adoption?.some((grant) =>
-            grant.namespace === namespace && (grant.providerIds?.includes(id) ?? true) &&
-            (grant.fromCluster ?? cluster) === cluster
-          )
-        )
+    return this.#deps.some(({ allowAdoption }) => allowAdoption) ||
+      this.#classes.some(({ adoption }) =>
+        adoption?.some((grant) => grant.namespace === namespace && grant.providerIds.includes(id))
+      );
+  }
+
+  get trustsNames(): boolean {
+    return this.#classes.some(({ recovery }) =>
+      recovery?.namespaceMatch === "Name" || recovery?.previousClusters
     );
+  }
+
+  get #classes() {
+    return this.#deps.flatMap(({ classes }) => classes?.port instanceof FakeClasses ? classes.port.all() : [])
+      .map(({ spec }) => spec);
   }
 
   /**

@@ -7,7 +7,7 @@
  * @module
  */
 import type { Priority } from "../../account/rate_limiter.ts";
-import type { EnabledLogin } from "../../providers/provider.ts";
+import { type Database, type EnabledLogin, isSameLogin } from "../../providers/provider.ts";
 import { type Context, forSecret } from "../../statechart/context.ts";
 import { isManaged } from "../../statechart/model/spec.ts";
 import { bindingOf, loginOf, pendingSecretName, secretName } from "../../statechart/model/users.ts";
@@ -28,7 +28,7 @@ import { type OperationEnv, type OperationRun, precondition } from "../env.ts";
 import { guardedMutation } from "../guarded_mutation.ts";
 import { emit } from "../status/events.ts";
 import { SecretClient } from "./client.ts";
-import { type Password, passwordOf, summarizeOwn } from "./secret.ts";
+import { credentialsOf, type Password, passwordOf, summarizeOwn } from "./secret.ts";
 
 /** A run that needs no report, such as a test of a login outside the actor. */
 export type SecretRun = Omit<OperationRun, "report">;
@@ -69,6 +69,23 @@ export async function refusalOf(
   const user = enabledLogin(ctx, alternate)?.username;
   if (user === undefined) return "the login is disabled";
   return await run.env.client.tryLogin(database.id, { user, password }, priority, run.call);
+}
+
+/** Returns whether the main user's connection Secret can log in to a database that the resource does not own yet. */
+export async function hasWorkingSecret(
+  { env, ctx: { object }, signal, call }: OperationRun,
+  { id, access }: Database,
+): Promise<boolean> {
+  const name = secretName(object, undefined);
+  if (name === undefined || access?.logins === undefined) return false;
+  const secret = await new SecretClient(env, object.metadata.namespace, signal).get(name);
+  const { password, providerId } = secret
+    ? credentialsOf(secret)
+    : { password: undefined, providerId: undefined };
+  const login = loginOf(object, undefined, password?.alternate);
+  const user = access.logins.find((each) => isSameLogin(each, login))?.username;
+  if (password === undefined || user === undefined || providerId !== id) return false;
+  return await env.client.tryLogin(id, { user, password: password.password }, "create", call) === undefined;
 }
 
 /** Sets the Secret's password on the database in `status.providerId`. The operation is idempotent. */

@@ -10,6 +10,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import { type Context, forSecret } from "../../statechart/context.ts";
 import { isComplete } from "../../statechart/model/connection_secret.ts";
+import { wasTakenOver } from "../../statechart/model/policies.ts";
 import { isTerminating } from "../../statechart/model/resource.ts";
 import { needsPublicationTime, nextRecord, nextRotation } from "../../statechart/model/rotation.ts";
 import {
@@ -273,13 +274,14 @@ async function findSource(
 }
 
 /**
- * Finds the password of a newly adopted database in a Secret that its previous owner left behind or archived.
+ * Finds the password of a newly adopted or recovered database in a Secret that its previous owner left behind or archived.
  */
-async function findKept(
-  { client, ctx: { object, secret: { user } } }: SecretWrite,
-): Promise<StoredSecret | undefined> {
-  const { status } = object;
-  if (!status?.adopted || bindingOf(object, user)?.id === status.providerId) return undefined;
+async function findKept({ client, ctx }: SecretWrite): Promise<StoredSecret | undefined> {
+  const { object, secret: { user } } = ctx;
+  const { status = {} } = object;
+  const database = presentDatabase(ctx);
+  const existed = status.adopted || (database && wasTakenOver(object, database));
+  if (!existed || bindingOf(object, user)?.id === status.providerId) return undefined;
   const matches = (s: StoredSecret) =>
     !isPending(s) && credentialsOf(s).user === user && credentialsOf(s).providerId === status.providerId;
   const kept = (await client.list()).filter(matches);

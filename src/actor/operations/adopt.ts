@@ -6,96 +6,56 @@
 import type { ProviderClient } from "../../account/client.ts";
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type Database, ProviderError } from "../../providers/provider.ts";
+import { type Database, ProviderError, type TagPatch } from "../../providers/provider.ts";
 import type { Context } from "../../statechart/context.ts";
 import { isGranted } from "../../statechart/model/access.ts";
 import type { Observation } from "../../statechart/model/database.ts";
-import { hasUnknownState } from "../../statechart/model/database.ts";
+import { hasUnknownState, isReleased } from "../../statechart/model/database.ts";
 import { asksToAdopt, isOriginal, mayReclaim, originalTag } from "../../statechart/model/ownership.ts";
 import { isAdopted } from "../../statechart/model/policies.ts";
+import { requestedId } from "../../statechart/model/spec.ts";
+import { lostByTag } from "../../statechart/model/tenancy.ts";
 import { adoptionTarget } from "../../statechart/queries/discovery.ts";
 import { isRecoverable, recoveryTarget } from "../../statechart/queries/recovery.ts";
 import { classLimit } from "../../statechart/queries/suspension.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
+import type { View } from "../../statechart/view.ts";
 import { quote } from "../../util/text.ts";
+import { hasWorkingSecret } from "../connection_secret/password.ts";
 import { type OperationEnv, type OperationRun, precondition } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
-import { readById, readRecorded, storeRead } from "../requests.ts";
+import { readById, storeRead } from "../requests.ts";
 import { emit } from "../status/events.ts";
-import { accessRefused, authorizeAccess, authorizeNamespace } from "./authorize.ts";
+import { accessRefused, authorizeAccess, authorizeNamespace, notReturned, tenancyIn } from "./authorize.ts";
 import { tagsOf } from "./create.ts";
 import { readTarget } from "./resolve.ts";
 
-/** Adopts a database: checks that the resource is authorized, writes the ownership tags and verifies them. */
+/**
+ * Takes over a database: checks that the resource is authorized, writes the ownership tags and verifies them. The
+ * resource's own earlier database is recovered, which leaves it as it was. Any other counts as adopted.
+ */
 export function adopt(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { object } } = run;
   const id = adoptionTarget(run.ctx) ?? "";
   const recorded = object.status?.providerId === id;
-  const isWanted = (ctx: Context) => asksToAdopt(ctx.object, id) && classLimit(ctx) === undefined;
+  const isWanted = (ctx: Context) =>
+    adoptionTarget(ctx) === id && classLimit(ctx) === undefined &&
+    (asksToAdopt(ctx.object, id) || recoveryTarget(ctx)?.id === id);
   return exclusively(
     env,
     id,
     object,
     () =>
       guardedMutation(run, { priority: "create", isWanted }, async (mutation) => {
-        const adoption = await prepareAdoption(run, id);
-        if (recorded && !mayReclaim(object, adoption.database)) return void await readRecorded(run);
-        stores.putObservation(await writeOwnerTags(mutation, adoption));
-        // The `Adopted` Event is normally emitted when the database ID is written to the status. If the
-        // status already has the ID, emit the Event now.
-        if (recorded) {
-          emit(env, object, {
-            type: "Normal",
-            reason: "Adopted",
-            action: "Adopt",
-            note: `Adopted database ${quote(id)}.`,
-          });
-        }
-      }),
-  );
-}
-
-/**
- * Recovers a locked database. Unlike an adoption, this needs no grant and leaves the database counting as
- * created.
- */
-export async function recover(run: OperationRun): Promise<void> {
-  const { env, stores, ctx: { object }, signal } = run;
-  const namespaceUid = stores.resource.namespaceUid = (await authorizeNamespace(env, object, signal)).uid;
-  const id = recoveryTarget(stores.context())?.id;
-  precondition(id);
-  const isWanted = (ctx: Context) => recoveryTarget(ctx)?.id === id && classLimit(ctx) === undefined;
-  await exclusively(
-    env,
-    id,
-    object,
-    () =>
-      guardedMutation(run, { priority: "create", isWanted }, async (mutation) => {
-        const read = await readById(run, id, "create");
-        const recorded = object.status?.providerId === id;
-        if (recorded) storeRead(run, read);
-        if (read.kind === "absent") {
-          env.requestPoll();
-          throw new OperationError("retryable", `Database ${quote(id)} no longer exists`);
-        }
-        const { database } = read;
-        // `isWanted` checks this too, but only because the read happens to update the account's inventory.
-        precondition(isRecoverable(stores.context(), database));
-        // A resource that records an adopted database goes on treating it as adopted.
-        const adopted = isAdopted(object) ? object.metadata.uid : null;
-        await mutation.unlock("adopt", database, {
-          ...ownerTags(run, database, namespaceUid),
-          [TAG.adopted]: adopted,
-        });
-        stores.putObservation(await verifyOwner(run, id));
-        if (recorded) {
-          emit(env, object, {
-            type: "Normal",
-            reason: "Recovered",
-            action: "Recover",
-            note: `Recovered database ${quote(id)}.`,
-          });
-        }
+        const adoption = await prepareAdoption(mutation, id);
+        const { database } = adoption;
+        const returns = isRecoverable(stores.context(), database);
+        precondition(!recorded || mayReclaim(object, database) || (returns && database.lock));
+        stores.putObservation(await writeOwnerTags(mutation, adoption, returns));
+        // The Event is normally emitted when the database ID is written to the status.
+        if (!recorded) return;
+        const [reason, action] = returns ? ["Recovered", "Recover"] : ["Adopted", "Adopt"];
+        emit(env, object, { type: "Normal", reason, action, note: `${reason} database ${quote(id)}.` });
       }),
   );
 }
@@ -178,11 +138,19 @@ export interface Adoption {
  *
  * @throws {OperationError} If the database is missing, not authorized, or in a state that accepts no tags.
  */
-export async function prepareAdoption(run: OperationRun, id: string): Promise<Adoption> {
-  const { env, ctx: { object }, signal } = run;
-  const { uid: namespaceUid } = await authorizeNamespace(env, object, signal);
+export async function prepareAdoption(mutation: Mutation, id: string): Promise<Adoption> {
+  const { run } = mutation;
+  const { env, stores, ctx: { object }, signal } = run;
+  const namespaceUid = stores.resource.namespaceUid = (await authorizeNamespace(env, object, signal)).uid;
+  await mutation.verify(); // The namespace's UID can rule the database out, and so can the read.
   const observation = await readTarget(run, id, namespaceUid);
-  if (observation.kind === "absent") throw notFound(id);
+  if (object.status?.providerId === id) storeRead(run, observation);
+  if (observation.kind === "absent") {
+    if (requestedId(object) === id) throw notFound(id);
+    env.requestPoll();
+    throw new OperationError("retryable", `Database ${quote(id)} no longer exists`);
+  }
+  await mutation.verify();
   const { database } = observation;
   const { byGrant } = await authorizeAccess(run, namespaceUid, database);
   // Refuse the database that a blue/green switchover leaves behind. An outdated manifest can still name it.
@@ -216,31 +184,51 @@ export async function prepareAdoption(run: OperationRun, id: string): Promise<Ad
   return { database, namespaceUid, byGrant };
 }
 
-/** Writes the resource's tags, then reads them back because another writer may have overwritten them. */
+/**
+ * Writes the resource's tags, then reads them back because another writer may have overwritten them. A database
+ * that `returns` keeps its policies, and counts as adopted only if it did before.
+ */
 export async function writeOwnerTags(
   mutation: Mutation,
   { database, namespaceUid, byGrant }: Adoption,
+  returns = false,
 ): Promise<Observation & { kind: "present" }> {
-  const { object } = mutation.run.ctx;
-  const { id } = database;
+  const { env, stores, ctx: { object } } = mutation.run;
+  const { id, tags: before } = database;
   const { namespace, uid } = object.metadata;
+  const released = isReleased(database);
+  const tenancy = (view: View) => tenancyIn(view, object, namespaceUid, database, released);
+  const claim = tenancy(stores.context().view);
   // A resource also gets here to repair the ownership tags of a database that it created. Do not mark such a
   // database as adopted.
-  const adopted = object.status?.providerId !== id || isAdopted(object);
-  const provisioned = adopted && TAG.uid in database.tags && !(TAG.adopted in database.tags);
-  const tags = {
-    ...ownerTags(mutation.run, database, namespaceUid),
+  const adopted = (object.status?.providerId === id ? isAdopted(object) : !returns) ||
+    (returns && TAG.adopted in before);
+  const provisioned = adopted && TAG.uid in before && !(TAG.adopted in before);
+  const obsolete = [TAG.replaced, TAG.extendedBy, TAG.adopted, ...returns ? [] : [TAG.policies]];
+  const tags: TagPatch = {
+    ...Object.fromEntries(obsolete.filter((key) => key in before).map((key) => [key, null])),
+    ...tagsOf(object, env.clusterId(), namespaceUid),
+    ...lostByTag(before, env.clusterId(), claim === "inherited"),
+    [TAG.original]: originalTag(database),
+    [TAG.retained]: null,
     ...(adopted ? { [TAG.adopted]: uid } : {}),
     ...(provisioned ? { [TAG.provisioned]: "true" } : {}),
   };
 
-  if (database.lock || Object.entries(tags).some(([key, value]) => (database.tags[key] ?? null) !== value)) {
-    const { otherLogins = [] } = await mutation[database.lock ? "unlock" : "tag"](
+  if (database.lock || Object.entries(tags).some(([key, value]) => (before[key] ?? null) !== value)) {
+    // Clusters can share a server, so a cluster that is listed as previous may still be running.
+    const unlessInUse = claim === "inherited" && !released && !byGrant &&
+      !await hasWorkingSecret(mutation.run, database);
+    const { otherLogins = [] } = await mutation.tag(
       "adopt",
       database,
       tags,
-      ({ view }) => !byGrant || isGranted(namespace, database, view),
-    );
+      ({ view }) =>
+        byGrant ? isGranted(namespace, database, view) : claim !== undefined && tenancy(view) === claim,
+      claim && { sameTenant: true, unlessInUse },
+    ).catch((error: unknown) => {
+      throw error instanceof ProviderError && error.code === "InUse" ? stillInUse(object, database) : error;
+    });
     if (otherLogins.length > 0) {
       emit(mutation.run.env, object, {
         type: "Warning",
@@ -256,17 +244,14 @@ export async function writeOwnerTags(
   return await verifyOwner(mutation.run, id);
 }
 
-function ownerTags(
-  { env, ctx }: OperationRun,
-  database: Database,
-  namespaceUid: string,
-): Record<string, string | null> {
-  return {
-    ...tagsOf(ctx.object, env.clusterId(), namespaceUid),
-    [TAG.original]: originalTag(database),
-    [TAG.retained]: null,
-    ...(TAG.replaced in database.tags && { [TAG.replaced]: null }),
-  };
+function stillInUse(object: ExternalDatabase, { id, tags }: Database): OperationError {
+  return notReturned(
+    object,
+    `Database ${quote(id)} has a client session, so cluster ${
+      quote(tags[TAG.cluster] ?? "")
+    } may still use it. ` +
+      "If that cluster is gone for good, stop the clients or restore the connection Secret.",
+  );
 }
 
 async function verifyOwner(run: OperationRun, id: string): Promise<Observation & { kind: "present" }> {

@@ -9,10 +9,13 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
 import type { Database } from "../../providers/provider.ts";
 import { isGranted, matchesSelector } from "../../statechart/model/access.ts";
-import { isRetained } from "../../statechart/model/database.ts";
+import { isReleased, isRetained } from "../../statechart/model/database.ts";
 import { isOriginal, isSuccessor } from "../../statechart/model/ownership.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
+import { newDatabaseText } from "../../statechart/model/spec.ts";
+import { tenancyOf } from "../../statechart/model/tenancy.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
+import type { View } from "../../statechart/view.ts";
 import { quote } from "../../util/text.ts";
 import type { OperationEnv, OperationRun } from "../env.ts";
 
@@ -45,6 +48,12 @@ export function notAllowed(message: string): OperationError {
   return new OperationError("retryable", message, { code: "NotAllowed" });
 }
 
+/** Returns an error that is reported as `DatabaseExists`. It is retried, because no watch shows its cause. */
+export function notReturned(object: ExternalDatabase, cause: string): OperationError {
+  const message = `${cause} Otherwise, set spec.ifExists to Create for ${newDatabaseText(object)}.`;
+  return new OperationError("retryable", message, { code: "DatabaseExists" });
+}
+
 /** Like {@linkcode authorizeNamespace}, but makes no request if the class has no namespace selector. */
 export async function checkNamespaceSelector(
   env: OperationEnv,
@@ -60,7 +69,7 @@ export async function checkNamespaceSelector(
  *
  * Access is refused if another resource in this cluster owns the database. Otherwise, one of these must hold:
  * - An administrator granted the namespace access in the class's `spec.adoption`.
- * - The database is tagged with this cluster, namespace and class, and is not a copy such as a replica.
+ * - The database belongs to this tenant and class, and is not a copy such as a replica.
  * @returns Whether an administrator granted access.
  * @throws {OperationError} {@linkcode accessRefused}, or the error of a failed read.
  */
@@ -73,7 +82,8 @@ export async function authorizeAccess(
   const { id, tags } = database;
   const { namespace, uid } = object.metadata;
   const byGrant = isGranted(namespace, database, env.view(uid));
-  if (!byGrant && !isLocal(env, object, namespaceUid, database)) throw accessRefused(id);
+  const tenancy = tenancyIn(env.view(uid), object, namespaceUid, database, isReleased(database));
+  if (!byGrant && tenancy === undefined) throw accessRefused(id);
 
   const tagged = await taggedResource(env, database, signal);
   // A resource with this ID in `status.providerId` still owns the database, even if someone removed or
@@ -87,23 +97,25 @@ export async function authorizeAccess(
   if (owners.some((owner) => owner.metadata.uid !== uid)) throw accessRefused(id);
   if (byGrant) return { byGrant };
 
+  // Only its owner locks a database.
   const original = isOriginal(database) ??
-    (tagged === undefined && await isSoleCandidate(run, database));
+    (database.lock !== undefined || (tagged === undefined && await isSoleCandidate(run, database)));
   if (!original) throw accessRefused(id);
   return { byGrant };
 }
 
-/** Returns whether a database or snapshot is tagged with the resource's cluster, namespace and class. */
-export function isLocal(
-  env: OperationEnv,
-  object: ExternalDatabase,
+/** Like {@linkcode tenancyOf}, for a database or snapshot that must also be tagged with the resource's class. */
+export function tenancyIn(
+  { clusterId, class: { name, recovery } }: View,
+  { metadata: { namespace } }: ExternalDatabase,
   namespaceUid: string,
   { tags }: Pick<Database, "tags">,
-): boolean {
+  released: boolean,
+): ReturnType<typeof tenancyOf> {
   // Classes can share a provider account. Require the same class, or a user could escape a class's limits by
   // adopting the database through another class.
-  const sameClass = tags[TAG.className] === object.class?.name;
-  return tags[TAG.cluster] === env.clusterId() && tags[TAG.namespaceUid] === namespaceUid && sameClass;
+  if (tags[TAG.className] !== name) return undefined;
+  return tenancyOf(tags, released, { clusterId, namespace, namespaceUid }, recovery);
 }
 
 /**

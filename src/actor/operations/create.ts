@@ -11,6 +11,7 @@ import { requestSettings } from "../../statechart/model/drift.ts";
 import type { Placement } from "../../providers/provider.ts";
 import type { Context } from "../../statechart/context.ts";
 import { mayCreate } from "../../statechart/guards/creation.ts";
+import { policiesTag } from "../../statechart/model/policies.ts";
 import { clientToken, incarnationOf } from "../../statechart/model/resource.ts";
 import { desiredSpec } from "../../statechart/model/spec.ts";
 import { isAccountConfirmed, isOtherAccount } from "../../statechart/queries/account.ts";
@@ -18,6 +19,7 @@ import { takesPassword } from "../../statechart/queries/connection_secret.ts";
 import { consistentAt } from "../../statechart/queries/deadlines.ts";
 import { refusalOf } from "../../statechart/queries/servers.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
+import { supportsRecovery } from "../../statechart/view.ts";
 import { messageOf, quote } from "../../util/text.ts";
 import { readPassword } from "../connection_secret/password.ts";
 import { type OperationRun, precondition } from "../env.ts";
@@ -51,7 +53,7 @@ export async function create(run: OperationRun): Promise<void> {
         const password = takesPassword(ctx) && restore === undefined ? await readPassword(run) : undefined;
         if (!provenNew) await checkEarlierCreates(run);
         const request = {
-          ...createRequestOf(object, env.clusterId(), namespace.uid),
+          ...createRequestOf(object, env.clusterId(), namespace.uid, supportsRecovery(ctx.view)),
           ...restore?.request,
         };
         const earlier = log.sent("create");
@@ -179,7 +181,13 @@ export function tagsOf(
  * Builds the create request. Deletion protection is enabled later, because a protected database that fails to
  * provision could be neither unprotected nor replaced.
  */
-export function createRequestOf(object: ExternalDatabase, clusterId: string, namespaceUid: string) {
+export function createRequestOf(
+  object: ExternalDatabase,
+  clusterId: string,
+  namespaceUid: string,
+  recoverable = false,
+) {
+  const policies = policiesTag(object, recoverable);
   const spec = desiredSpec(object);
   const { engine, version, sizeGb, databaseName, extensions, tags: userTags, restoreFrom } = spec;
   return {
@@ -193,6 +201,7 @@ export function createRequestOf(object: ExternalDatabase, clusterId: string, nam
     ...(userTags && { userTags }),
     tags: {
       ...tagsOf(object, clusterId, namespaceUid),
+      ...(policies && { [TAG.policies]: policies }),
       ...(restoreFrom && { [TAG.restoredFrom]: originOf(restoreFrom) }),
     },
     clientToken: clientToken(object),

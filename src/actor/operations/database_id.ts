@@ -18,7 +18,7 @@ import {
   ownedAmong,
   repointTarget,
 } from "../../statechart/model/ownership.ts";
-import { isAdopted, wasAdopted } from "../../statechart/model/policies.ts";
+import { isAdopted, taggedPolicies, wasAdopted, wasTakenOver } from "../../statechart/model/policies.ts";
 import { recentRecreateCount } from "../../statechart/model/recreation.ts";
 import { incarnationOf, MAX_INT32 } from "../../statechart/model/resource.ts";
 import { isObserveOnly, newDatabaseText, requestedId } from "../../statechart/model/spec.ts";
@@ -107,10 +107,8 @@ export async function writeId(
 ): Promise<ExternalDatabase | undefined> {
   const { object, cache, view } = ctx;
   const { database } = observation;
-  // A resource that adopts the database of its own predecessor goes on repairing it, as the predecessor did.
-  const takenBack = requestedId(object) === undefined && wasAdopted(object, database) &&
-    TAG.provisioned in database.tags;
-  const driftPolicy = takenBack ? object.class?.defaults?.driftPolicy ?? "Repair" : undefined;
+  const existed = object.status?.providerId === undefined &&
+    (wasTakenOver(object, database) || requestedId(object) !== undefined);
   const status = mergeStatus(mergeStatus(object.status ?? {}, identityOf(ctx, database)), {
     providerId: database.id,
     incarnation: incarnationOf(object),
@@ -119,7 +117,10 @@ export async function writeId(
       undefined,
     internal: {
       resourceUid: object.metadata.uid,
-      rememberedPolicies: { ...object.status?.internal?.rememberedPolicies, driftPolicy },
+      ...(existed && { ignoresPredecessors: true }),
+      ...(existed && wasTakenOver(object, database) && {
+        rememberedPolicies: { ...object.status?.internal?.rememberedPolicies, ...taggedPolicies(database) },
+      }),
       observeOnly: (isObserveOnly(object) && database.tags[TAG.uid] !== object.metadata.uid) || undefined,
     },
   });

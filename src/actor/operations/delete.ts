@@ -25,7 +25,7 @@ import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { readRecorded } from "../requests.ts";
 import { emit } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
-import { setRetained } from "./retain.ts";
+import { outdatedPolicies, setRetained } from "./retain.ts";
 
 /** Before a delete is sent, writes the database's ID and the name of any final snapshot to the status. */
 export function recordIntent(run: OperationRun): Promise<void> {
@@ -67,6 +67,9 @@ export function lock(run: OperationRun): Promise<void> {
   return unlessCrdIsDeleted(run, mayLock, async (mutation, database) => {
     // The policy was Retain earlier in this deletion. Remove the tag first, because it would prevent the purge.
     if (isRetained(database)) return await setRetained(mutation, database, false);
+    if (database.state === "Available" && outdatedPolicies(ctx, database)) {
+      return await setRetained(mutation, database, false);
+    }
     const windowSeconds = parseDuration(recoveryWindowOf(stores.context().object)) / 1_000;
     const locked = await mutation.lock(database.id, windowSeconds, () => env.crd.isEstablished);
     const others = locked.lock?.otherLogins ?? [];

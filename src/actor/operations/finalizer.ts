@@ -17,31 +17,54 @@ import {
   leftUnrecordedCreate,
   wasNeverCreated,
 } from "../../statechart/guards/deletion.ts";
+import { matchesSelector } from "../../statechart/model/access.ts";
 import { hasFinalizer, incarnationOf, isNew, isTerminating } from "../../statechart/model/resource.ts";
-import { isObserveOnly } from "../../statechart/model/spec.ts";
+import { isObserveOnly, requestedClass } from "../../statechart/model/spec.ts";
+import { predecessorsOf } from "../../statechart/queries/discovery.ts";
+import { needsFinalizer } from "../../statechart/queries/suspension.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
 import type { LogEntry } from "../../statechart/stores/operation_log.ts";
-import { messageOf } from "../../util/text.ts";
+import { messageOf, quote } from "../../util/text.ts";
 import { releaseSecrets } from "../connection_secret/archive.ts";
 import { type OperationRun, precondition } from "../env.ts";
 import { mayHaveSucceeded, patchResource, readResource } from "../requests.ts";
 import { statusOf } from "../status/desired_status.ts";
 import { type ReleaseCause, reportFinalizerRemoved } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
-import { checkNamespaceSelector } from "./authorize.ts";
+import { checkNamespaceSelector, notReturned } from "./authorize.ts";
 
 /** Adds the finalizer before a database is created. The same patch locks the resource to its class. */
 export async function addFinalizer(run: OperationRun): Promise<void> {
-  const { env, stores: { resource }, signal } = run;
+  const { env, stores, signal } = run;
+  const { resource } = stores;
   if (!isNew(resource.object)) return await patchFinalizer(run);
   // The class cannot change after this patch, so check now that it allows the resource's namespace.
   const checked = env.classOf(resource.object);
+  await checkEarlierClass(run);
   await checkNamespaceSelector(env, resource.object, signal);
   const start = () => {
-    precondition(env.classOf(resource.object) === checked);
+    precondition(
+      env.classOf(resource.object) === checked &&
+        (!isNew(resource.object) || needsFinalizer(stores.context())),
+    );
     return patchFinalizer(run);
   };
   await env.holdClass(resource.object, start, signal);
+}
+
+/** Reads the namespace of a resource that names no class, if that decides which class it returns to. */
+async function checkEarlierClass({ env, stores, ctx, signal }: OperationRun): Promise<void> {
+  const { object, view } = ctx;
+  if (requestedClass(object) !== undefined || !predecessorsOf(ctx)?.length) return;
+  const { uid, labels } = await env.readNamespace(object.metadata.namespace, { signal });
+  stores.resource.namespaceUid = uid;
+  precondition(env.classOf(stores.resource.object) === view.class.name);
+  if (matchesSelector(view.class.allowed?.namespaceSelector ?? {}, labels)) return;
+  throw notReturned(
+    object,
+    `The database of an earlier resource is in class ${quote(view.class.name)}, which does not allow this ` +
+      "namespace. Ask an administrator for access.",
+  );
 }
 
 async function patchFinalizer(run: OperationRun): Promise<void> {

@@ -56,7 +56,7 @@ export function repoint(run: OperationRun): Promise<void> {
 async function advance(mutation: Mutation, target: string): Promise<void> {
   const { run } = mutation;
   const { env, stores, ctx: { object }, signal } = run;
-  const adoption = await prepareAdoption(run, target);
+  const adoption = await prepareAdoption(mutation, target);
   if (!isSameEngine(adoption.database.engine, object.spec.engine)) {
     throw new OperationError(
       "rejected",

@@ -16,7 +16,7 @@ import { quote } from "../../util/text.ts";
 import type { OperationRun } from "../env.ts";
 import { requireUnchanged } from "../guarded_mutation.ts";
 import { writeCopyStatus } from "../status/copy_status.ts";
-import { isLocal, notAllowed } from "./authorize.ts";
+import { notAllowed, tenancyIn } from "./authorize.ts";
 import { type CopySource, readSource } from "./copy_source.ts";
 
 /** A snapshot or database that the resource is authorized to start from. */
@@ -67,15 +67,16 @@ export async function prepareCopy(run: OperationRun, namespace: NamespaceInfo): 
 }
 
 /**
- * Either an administrator granted access to the snapshot, or its source database belonged to this cluster,
- * namespace and class and was not a copy such as a replica.
+ * Either an administrator granted access to the snapshot, or its source database belonged to this tenant
+ * and class and was not a copy such as a replica.
  */
 async function prepareSnapshot(run: OperationRun, name: string, namespace: NamespaceInfo): Promise<Restore> {
   const { env, ctx: { object }, call } = run;
   const snapshot = await env.client.snapshot(name, "create", call);
   if (snapshot === undefined) throw refused(name);
-  const own = isLocal(env, object, namespace.uid, snapshot) && isOriginal(snapshot) === true;
-  const isAuthorized = (view: View) => own || isGranted(object.metadata.namespace, snapshot, view);
+  const isAuthorized = (view: View) =>
+    (isOriginal(snapshot) === true && tenancyIn(view, object, namespace.uid, snapshot, true) !== undefined) ||
+    isGranted(object.metadata.namespace, snapshot, view);
   if (!isAuthorized(env.view(object.metadata.uid))) throw refused(name);
   requireFit(run, `Snapshot ${quote(name)}`, snapshot);
   return { request: { restoreFrom: snapshot }, isAuthorized };

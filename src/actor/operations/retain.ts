@@ -4,10 +4,14 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { type Database, ProviderError } from "../../providers/provider.ts";
+import { type Database, ProviderError, type TagPatch } from "../../providers/provider.ts";
+import type { Context } from "../../statechart/context.ts";
 import { keepsDatabase } from "../../statechart/guards/deletion.ts";
 import { isRenamed, isReplaced, isRetained } from "../../statechart/model/database.ts";
 import { isOriginal, originalTag, ownership } from "../../statechart/model/ownership.ts";
+import { policiesTag } from "../../statechart/model/policies.ts";
+import { isTerminating } from "../../statechart/model/resource.ts";
+import { supportsRecovery } from "../../statechart/view.ts";
 import { type OperationRun, precondition } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { readById, readRecorded } from "../requests.ts";
@@ -50,13 +54,15 @@ export async function setRetained(
 ): Promise<void> {
   const { ctx } = mutation.run;
   if (database === undefined || ownership(ctx, database) !== "ours") return;
-  const isTagged = isRetained(database) === retained && isReplaced(database) === replaced;
+  const policies = outdatedPolicies(ctx, database);
+  const isTagged = !policies && isRetained(database) === retained && isReplaced(database) === replaced;
   if (database.state === "Deleting" || (isTagged && !database.lock)) return;
   try {
     // The resource wants to keep the database, so a purge must not follow.
-    await mutation[database.lock ? "unlock" : "tag"]("tag", database, {
+    await mutation.tag("tag", database, {
       [TAG.retained]: retained ? ctx.object.metadata.uid : null,
       ...(isReplaced(database) !== replaced && { [TAG.replaced]: replaced ? ctx.object.metadata.uid : null }),
+      ...policies,
       [TAG.original]: originalTag(database),
     });
   } catch (error) {
@@ -65,4 +71,12 @@ export async function setRetained(
       throw error;
     }
   }
+}
+
+/** Returns the change that leaves a deleted resource's last policies with its database, if they have changed. */
+export function outdatedPolicies({ object, view }: Context, { tags }: Database): TagPatch | undefined {
+  const policies = policiesTag(object, supportsRecovery(view));
+  return isTerminating(object) && policies !== tags[TAG.policies]
+    ? { [TAG.policies]: policies ?? null }
+    : undefined;
 }

@@ -13,7 +13,7 @@ import { writeSecret } from "../connection_secret/write.ts";
 import { type OperationRun, SupersededError, toOperationError } from "../env.ts";
 import { recordedClients } from "../history/calls.ts";
 import { StatusWriter } from "../status/status_writer.ts";
-import { adopt, recover } from "./adopt.ts";
+import { adopt } from "./adopt.ts";
 import { completeCopy, endCopy, resetCopy, startCopy, watchCopy } from "./copy.ts";
 import { create } from "./create.ts";
 import { clearId, recordId } from "./database_id.ts";
@@ -43,7 +43,7 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   purge,
   recordId,
   recordIntent,
-  recover,
+  recover: adopt,
   removeFinalizer,
   repoint,
   resetCopy,

@@ -16,7 +16,12 @@ import { progressOf } from "../../statechart/conditions/progress.ts";
 import { isSameMessage } from "../../statechart/conditions/provider_messages.ts";
 import { type Context, forSecret } from "../../statechart/context.ts";
 import { UNRESOLVED_CLASS } from "../../statechart/model/class.ts";
-import { policiesInEffect, policiesOf, rememberedPolicies } from "../../statechart/model/policies.ts";
+import {
+  ifExistsOf,
+  policiesInEffect,
+  policiesOf,
+  rememberedPolicies,
+} from "../../statechart/model/policies.ts";
 import { quotaCondition, usageToReport } from "../../statechart/model/quota.ts";
 import { hasFinalizer } from "../../statechart/model/resource.ts";
 import { grantedAccess } from "../../statechart/model/users.ts";
@@ -117,6 +122,7 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   }
   if (before.providerId !== undefined) {
     internal.rememberedPolicies = rememberedPolicies(object, supportsRecovery(ctx.view));
+    if (ifExistsOf(object) === "Create") internal.ignoresPredecessors = true;
   }
   if (ctx.cache.copies.length > 0 && before.providerId !== undefined) {
     status.observed = { ...status.observed, related: [...ctx.cache.copies] };

@@ -47,6 +47,8 @@ export interface ClassRegistryOptions extends SharedClassOptions {
   /** Returns the resources that use the provider account. */
   readonly resourcesOf: (account: ProviderAccount) => Iterable<ExternalDatabase>;
   readonly users: ClassUsers;
+  /** Returns the class of the database that returns to the resource, if there is one. */
+  readonly earlierClass: (object: ExternalDatabase) => string | undefined;
   /** Records a Warning Event on the class of a provider account. */
   readonly warn: (account: ProviderAccount, reason: string, note: string) => void;
   /** Called when the resources that use a provider account need to be reconciled. */
@@ -145,7 +147,8 @@ export class ClassRegistry {
     const { metadata: { uid }, status } = object;
     const pinned = this.#pinned.get(uid);
     if (pinned !== undefined && status?.className === undefined) return pinned;
-    const name = classNameOf(object) ?? (this.#synced ? this.defaultClass : undefined);
+    const name = classNameOf(object) ??
+      (this.#synced ? this.#o.earlierClass(object) ?? this.defaultClass : undefined);
     if (name !== undefined && isClassUnrecorded(object)) this.#pinned.set(uid, name);
     return name ?? UNRESOLVED_CLASS;
   }
@@ -209,7 +212,8 @@ export class ClassRegistry {
     // Check the status, because a user can add the finalizer and the class annotation to a new resource.
     const established = (object.status?.providerId ?? object.status?.incarnation) !== undefined;
     if (this.#isShorthand(name) && (established || this.#synced)) {
-      return { name, allowed: NO_LIMITS, closed: !established && this.#followsDefault(object) };
+      const closed = !established && this.#followsDefault(object) && this.#o.earlierClass(object) !== name;
+      return { name, allowed: NO_LIMITS, closed };
     }
     if (!this.#synced) return { name, loading: true, missing: this.#problem };
     if (name === UNRESOLVED_CLASS) {
@@ -227,6 +231,7 @@ export class ClassRegistry {
       defaults: spec?.defaults,
       tags: spec?.tags,
       adoption: spec?.adoption,
+      recovery: spec?.recovery,
       changedAt: runtime.changedAt,
       credentialsAt: runtime.credentialsAt,
     };

@@ -4,7 +4,7 @@
  * @module
  */
 import type { CallOptions } from "../call.ts";
-import type { Database, DatabaseLock, Tagged, TagPatch } from "../database.ts";
+import type { Database, DatabaseLock, Handover, Tagged, TagPatch } from "../database.ts";
 
 /** A request to purge a database. */
 export interface PurgeRequest {
@@ -25,6 +25,7 @@ export interface LockRequest extends PurgeRequest {
 export interface UnlockRequest {
   readonly lock: Pick<DatabaseLock, "purgeAt">;
   readonly tags?: TagPatch;
+  readonly handover?: Handover | undefined;
 }
 
 /** Keeps a deleted database, which reports {@linkcode Database.lock}, until it is recovered or purged. */

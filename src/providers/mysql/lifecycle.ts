@@ -40,6 +40,7 @@ import {
   appliesLimit,
   changesHands,
   checkChange,
+  hasClients,
   type ModifyRequest,
   releasesName,
   requestDigest,
@@ -188,6 +189,7 @@ export class Lifecycle {
       const text = `is on a server that runs ${database.version}. Upgrade the server to use "${version}"`;
       throw this.#error("rejected", "VersionOfServer", text);
     }
+    if (request.handover?.unlessInUse && await this.#users.hasSessions(stored)) throw hasClients();
     let before = stored;
     if ((password ?? disable) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
@@ -206,7 +208,8 @@ export class Lifecycle {
       lock,
     };
     if (unlock !== undefined) record = { ...record, probePassword: undefined, newestTable: undefined };
-    const others = changesHands(before.tags, record.tags) && { otherLogins: await this.#endAccess(before) };
+    const others = changesHands(before.tags, record.tags, request) &&
+      { otherLogins: await this.#endAccess(before) };
     if (stored === undefined) await this.#users.shutOut(before);
     if (stored === undefined || others) {
       record = { ...record, ...formerSlots(record), logins: [], revoked: true };

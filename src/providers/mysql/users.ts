@@ -190,6 +190,11 @@ export class Users {
     return (await this.#sessions([])).map(({ user }) => user).filter((user) => !isOperatorUser(user));
   }
 
+  /** Returns whether any client has a session on the database, or one of its users has one at all. */
+  async hasSessions(record: DatabaseRecord | undefined): Promise<boolean> {
+    return (await this.#sessions(record ? usersOf(record) : [])).length > 0;
+  }
+
   /** Returns false if there was no session to end. */
   async #endSessions(users: readonly string[], others: (user: string) => boolean): Promise<boolean> {
     const sessions = (await this.#sessions(users)).filter(({ user }) => users.includes(user) || others(user));

@@ -11,7 +11,7 @@ import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../sql/names.ts";
 import { lockAfter } from "../sql/recovery.ts";
-import { appliesLimit, changesHands, checkChange, type ModifyRequest } from "../sql/requests.ts";
+import { appliesLimit, changesHands, checkChange, hasClients, type ModifyRequest } from "../sql/requests.ts";
 import { endAccess, otherLogins } from "./access.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
@@ -23,6 +23,9 @@ import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
 import { asRole, saveRecord } from "./statements.ts";
 import { satisfies, versionOf } from "./versions.ts";
+
+/** Selects the sessions on database $1, except the server's and the operator's own. */
+const CLIENTS = "SELECT 1 FROM pg_stat_activity WHERE datname = $1 AND usename <> session_user LIMIT 1";
 
 /** Applies a change. Tagging an unmanaged database adopts it, and repairs one whose record is lost. */
 export async function modify(
@@ -43,7 +46,10 @@ export async function modify(
     if (!locked) throw lockedByAnother();
     let record = applyChange(found, request, server);
     if (record === undefined) return found.database;
-    const newTenant = changesHands(found.database.tags, record.tags);
+    if (request.handover?.unlessInUse && (await session.query(CLIENTS, [found.name])).length > 0) {
+      throw hasClients();
+    }
+    const newTenant = changesHands(found.database.tags, record.tags, request);
     if (found.record === undefined || request.unlock !== undefined || newTenant) {
       record = await handOver(session, found, record);
     }

@@ -76,7 +76,7 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
       servers.perform("list", options, (call) => listPage(servers, call, options, engine.page)),
     create: (request, options) => servers.perform("create", options, (call) => engine.create(request, call)),
     update: modify,
-    tag: (id, tags, options) => modify(id, { tags }, options),
+    tag: (id, tags, options) => modify(id, { tags, handover: options.handover }, options),
     repair: (id, options) => method("modify", engine.repair)(id, undefined, options),
     async delete(id, options) {
       if (options.finalSnapshot === undefined) {
@@ -92,7 +92,8 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
     },
     recovery: {
       lock: method("delete", engine.lock),
-      unlock: (id, { lock, tags }, options) => modify(id, { unlock: lock, tags }, options),
+      unlock: (id, { lock, tags, handover }, options) =>
+        modify(id, { unlock: lock, tags, handover }, options),
       postpone: (id, seconds, options) => modify(id, { postponePurgeSeconds: seconds }, options),
       purge: method("delete", engine.purge),
     },

@@ -11,6 +11,7 @@ import type { DisableRequest, PasswordRequest, TagPatch, UnlockRequest, UpdateRe
 /** A change of a database's record. All kinds share one procedure, which locks, reads, checks and saves it. */
 export interface ModifyRequest extends UpdateRequest, Partial<PasswordRequest> {
   readonly tags?: TagPatch | undefined;
+  readonly handover?: UnlockRequest["handover"];
   readonly disable?: DisableRequest;
   readonly unlock?: UnlockRequest["lock"];
   readonly postponePurgeSeconds?: number;
@@ -53,10 +54,15 @@ function allowsChange({ state }: Database, request: ModifyRequest): boolean {
     (version ?? sizeGb ?? password ?? disable ?? extensions) === undefined;
 }
 
-/** Returns whether new tags give a database to another namespace or cluster. */
-export function changesHands(before: Tags, after: Tags): boolean {
-  return [TAG.cluster, TAG.namespace, TAG.namespaceUid]
+/** Returns whether new tags give a database to another tenant. */
+export function changesHands(before: Tags, after: Tags, { handover }: ModifyRequest): boolean {
+  return !handover?.sameTenant && [TAG.cluster, TAG.namespace, TAG.namespaceUid]
     .some((tag) => tag in before && tag in after && before[tag] !== after[tag]);
+}
+
+/** Returns the error of a handover that must not take a database from its clients. */
+export function hasClients(): ProviderError {
+  return new ProviderError("busy", "The database has a client session", { code: "InUse" });
 }
 
 /**

@@ -45,6 +45,7 @@ const OPERATION_LABELS = {
 export function failureReason(failure: Failure): Reason {
   if (isRefusal(failure) && failure.code === "NotAllowed") return "NotAllowed";
   switch (failure.code) {
+    case "DatabaseExists":
     case "DeletionProtected":
     case "ProvisioningFailed":
     case "SecretConflict":
@@ -158,5 +159,6 @@ function describeBackoff({ attempt, operation, errorClass, retryAfterMs }: Failu
  */
 export function isRefusal(failure: Failure | undefined): boolean {
   return failure?.errorClass === "taken" ||
-    (failure?.errorClass === "retryable" && failure.code === "NotAllowed");
+    (failure?.errorClass === "retryable" &&
+      (failure.code === "NotAllowed" || failure.code === "DatabaseExists"));
 }

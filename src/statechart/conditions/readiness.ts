@@ -22,6 +22,7 @@ import { classLimit } from "../queries/suspension.ts";
 import { DUE_AT } from "../secret_machine.ts";
 import { SECRET_OPERATIONS } from "../vocabulary.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
+import { predecessorFound } from "./predecessors.ts";
 import { providerError } from "./provider_failure.ts";
 import { failureCondition } from "./failure.ts";
 
@@ -197,7 +198,7 @@ export function inSyncCondition(ctx: Context): ConditionValue {
   const emulated = object.spec.deletionProtection === true &&
     presentDatabase(ctx)?.configuration?.deletionProtection === undefined;
   const adjusted = adjustedDuration(object);
-  return classLimit(ctx) ?? secretFailure(ctx) ?? full ?? nothingToRotate(ctx) ??
+  return predecessorFound(ctx) ?? classLimit(ctx) ?? secretFailure(ctx) ?? full ?? nothingToRotate(ctx) ??
     (adjusted === undefined ? undefined : no("NotAllowed", adjusted)) ??
     synced(
       (emulated

@@ -278,12 +278,12 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DatabaseExists: {
     actionBy: "user",
     means:
-      "A database for this namespace and name already exists at the provider. It was created by an earlier resource, or by a resource in another cluster. If that resource was deleted and the database is locked, the message says why it is not recovered.",
+      "An earlier resource with this namespace and name left a database, and it has not returned. The message gives the cause. If the resource is ready, that database was found only after a new one had been created.",
     operator:
       "Creates nothing, so that the application does not start on an empty database. A locked database is not purged meanwhile.",
     user:
-      "Set `spec.ifExists` to `Adopt` to use the existing database, or to `Create` for a new, empty one. If several databases match, select one with `spec.providerId`. A database from another cluster, another class or an earlier namespace with this name needs an administrator's grant in the class's `spec.adoption`.",
-    commands: [`${PATCH} '{"spec":{"ifExists":"Adopt"}}'`],
+      "Follow the message. A database from an earlier namespace or cluster needs an administrator to set the class's `spec.recovery`. If several databases match, select one with `spec.providerId`. To do without the earlier database, set `spec.ifExists` to `Create`.",
+    commands: [`${PATCH} '{"spec":{"ifExists":"Create"}}'`],
   },
   InvalidSpec: {
     actionBy: "user",

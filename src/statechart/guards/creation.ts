@@ -131,10 +131,7 @@ export function mayAdopt(ctx: Context): boolean {
   return isAdoptionStarted(ctx) || ctx.cache.lookedUpAt >= consistentAt(ctx);
 }
 
-/**
- * The deletion of a resource with this namespace and name left a locked database, which this resource gets
- * back.
- */
+/** An earlier resource of this tenant with the same name left exactly one database, and it fits the spec. */
 export function mayRecover(ctx: Context): boolean {
   return recoveryTarget(ctx) !== undefined && (hasNoId(ctx) ? mayAdopt(ctx) : classLimit(ctx) === undefined);
 }

@@ -26,6 +26,7 @@ import {
   presentDatabase,
   successorOf,
 } from "../queries/observation.ts";
+import { isRecoverable } from "../queries/recovery.ts";
 import { classLimit } from "../queries/suspension.ts";
 
 /**
@@ -130,13 +131,13 @@ export function mayRecreate(ctx: Context): boolean {
 }
 
 /**
- * The database in `status.providerId` lacks the resource's UID tag, and the spec asks to adopt that database.
+ * The database in `status.providerId` lacks the resource's UID tag, and the resource can take it back or asks to adopt it.
  */
 export function mayRetag(ctx: Context): boolean {
   const { object } = ctx;
   const database = databaseOf(ctx);
   return ownership(ctx, database) === "foreign" && mayReclaim(object, database) &&
-    asksToAdopt(object, database.id) && classLimit(ctx) === undefined;
+    (isRecoverable(ctx, database) || asksToAdopt(object, database.id)) && classLimit(ctx) === undefined;
 }
 
 /**

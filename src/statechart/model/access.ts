@@ -5,23 +5,15 @@
  * @module
  */
 import type { ClassSpec, LabelSelector } from "../../api/class_schema.ts";
-import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
 import type { View } from "../view.ts";
 
 /** Returns whether the class's `spec.adoption` allows the namespace to use an existing database or snapshot. */
-export function isGranted(
-  namespace: string,
-  { id, tags }: Pick<Database, "id" | "tags">,
-  view: View,
-): boolean {
-  return (view.class.adoption ?? []).some((grant) => {
-    if (grant.namespace !== namespace) return false;
-    if (grant.fromCluster !== undefined && grant.fromCluster !== tags[TAG.cluster]) return false;
-    return grant.providerIds?.includes(id) ??
-      (grant.fromCluster !== undefined && tags[TAG.namespace] === namespace);
-  });
+export function isGranted(namespace: string, { id }: Pick<Database, "id">, view: View): boolean {
+  return (view.class.adoption ?? []).some((grant) =>
+    grant.namespace === namespace && grant.providerIds.includes(id)
+  );
 }
 
 /**

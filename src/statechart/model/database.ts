@@ -38,6 +38,11 @@ export function isRetained({ tags }: Pick<Database, "tags">): boolean {
   return tags[TAG.retained] !== undefined && tags[TAG.retained] === tags[TAG.uid];
 }
 
+/** Returns whether the database's resource gave it up, by locking or retaining it. */
+export function isReleased(database: Database): boolean {
+  return database.lock !== undefined || isRetained(database);
+}
+
 /**
  * Returns whether the database's resource switched to another one. Only `spec.providerId` gets it back. Like the
  * retained tag, the mark counts only for the current owner.

@@ -35,11 +35,6 @@ export function belongsToOther(ctx: Context, database: Database): boolean {
   return owner !== undefined && owner !== ctx.object.metadata.uid;
 }
 
-/** Returns whether the database is tagged with this cluster and class. */
-export function isFromClass({ tags }: Database, clusterId: string, className: string): boolean {
-  return tags[TAG.cluster] === clusterId && tags[TAG.className] === className;
-}
-
 /** Maximum number of entries in `status.observed.related`. */
 const MAX_REPORTED_COPIES = 10;
 

@@ -35,8 +35,8 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
     deletion: status?.internal?.repointingTo !== undefined
       ? "Retain"
       : spec.deletionPolicy ?? (adopted ? "Retain" : defaultDeletionPolicy(object)),
-    drift: spec.driftPolicy ?? inherited?.driftPolicy ??
-      (adopted ? status?.internal?.rememberedPolicies?.driftPolicy ?? "Report" : "Repair"),
+    drift: spec.driftPolicy ?? status?.internal?.rememberedPolicies?.driftPolicy ?? inherited?.driftPolicy ??
+      (adopted ? "Report" : "Repair"),
     missing: spec.providerId !== undefined
       ? "Report"
       // With `restoreFrom`, recreating would serve the snapshot's old data as current, so ignore the class
@@ -81,13 +81,19 @@ export function isAdopted(object: ExternalDatabase, id = object.status?.provider
 
 /**
  * Like {@linkcode isAdopted}, but also checks the database's `adopted` tag if its ID is not in the status.
+ * Once the resource has taken the database over, only that tag counts: `spec.providerId` also selects among
+ * the databases that can return.
  */
-export function wasAdopted(
-  object: ExternalDatabase,
-  { id, tags }: Pick<Database, "id" | "tags">,
-): boolean {
-  return isAdopted(object, id) ||
-    (id !== object.status?.providerId && tags[TAG.adopted] === object.metadata.uid);
+export function wasAdopted(object: ExternalDatabase, database: Database): boolean {
+  const { id, tags } = database;
+  if (id === object.status?.providerId) return isAdopted(object, id);
+  return tags[TAG.adopted] === object.metadata.uid ||
+    (isAdopted(object, id) && !wasTakenOver(object, database));
+}
+
+/** Returns whether the resource has tagged an existing database as its own, by a recovery or an adoption. */
+export function wasTakenOver({ metadata }: ExternalDatabase, { id, identifier, tags }: Database): boolean {
+  return tags[TAG.uid] === metadata.uid && tags[TAG.original] === (identifier ?? id);
 }
 
 /** Deletion policies, from the one that keeps the least data to the one that keeps the most. */
@@ -138,6 +144,28 @@ export function rememberedPolicies(
   }
   const set = Object.entries(policies).filter(([, value]) => value !== undefined);
   return set.length === 0 ? undefined : Object.fromEntries(set);
+}
+
+/**
+ * Returns the value of the `policies` tag: the policies in effect that protect the database, such as
+ * `deletionPolicy=Retain onMissing=Report`. `recoverable` is whether the provider supports a recovery window.
+ */
+export function policiesTag(object: ExternalDatabase, recoverable: boolean): string | undefined {
+  const { deletion, missing } = policiesOf(object);
+  const drift = specOf(object).driftPolicy ?? object.status?.internal?.rememberedPolicies?.driftPolicy;
+  return [
+    (deletion === "Retain" || deletion === "Snapshot") && `deletionPolicy=${deletion}`,
+    drift === "Report" && "driftPolicy=Report",
+    missing === "Report" && "onMissing=Report",
+    recoverable && `recoveryWindow=${recoveryWindowOf(object)}`,
+  ].filter(Boolean).join(" ") || undefined;
+}
+
+/** Parses the `policies` tag. Returns `undefined` if it is missing or invalid. */
+export function taggedPolicies({ tags }: Pick<Database, "tags">): InternalStatus["rememberedPolicies"] {
+  const entries = tags[TAG.policies]?.split(" ").map((entry) => entry.split("="));
+  const { rememberedPolicies } = statusSchema.shape.internal.unwrap().shape;
+  return rememberedPolicies.safeParse(entries && Object.fromEntries(entries)).data;
 }
 
 /** Returns the `ifExists` policy in force. */

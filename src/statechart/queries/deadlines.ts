@@ -10,7 +10,7 @@ import { POLL_INTERVAL_MS } from "../../api/duration_schema.ts";
 import type { BackoffPolicy } from "../../util/backoff.ts";
 import type { Context } from "../context.ts";
 import { specOf } from "../model/spec.ts";
-import { consistencyWindowMs, inheritedEffectsEndAt, type PollNeed } from "../view.ts";
+import { ACCOUNT_WAIT_MS, consistencyWindowMs, inheritedEffectsEndAt, type PollNeed } from "../view.ts";
 
 /** Longest interval between reads of a database that is changing, in milliseconds. */
 export const POLL_CAP_MS = 30_000;
@@ -33,9 +33,19 @@ export const UNKNOWN_STATE_TIMEOUT_MS = 300_000;
 /** Backoff for repeating a delete that the provider accepted but did not carry out. */
 export const REPEAT_DELETE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
 
+/** How often to check whether an earlier resource's database was deleted or adopted, in milliseconds. */
+export const PREDECESSOR_RECHECK_MS = 5_000;
+
 /** Limits a value to a range. The upper bound wins if the bounds cross. */
 export function clamp(value: number, min: number, max: number): number {
   return Math.min(Math.max(value, min), max);
+}
+
+/** Returns when a resource without a database looks at the other classes again, whose polls do not wake it. */
+export function predecessorRecheckAt({ object, view }: Context): number {
+  if (object.status?.providerId !== undefined) return Infinity;
+  if (view.awaitedClass !== undefined) return view.now + ACCOUNT_WAIT_MS;
+  return view.predecessors?.length ? view.now + PREDECESSOR_RECHECK_MS : Infinity;
 }
 
 /** Converts a wall-clock time in milliseconds since the epoch to a deadline. */

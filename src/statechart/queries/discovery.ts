@@ -28,8 +28,9 @@ export function predecessorsOf({ object, view }: Context): readonly Predecessor[
 export function adoptionTarget(ctx: Context): string | undefined {
   const { object } = ctx;
   const predecessors = predecessorsOf(ctx);
-  const sole = predecessors?.length === 1 && ifExistsOf(object) === "Adopt" ? predecessors[0]?.id : undefined;
-  return object.status?.providerId ?? requestedId(object) ?? recoveryTarget(ctx)?.id ?? sole;
+  const sole = predecessors?.length === 1 && ifExistsOf(object) === "Adopt" ? predecessors[0] : undefined;
+  return object.status?.providerId ?? requestedId(object) ?? recoveryTarget(ctx)?.id ??
+    (sole?.inAccount ? sole.id : undefined);
 }
 
 /** Returns whether the operator has already sent the request that tags the database to adopt. */

@@ -9,6 +9,7 @@ import { settingProblem } from "../../api/settings.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { quote, sentence } from "../../util/text.ts";
 import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
+import { databaseExists } from "../conditions/predecessors.ts";
 import { providerError } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
 import {
@@ -20,11 +21,18 @@ import {
 } from "../model/class.ts";
 import { policiesOf } from "../model/policies.ts";
 import { hasFinalizer, isNew, mayOwnDatabase } from "../model/resource.ts";
-import { desiredSpec, isManagementKnown, isObserveOnly, specOf, specProblem } from "../model/spec.ts";
+import {
+  desiredSpec,
+  isManagementKnown,
+  isObserveOnly,
+  requestedClass,
+  specOf,
+  specProblem,
+} from "../model/spec.ts";
 import type { View } from "../view.ts";
 import { accountConflict, isOtherAccount } from "./account.ts";
 import { passwordSupport } from "./connection_secret.ts";
-import { predecessorsOf } from "./discovery.ts";
+import { adoptionTarget, predecessorsOf } from "./discovery.ts";
 import { presentDatabase } from "./observation.ts";
 import { serverProblem } from "./servers.ts";
 
@@ -72,8 +80,17 @@ function resourceProblem(ctx: Context): ConditionValue | undefined {
   if (specOf(object).paused) {
     return no("Paused", "Reconciliation is paused. Set spec.paused to false to resume.");
   }
-  return classCondition(object, view) ?? unsupportedSpec(ctx) ??
+  return classCondition(object, view) ?? undecidedClass(ctx) ?? unsupportedSpec(ctx) ??
     (isNew(object) && !isObserveOnly(object) ? classLimit(ctx) ?? impossibleCreate(ctx) : undefined);
+}
+
+/** Keeps a new resource from being locked to its class while its earlier database may be in another one. */
+function undecidedClass(ctx: Context): ConditionValue | undefined {
+  const { object, view } = ctx;
+  if (!isNew(object) || isObserveOnly(object) || specOf(object).ifExists === "Create") return undefined;
+  if (view.awaitedClass !== undefined && requestedClass(object) === undefined) return awaitingList(view);
+  const elsewhere = predecessorsOf(ctx)?.some(({ className }) => className !== view.class.name);
+  return elsewhere && adoptionTarget(ctx) === undefined ? databaseExists(ctx) : undefined;
 }
 
 /**
@@ -97,7 +114,7 @@ function impossibleCreate(ctx: Context): ConditionValue | undefined {
 
 /** Returns the condition of a resource that cannot tell yet whether it has a predecessor. */
 export function awaitingList({ listError }: View): ConditionValue {
-  const message = "Waiting for the provider to list its databases, to check whether this one already exists.";
+  const message = "Waiting for each class to list its databases, to check whether this one already exists.";
   return listError ? providerError(listError, message) : transient(unknown("Pending", message));
 }
 

@@ -7,13 +7,13 @@ import type { Database } from "../../providers/provider.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { quote, sentence } from "../../util/text.ts";
 import { type ConditionValue, no, unknown } from "../conditions/condition.ts";
+import { databaseExists } from "../conditions/predecessors.ts";
 import { providerError } from "../conditions/provider_failure.ts";
 import { failureCondition } from "../conditions/failure.ts";
 import { readiness } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
-import { isGranted } from "../model/access.ts";
 import { ownership } from "../model/ownership.ts";
-import { newDatabaseText, observedId } from "../model/spec.ts";
+import { observedId } from "../model/spec.ts";
 import { accountConflict, isCreatedElsewhere } from "../queries/account.ts";
 import {
   clamp,
@@ -23,17 +23,17 @@ import {
   nextLookupAt,
   POLL_CAP_MS,
   pollMs,
+  PREDECESSOR_RECHECK_MS,
+  predecessorRecheckAt,
   SEARCH,
 } from "../queries/deadlines.ts";
 import {
   adoptionTarget,
   discoveredDatabase,
   duplicateCreate,
-  predecessorsOf,
   unprovenOwnership,
 } from "../queries/discovery.ts";
 import { blockingDatabases, needsAuthorization } from "../queries/observation.ts";
-import { isOwnPredecessor, recoveryObstacle } from "../queries/recovery.ts";
 import { adoptionRefusal, noOpenServer } from "../queries/servers.ts";
 import { awaitingList, classLimit } from "../queries/suspension.ts";
 import { choice, classifying, IGNORE, operation, type StateConfig, waiting } from "../setup.ts";
@@ -41,9 +41,6 @@ import { EVERY_POLL, otherCluster, SLOWING, suspended, unlocking } from "./share
 
 /** How often to search for a database whose name is taken once the consistency window ends, in milliseconds. */
 const NAME_TAKEN_LOOKUP_MS = 60_000;
-
-/** How often to check whether an earlier resource's database was deleted or adopted, in milliseconds. */
-const PREDECESSOR_RECHECK_MS = 5_000;
 
 /** A restarted actor resumes in the state that the status names. */
 const resume = [
@@ -56,7 +53,7 @@ const resume = [
 export const Pending: StateConfig = {
   id: "Pending",
   description:
-    "Adds the finalizer and looks for an existing database. Recovers one that a deletion locked. After a restart, resumes the state that the status names.",
+    "Adds the finalizer and looks for an existing database. Takes back one that an earlier resource left. After a restart, resumes the state that the status names.",
   initial: "recovering",
   on: {
     "resource.deleting": "Deleting",
@@ -87,7 +84,7 @@ export const Pending: StateConfig = {
       ready: readiness,
     }),
     discovering: choice(
-      "A database cannot be created yet. Recovers the locked database of a deleted resource with this namespace and name, or adopts, observes, searches or waits.",
+      "A database cannot be created yet. Takes back the database of an earlier resource with this namespace and name, or adopts, observes, searches or waits.",
       [
         { guard: "foundObserved", target: "recordingObserved" },
         { guard: "observesOnly", target: "observing" },
@@ -152,13 +149,14 @@ export const Pending: StateConfig = {
     databaseExists: waiting({
       description:
         "Reports that an earlier resource with the same namespace and name left a database behind. Creates nothing.",
-      wakeAt: ({ view }) => view.now + PREDECESSOR_RECHECK_MS,
+      wakeAt: predecessorRecheckAt,
       timing: `Checks the cached list of databases every ${formatDuration(PREDECESSOR_RECHECK_MS)}.`,
       synced: databaseExists,
     }),
     blocked: waiting({
       description:
-        "Waits until the account's databases are listed, the credentials are for the right account, the class allows the spec and a server can take the database.",
+        "Waits until each class has listed its databases or failed, the credentials are for the right account, the class allows the spec and a server can take the database.",
+      wakeAt: predecessorRecheckAt,
       synced: blockedCondition,
     }),
     observing: operation("observe", {
@@ -210,43 +208,6 @@ function taggedCondition(ctx: Context): ConditionValue {
   return database.state === "Deleting"
     ? no("Pending", `Waiting for the provider to finish deleting database ${quote(database.id)}.`)
     : no("Creating", `Found database ${quote(database.id)} by its tags.`);
-}
-
-function databaseExists(ctx: Context): ConditionValue {
-  const found = predecessorsOf(ctx) ?? [];
-  const error = found.find(({ error }) => error !== undefined)?.error;
-  if (error !== undefined) {
-    return no(
-      "DatabaseExists",
-      `A database for this namespace and name exists, but cannot be read. ${sentence(error)}`,
-    );
-  }
-  const listed = found.slice(0, 5).map(({ id, kept }) =>
-    kept?.lock ? `${quote(id)} (deleted, recoverable until ${kept.lock.purgeAt})` : quote(id)
-  );
-  const sole = found.length === 1 ? found[0]?.kept : undefined;
-  const obstacle = sole?.lock && recoveryObstacle(ctx, sole);
-  const reuse = found.length === 1
-    ? "Set spec.ifExists to Adopt to use it"
-    : "Set spec.providerId to adopt one";
-  return no(
-    "DatabaseExists",
-    `A database for this namespace and name already exists: ${listed.join(", ")}. ` +
-      (obstacle ? `It is not recovered because ${obstacle}. ` : "") +
-      `${reuse}, or set spec.ifExists to Create for ${newDatabaseText(ctx.object)}.${grantNote(ctx, sole)}`,
-  );
-}
-
-/** Says that adopting needs a grant, unless it is known not to. The namespace's UID has usually not been read. */
-function grantNote(ctx: Context, database: Database | undefined): string {
-  const { object, resource, view } = ctx;
-  const own = database && isOwnPredecessor(ctx, database);
-  if (own && resource.namespaceUid !== undefined) return "";
-  if (database && isGranted(object.metadata.namespace, database, view)) return "";
-  const subject = own === false
-    ? "To adopt it,"
-    : "To adopt a database from another cluster, another class or an earlier namespace with this name,";
-  return ` ${subject} first ask an administrator to grant access in the class's spec.adoption.`;
 }
 
 function blockedCondition(ctx: Context): ConditionValue {

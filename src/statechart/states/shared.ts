@@ -20,6 +20,7 @@ import {
   nextIdleReadAt,
   nextPollAt,
   POLL_CAP_MS,
+  predecessorRecheckAt,
   REPEAT_DELETE,
   SEARCH,
   unreadAt,
@@ -96,8 +97,10 @@ export const suspended: StateConfig = operation("observe", {
     isReadDue(ctx) && ["Paused", "InvalidSpec", "NotAllowed"].includes(suspensionOf(ctx)!.reason)
       ? -Infinity
       : Infinity,
-  wakeAt: ({ log, view }) =>
-    isOtherAccount(view, log.account) ? view.now + ACCOUNT_CONFLICT_RECHECK_MS : Infinity,
+  wakeAt: (ctx) =>
+    isOtherAccount(ctx.view, ctx.log.account)
+      ? ctx.view.now + ACCOUNT_CONFLICT_RECHECK_MS
+      : predecessorRecheckAt(ctx),
   synced: (ctx) => suspensionOf(ctx)!,
   ready: polledReadiness,
   on: { "secret.outdated": IGNORE },
@@ -129,11 +132,11 @@ export const syncingSecret: StateConfig = {
   on: { "*": IGNORE },
 };
 
-/** The state that undoes the deletion of a database. */
+/** The state that takes back an earlier resource's database. */
 export const unlocking: StateConfig = operation("recover", {
   description:
-    "Undoes a deletion: cancels the locked database's purge and tags it as the resource's. Its logins then get new passwords.",
-  synced: () => no("Pending", "Recovering the database, which was locked when its resource was deleted."),
+    "Tags an earlier resource's database as this one's and, if it is locked, cancels its purge. A login whose Secret is gone then gets a new password.",
+  synced: () => no("Pending", "Recovering the database of an earlier resource with this name."),
 });
 
 /** Returns the condition for a locked database that the resource records but cannot recover. */

@@ -48,7 +48,7 @@ export class ResourceStore {
   readonly inheritedIntent: string | undefined;
   /** Whether the resource is being deleted because its CRD is. */
   crdTerminating = false;
-  /** The UID of the resource's namespace. It is read only to decide whether a locked database is recovered. */
+  /** The UID of the resource's namespace. It is read only to decide whether an existing database can be taken over. */
   namespaceUid: string | undefined;
   /**
    * The last status change sent to the API server. After a successful write, this keeps only the fields that

@@ -91,7 +91,7 @@ Deno.test("an update is refused for an invalid field, but never for a combinatio
 
 Deno.test("an update cannot make a class invalid", async () => {
   const { allowed, ...valid } = Object.assign({}, ...VALID_CLASSES);
-  const adoption = [{ namespace: "z", fromCluster: "z" }];
+  const adoption = [{ namespace: "z", providerIds: ["z"] }];
   const spec = {
     ...valid,
     adoption,

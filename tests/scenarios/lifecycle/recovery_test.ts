@@ -183,7 +183,7 @@ test(
     await s.world.reaches("orders", "Synced", "False/DatabaseExists");
     s.world.cluster.edit("default", "orders", { providerId: s.id });
     await s.world.available("orders");
-    assertEquals([s.state(), s.world.get("orders")?.status?.adopted], ["Available", true]);
+    assertEquals([s.state(), s.world.get("orders")?.status?.adopted], ["Available", undefined]);
   },
 );
 
@@ -304,8 +304,13 @@ const LAST_MOMENT: Record<string, [Change, "kept" | "purged"]> = {
     s.world.cluster.meta("default", "new", { finalizers: ["example.com/other"] });
     s.world.cluster.delete("default", "new");
   }, "purged"],
-  "its namesake has a database": [
-    (s) => claim(s, "default/orders", NAMED_SHOP, { providerId: "b" }),
+  "its namesake got a database without seeing it": [
+    (s) => claim(s, "default/orders", {}, { providerId: "b" }),
+    "kept",
+  ],
+  "its namesake chose another database": [
+    (s) =>
+      claim(s, "default/orders", NAMED_SHOP, { providerId: "b", internal: { ignoresPredecessors: true } }),
     "purged",
   ],
 };

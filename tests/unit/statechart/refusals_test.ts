@@ -12,10 +12,11 @@ import { hasCopySucceeded, isCopyUnwanted } from "../../../src/statechart/guards
 import { foundOwned, mayAdopt, mayRecover } from "../../../src/statechart/guards/creation.ts";
 import * as deletion from "../../../src/statechart/guards/deletion.ts";
 import { mayRecreate, mayRetag } from "../../../src/statechart/guards/drift.ts";
-import { isGranted } from "../../../src/statechart/model/access.ts";
 import { isSuccessor } from "../../../src/statechart/model/ownership.ts";
+import { lostByTag } from "../../../src/statechart/model/tenancy.ts";
 import { isAbsenceConfirmed } from "../../../src/statechart/queries/absence.ts";
 import { databaseOf, successorOf } from "../../../src/statechart/queries/observation.ts";
+import { isRecoverable } from "../../../src/statechart/queries/recovery.ts";
 import type { LogEntry } from "../../../src/statechart/stores/operation_log.ts";
 import { MAX_ACCOUNT_CHECK_GAP_MS, type ServerView, type View } from "../../../src/statechart/view.ts";
 import {
@@ -281,19 +282,20 @@ refuses("recording a successor", (ctx) => isSuccessor(ctx.object, ctx.cache.look
   found: [GREEN],
 }, { foreign: { found: [{ ...GREEN, ...FOREIGN }] } });
 
-const GRANT = { namespace: "default", fromCluster: "cluster-1" };
-const granting = (grant: object) => ({
-  view: { class: { name: "gold", adoption: [{ ...GRANT, ...grant }] } },
-});
+const recovering = (recovery: object) => ({ view: { class: { name: "simulated", recovery } } });
+const WEST = { [TAG.cluster]: "west", [TAG.namespaceUid]: "earlier" };
 
-refuses("a grant for a cluster", (ctx) => isGranted("default", databaseOf(ctx), ctx.view), {
+refuses("a return from a previous cluster", (ctx) => isRecoverable(ctx, databaseOf(ctx)), {
   ...RECORDED,
-  ...granting({}),
+  ...recovering({ previousClusters: ["west"] }),
+  read: { tags: WEST },
 }, {
-  otherCluster: granting({ fromCluster: "another" }),
-  otherClusterWithId: granting({ fromCluster: "another", providerIds: ["db-1"] }),
-  noCluster: granting({ fromCluster: undefined }),
-  otherNamespace: { read: { tags: { [TAG.namespace]: "another" } } },
+  otherCluster: recovering({ previousClusters: ["east"] }),
+  onlyNames: recovering({ namespaceMatch: "Name" }),
+  otherNamespace: { read: { tags: { ...WEST, [TAG.namespace]: "another" } } },
+  otherClass: { read: { tags: { ...WEST, [TAG.className]: "another" } } },
+  copy: { read: { tags: WEST, original: false } },
+  lost: { read: { tags: { ...WEST, ...lostByTag(buildDatabase().tags, "west", true) } } },
 });
 
 const source = { name: "default/source", uid: "source", providerId: "db-0", className: "simulated" };

@@ -21,6 +21,7 @@ import { isManaged } from "../../../support/kube/secrets.ts";
 import { keyOf } from "../plans/plan.ts";
 import { ACCOUNT, OTHER_ACCOUNT } from "./observed.ts";
 import type { PlannedWorld } from "../world/planned_world.ts";
+import { foundLate, isPredecessor } from "./recovery.ts";
 import type { SafetyOracle } from "./safety.ts";
 import { requestsSecret, secretProblem } from "./secrets.ts";
 import { policiesOf } from "../../../../src/statechart/model/policies.ts";
@@ -272,11 +273,11 @@ function liveProblem(
   if (status.providerId === undefined) {
     if (spec.providerId !== undefined) return adoptionProblem(world, safety, object, spec.providerId);
     if (isAmbiguous(world, object)) return undefined;
-    const [existing, ...more] = world.cloud.databases(ACCOUNT).filter(({ tags }) =>
-      tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
-      (tags[TAG.uid] ?? metadata.uid) !== metadata.uid
-    );
+    const [existing, ...more] = world.cloud.databases(ACCOUNT).filter((d) => isPredecessor(object, d));
     if (existing !== undefined && spec.ifExists !== "Create") {
+      // One of them may be about to return, but cannot be tagged or still has an owner.
+      const refused = [existing, ...more].some((d) => !adoptionProblem(world, safety, object, d.id));
+      if (refused) return undefined;
       if (
         more.length === 0 && (status.incarnation ?? 1) === 1 && safety.recovery.mustRecover(object, existing)
       ) {
@@ -387,6 +388,8 @@ function databaseProblem(
     }`;
   }
   if (irreparable) return expectReason(object, "ImmutableFieldChanged", "DriftNotRepairable");
+  const late = world.cloud.databases(ACCOUNT).some((d) => foundLate(object, d));
+  if (late && condition(object, "Synced") === "False/DatabaseExists") return undefined;
   const expected = full ? "False/StorageFull" : "True/Available";
   const bad = !taken &&
     (condition(object, "Ready") !== expected || condition(object, "Synced") !== expected);

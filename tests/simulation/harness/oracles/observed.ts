@@ -28,6 +28,8 @@ export interface Observed {
   cloudOf(id: string): SimulatedCloud;
   /** Returns the database with this ID, in any cloud. */
   database(id: string | undefined): ReturnType<SimulatedCloud["get"]>;
+  /** Whether a class lets a namespace have the databases of an earlier one with its name. */
+  readonly trustsNames: boolean;
   /** Returns whether an administrator has allowed the namespace to adopt the database. */
   isGranted(namespace: string, id: string): boolean;
 }

@@ -30,8 +30,8 @@ interface Resource {
   readonly tenant: string;
   /** Every value that the resource's `spec.providerId` has had. */
   readonly named: Set<string>;
-  /** Whether the resource's spec ever had `ifExists: Adopt`. */
-  adoptsByName: boolean;
+  /** Whether the resource's spec ever lacked `ifExists: Create`, so that an earlier database can return. */
+  returns: boolean;
 }
 
 interface History {
@@ -43,8 +43,6 @@ interface History {
    * Whether this copy was ever the only database with its tags, and so could be mistaken for the original.
    */
   wasSoleCandidate?: boolean;
-  /** The owner whose deletion locked the database, while it is locked. */
-  lockedBy?: Resource | undefined;
 }
 
 /** Tracks the origin and the owners of every database, and reports violations. */
@@ -94,8 +92,6 @@ export class Provenance {
     } else if (history.owners.length === 0) {
       this.fail("ownership", `${kind} of ${id}, which the operator neither created nor adopted`);
     }
-    if (kind === "lock") history.lockedBy = history.owners.at(-1);
-    else if (detail.includes('"unlock"')) history.lockedBy = undefined;
     this.#checkPassword(id);
   }
 
@@ -108,11 +104,11 @@ export class Provenance {
         name,
         tenant: this.world.kube.namespaceUid(namespace),
         named: new Set(),
-        adoptsByName: false,
+        returns: false,
       };
     this.#resources.set(uid, resource);
     if (spec?.providerId !== undefined) resource.named.add(spec.providerId);
-    resource.adoptsByName ||= spec?.ifExists === "Adopt";
+    resource.returns ||= spec?.ifExists !== "Create" || status?.providerId !== undefined;
     if (by === "user") return;
 
     const id = status?.providerId;
@@ -176,9 +172,8 @@ export class Provenance {
    * had no database ID before.
    */
   #mayUse(resource: Resource, id: string, unrecorded = false): boolean {
-    const { owners, sourceOwners, wasSoleCandidate, lockedBy } = this.#history(id);
-    if (lockedBy?.tenant === resource.tenant && lockedBy.name === resource.name) return true;
-    const requested = resource.named.has(id) || resource.adoptsByName &&
+    const { owners, sourceOwners, wasSoleCandidate } = this.#history(id);
+    const requested = resource.named.has(id) || resource.returns &&
         [...sourceOwners, ...owners].some((o) =>
           o.namespace === resource.namespace && o.name === resource.name
         );
@@ -191,7 +186,9 @@ export class Provenance {
   }
 
   #isEntitled({ namespace, tenant }: Resource, id: string): boolean {
-    return this.world.isGranted(namespace, id) || this.#history(id).owners.at(-1)?.tenant === tenant;
+    const last = this.#history(id).owners.at(-1);
+    return this.world.isGranted(namespace, id) || last?.tenant === tenant ||
+      this.world.trustsNames && last?.namespace === namespace;
   }
 
   #hasOwned(tenant: string, id: string): boolean {

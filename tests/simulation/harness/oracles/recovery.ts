@@ -5,7 +5,7 @@
  * - `purge-recorded`: no database is purged while a resource records it.
  * - `purge-unblocks`: no database is purged while a resource waits because of it, and could get an empty one.
  * - `purge-expired`: every other database whose window has ended is purged.
- * - `recovery`: a manifest that is applied again gets its locked database back, provided that the spec fits.
+ * - `recovery`: a manifest that is applied again gets its earlier database back, provided that the spec fits.
  *
  * @module
  */
@@ -116,14 +116,20 @@ export class RecoveryOracle {
     }
     return cloud.databases(ACCOUNT).filter((d) =>
       d.purgeAt !== undefined && d.purgeAt < clock.now() + AWAITED_MS && d.tags[TAG.retained] === undefined &&
-      !all.some((object) => records(object, d) || waitsFor(object, d))
+      !all.some((object) => records(object, d) || waitsFor(object, d) || foundLate(object, d))
     ).map(({ id }) => `${id} is not purged`);
   }
 
   /** Returns whether the resource must get the database back without an adoption. */
   mustRecover(object: ExternalDatabase, record: CloudRecord): boolean {
-    const { metadata, spec } = object;
-    return record.state === "Locked" && isNamesake(object, record) && fits(object, record) &&
+    const { metadata, spec, status } = object;
+    const released = record.state === "Locked" || record.tags[TAG.retained] !== undefined;
+    // A resource that records a database takes it back only from a deletion, never from a later owner.
+    const returns = status?.providerId === undefined
+      ? ["Locked", "Available"].includes(record.state) && !(released && spec.restoreFrom) &&
+        !this.world.copies.has(record.id)
+      : record.state === "Locked";
+    return returns && isNamesake(object, record) && fits(object, record) &&
       record.tags[TAG.namespaceUid] === this.world.kube.namespaceUid(metadata.namespace) &&
       spec.managementPolicy !== "ObserveOnly";
   }
@@ -185,7 +191,19 @@ function waitsFor(object: ExternalDatabase, record: CloudRecord): boolean {
   const { metadata, spec, status } = object;
   if (isReleased(object) || metadata.namespace !== record.tags[TAG.namespace]) return false;
   return spec.providerId === record.id ||
-    status?.providerId === undefined && spec.ifExists !== "Create" && isNamesake(object, record);
+    status?.providerId === undefined && spec.ifExists !== "Create" && isPredecessor(object, record);
+}
+
+/** Returns whether the resource got a new database without deciding against the earlier one. */
+export function foundLate(object: ExternalDatabase, record: CloudRecord): boolean {
+  return isPredecessor(object, record) && object.spec.ifExists !== "Create" &&
+    !object.status?.internal?.ignoresPredecessors;
+}
+
+/** Returns whether the database is an earlier resource's, and was not replaced by a repoint. */
+export function isPredecessor(object: ExternalDatabase, record: CloudRecord): boolean {
+  const { [TAG.uid]: uid = object.metadata.uid, [TAG.replaced]: replacedBy } = record.tags;
+  return isNamesake(object, record) && uid !== object.metadata.uid && replacedBy !== uid;
 }
 
 /** Summarizes the fields that decide which database a resource depends on. */

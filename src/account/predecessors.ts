@@ -1,0 +1,50 @@
+/**
+ * Searches the accounts of all classes for the databases of earlier resources with the same namespace and name.
+ *
+ * @module
+ */
+import { TAG } from "../api/constants.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import { serverOf } from "../providers/provider.ts";
+import { isReplaced } from "../statechart/model/database.ts";
+import { specOf } from "../statechart/model/spec.ts";
+import type { Predecessor } from "../statechart/view.ts";
+import type { ProviderAccount } from "./account.ts";
+
+/**
+ * Returns a resource's predecessors, sorted by ID. Classes can share a server or a cloud account, so each database
+ * counts once, under the class in its tag. `own` is the account of the resource's class, if that is settled.
+ */
+export function findPredecessors(
+  object: ExternalDatabase,
+  accounts: readonly ProviderAccount[],
+  own?: ProviderAccount,
+): Predecessor[] {
+  const found = new Map<string, Predecessor>();
+  for (const account of accounts) {
+    for (const { id, tags, database, error } of account.inventory.namesakes(object.metadata)) {
+      const named = [id, database?.identifier, database?.databaseName].includes(
+        specOf(object).providerId ?? "",
+      );
+      if (isReplaced({ tags }) && !named) continue;
+      const className = tags[TAG.className] ?? account.name;
+      const home = accounts.find(({ name }) => name === className);
+      // Only its own class learns at once that a database was locked or purged.
+      if (home !== undefined && home !== account && listsToo(home, account, id)) continue;
+      const key = `${id} ${tags[TAG.uid]}`;
+      const inAccount = found.get(key)?.inAccount || own === account ||
+        (own !== undefined && listsToo(own, account, id));
+      if (found.has(key) && account !== home) continue;
+      found.set(key, { id, database, error, className, recovery: home?.recovery, inAccount });
+    }
+  }
+  return [...found.values()].sort((a, b) => a.id < b.id ? -1 : 1);
+}
+
+/** Returns whether `account` has listed the place where `other` found the database `id`. */
+function listsToo(account: ProviderAccount, other: ProviderAccount, id: string): boolean {
+  const name = account.identity.info?.account;
+  return account.listed &&
+    (account.servers?.some(({ identity }) => identity === serverOf(id)) ??
+      (name !== undefined && name === other.identity.info?.account));
+}

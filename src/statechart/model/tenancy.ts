@@ -1,0 +1,67 @@
+/**
+ * Decides who counts as the tenant that left a database behind, according to the class's `spec.recovery`.
+ *
+ * @module
+ */
+import type { ClassRecovery } from "../../api/class_schema.ts";
+import { TAG } from "../../api/constants.ts";
+import type { Database } from "../../providers/provider.ts";
+import { checksum } from "../../util/checksum.ts";
+
+type Tags = Database["tags"];
+
+/** A namespace in a cluster. */
+export interface Tenant {
+  readonly clusterId: string;
+  readonly namespace: string;
+  /** Until the namespace has been read, any UID matches. Nothing is changed before then. */
+  readonly namespaceUid: string | undefined;
+}
+
+/**
+ * Returns whether a database or snapshot is the tenant's `own`, or `inherited` from a cluster that this one
+ * replaces. `released` means that no resource was using it: it is locked, retained or a snapshot.
+ */
+export function tenancyOf(
+  tags: Tags,
+  released: boolean,
+  { clusterId, namespace, namespaceUid = tags[TAG.namespaceUid] }: Tenant,
+  recovery: ClassRecovery = {},
+): "own" | "inherited" | undefined {
+  const local = tags[TAG.cluster] === clusterId;
+  if (local && tags[TAG.namespaceUid] === namespaceUid) return "own";
+  if (tags[TAG.namespace] !== namespace || (local && wasLostBy(tags, namespaceUid))) return undefined;
+  if (local && released && recovery.namespaceMatch === "Name") return "own";
+  return isInherited(tags, clusterId, recovery) ? "inherited" : undefined;
+}
+
+/** Returns whether a database is tagged with a cluster that this one replaces, and was not taken from this one. */
+export function isInherited(tags: Tags, clusterId: string, recovery: ClassRecovery = {}): boolean {
+  const cluster = tags[TAG.cluster] ?? "";
+  return (recovery.previousClusters?.includes(cluster) ?? false) &&
+    (cluster === clusterId || !wasLostBy(tags, clusterId));
+}
+
+/** Returns whether another cluster once took the database from the cluster, or the namespace, with this ID. */
+export function wasLostBy(tags: Tags, id = ""): boolean {
+  return tags[TAG.lostBy]?.split(" ").includes(digest(id)) ?? false;
+}
+
+/** As many digests as fit in the 256 characters of a tag's value. */
+const MAX_LOSERS = 28;
+
+/**
+ * Returns the tag that keeps the cluster which loses a database from taking it back. Two clusters can have the
+ * same ID, and then differ only in the UID of the namespace.
+ */
+export function lostByTag(tags: Tags, clusterId: string, inherited: boolean): Record<string, string> {
+  const { [TAG.cluster]: cluster = clusterId, [TAG.namespaceUid]: namespaceUid, [TAG.lostBy]: earlier } =
+    tags;
+  const loser = cluster !== clusterId ? cluster : inherited ? namespaceUid : undefined;
+  if (loser === undefined || wasLostBy(tags, loser)) return {};
+  return { [TAG.lostBy]: [...earlier?.split(" ") ?? [], digest(loser)].slice(-MAX_LOSERS).join(" ") };
+}
+
+function digest(id: string): string {
+  return checksum(id).slice(0, 8);
+}
