@@ -295,6 +295,25 @@ spec:
                     - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.all(item, item.matches("^[\\p{L}\\p{N}_.:/=+@-]([\\p{L}\\p{Z}\\p{N}_.:/=+@-]{0,126}[\\p{L}\\p{N}_.:/=+@-])?$")))
                       message: a key must have 1 to 128 letters, digits, inner spaces and _.:/=+-@, such as cost-center
                       optionalOldSelf: true
+                recovery:
+                  description: Who counts as the tenant that left a database behind, and so gets it back.
+                  type: object
+                  properties:
+                    namespaceMatch:
+                      description: "UID: a namespace that is created again is another tenant. Name: it gets back the locked and retained databases, and the snapshots, of the earlier namespace. Do not use Name if a namespace's name can pass to another team, or for CI and previews. Default: UID."
+                      type: string
+                      enum:
+                        - UID
+                        - Name
+                    previousClusters:
+                      description: IDs of clusters that are gone for good and that this one replaces, which may include its own. Their databases and snapshots return to the namespaces of the same name, and their locked databases are purged. Remove an entry once its databases are back.
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 256
+                      x-kubernetes-list-type: set
                 adoption:
                   description: Each entry grants one namespace permission to adopt, observe or restore databases that it did not create. A namespace can have one entry. A database that another resource in this cluster still owns cannot be adopted or observed.
                   maxItems: 256
@@ -311,7 +330,6 @@ spec:
                             optionalOldSelf: true
                         description: Namespace whose resources may adopt or observe the databases, and restore the snapshots, that this entry selects.
                       providerIds:
-                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
                         maxItems: 256
                         type: array
                         items:
@@ -319,17 +337,10 @@ spec:
                           minLength: 1
                           maxLength: 253
                         x-kubernetes-list-type: set
-                      fromCluster:
-                        description: Limits access to databases and snapshots that are tagged with this cluster ID. If providerIds is unset, the namespace gets access to all that belonged to a namespace of the same name in that cluster.
-                        type: string
-                        minLength: 1
-                        maxLength: 256
+                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
                     required:
                       - namespace
-                    x-kubernetes-validations:
-                      - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (has(self.providerIds) || has(self.fromCluster))
-                        message: a grant needs providerIds, fromCluster or both
-                        optionalOldSelf: true
+                      - providerIds
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - namespace

@@ -241,7 +241,7 @@ spec:
                     - Recreate
                     - Report
                 ifExists:
-                  description: "What to do when the provider account already holds a database from another resource with the same namespace and name, such as an earlier resource or one in another cluster. Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Unless this is Create, a database that is within its recoveryWindow is recovered instead. Default: the class default, else Report."
+                  description: "What to do when an earlier resource with the same namespace and name left a database. Unless this is Create, the resource takes that database back if it is the only match, belongs to the same tenant and fits the spec. Otherwise, Report: report that database and create nothing. Adopt: take it over, if it is the only such database and adoption is authorized. Create: create a new database, empty or from restoreFrom. Default: the class default, else Report."
                   type: string
                   enum:
                     - Report
@@ -915,6 +915,9 @@ spec:
                       description: Last handled value of the db.my.domain/confirm-absence annotation.
                       type: string
                       maxLength: 262144
+                    ignoresPredecessors:
+                      description: Set if the resource chose its database, by spec.ifExists or by getting an existing one. The databases of earlier resources are then neither reported nor kept for it.
+                      type: boolean
                     rememberedPolicies:
                       description: Policies that the operator remembers, so that editing the class cannot weaken the protection of an existing database.
                       type: object
@@ -931,7 +934,7 @@ spec:
                           enum:
                             - Report
                         driftPolicy:
-                          description: The default for spec.driftPolicy of an adopted database. Set if an earlier resource with this namespace and name created the database.
+                          description: The default for spec.driftPolicy, if an earlier resource with this namespace and name set one for the database.
                           type: string
                           enum:
                             - Repair

@@ -48,7 +48,7 @@ export class OrphanDetector {
 
   /** Updates the set of orphans from a complete list, and the databases of the clusters that this one replaces. */
   async scan(
-    list: Omit<ListResult, "others">,
+    list: ListResult,
     signal: AbortSignal,
     inherited: readonly Database[] = [],
   ): Promise<void> {

@@ -140,12 +140,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "repointing does not retain the previous database": {
     file: "src/actor/operations/repoint.ts",
-    edit: ["await setRetained(mutation, await readPrevious(mutation), true);", ""],
+    edit: ["await setRetained(mutation, await readPrevious(mutation), true, true);", ""],
     test: ["tests/scenarios/access/ownership_test.ts", "repointing marks"],
   },
   "adoption needs no grant": {
     file: "src/actor/operations/authorize.ts",
-    edit: ["!byGrant && !isLocal(env, object, namespaceUid, database)", "false"],
+    edit: ["!byGrant && tenancy === undefined", "false"],
     test: ["tests/scenarios/access/ownership_test.ts", "without a grant"],
   },
   "a grant overrides a live owner": {
@@ -195,7 +195,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "an adoption does not check its grant when it is sent": {
     file: "src/actor/operations/adopt.ts",
-    edit: ["!byGrant || isGranted(namespace, database, view)", "true"],
+    edit: ["isGranted(namespace, database, view)", "true"],
     test: ["tests/scenarios/access/takeover_test.ts", "its grant is withdrawn"],
   },
   "an adoption does not read its tags back": {
@@ -260,7 +260,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a purge ignores a waiting resource": {
     file: "src/account/purger.ts",
-    edit: ["status.providerId === undefined && sameName", "false"],
+    edit: ["|| isSuccessor", ""],
     test: ["tests/simulation/recovery_oracles_test.ts", "a spec that does not fit"],
   },
   "a purge trusts the watch cache": {

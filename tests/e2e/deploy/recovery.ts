@@ -97,7 +97,7 @@ export async function recoveryScenarios(t: Deno.TestContext, kube: Kube): Promis
       await ns.apply("orders", SPEC);
       assertStringIncludes(
         messageOf(await ns.reaches("orders", "Synced", "False/DatabaseExists"), "Synced"),
-        "adoption",
+        "namespaceMatch",
       );
       await makeOverdue(login.database, 1);
       await classWarns("PurgeBlocked", id);

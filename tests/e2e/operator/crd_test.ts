@@ -127,17 +127,15 @@ Deno.test("changes to the CRD", async (t) => {
   });
 
   await step("a recreated resource gets a new database only with ifExists: Create", async () => {
-    await ns.apply("db-0");
-    await ns.reaches("db-0", "Ready", "False/DatabaseExists");
     assert(!ids.includes(await ns.provision("db-0", { ifExists: "Create" })));
     assertEquals(cloud.databases().filter(({ state }) => state === "Available").length, COUNT + 1);
   });
 
-  await step("a retained database can be adopted by its ID", async () => {
+  await step("a retained database returns to its resource", async () => {
     const providerId = ids[1]!;
-    await ns.apply("db-1", { providerId });
+    await ns.apply("db-1");
     const { metadata, status } = await ns.ready("db-1");
-    assertEquals([status?.adopted, status?.providerId], [true, providerId]);
+    assertEquals([status?.adopted, status?.providerId], [undefined, providerId]);
     assertEquals(cloud.get(providerId)?.tags[TAG.uid], metadata.uid);
   });
 

@@ -4,13 +4,13 @@
  *
  * @module
  */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { accountKubeconfig } from "../support/account.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
 import { classManifest, Namespace, until } from "../support/namespace.ts";
-import { conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
+import { fastCloud, manifest } from "../support/operator.ts";
 import { httpProvider, startOperator } from "../../support/operator_process.ts";
 import { concurrently } from "../support/steps.ts";
 import { serve } from "./support.ts";
@@ -131,26 +131,33 @@ Deno.test("tenant isolation", async (t) => {
     assertEquals((await a.apply("payroll", { providerId })).status?.providerId, providerId);
   });
 
-  await t.step("another cluster's database needs a grant for that cluster and namespace", async () => {
-    const uid = crypto.randomUUID();
-    const { id } = cloud.insert({
-      name: "ledger",
-      clientToken: `${uid}-1`,
-      tags: {
-        "kubernetes.io/cr-name": "ledger",
-        "db.my.domain/uid": uid,
-        "db.my.domain/namespace": "team-a",
-        "db.my.domain/cluster": "cluster-west",
-        "db.my.domain/managed-by": "externaldatabase-operator",
-      },
-    });
-    await grant({ namespace: "team-b", fromCluster: "cluster-west" });
-    await Promise.all(
-      [a, b].map((tenant) => assertRefused(tenant, id, { annotations: { "db.my.domain/adopt-from": uid } })),
-    );
-    await grant({ namespace: "team-a", fromCluster: "cluster-west" });
-    await a.apply("ledger", { providerId: id });
-  });
+  await t.step(
+    "another cluster's database goes only to the same namespace of a cluster that replaces it",
+    async () => {
+      const uid = crypto.randomUUID();
+      const { id } = cloud.insert({
+        name: "ledger",
+        clientToken: `${uid}-1`,
+        tags: {
+          "kubernetes.io/cr-name": "ledger",
+          "db.my.domain/uid": uid,
+          "db.my.domain/namespace": "team-a",
+          "db.my.domain/cluster": "cluster-west",
+          "db.my.domain/class": "standard",
+          "db.my.domain/managed-by": "externaldatabase-operator",
+        },
+      });
+      await applyClass("standard", { recovery: { previousClusters: ["cluster-east"] } });
+      await Promise.all(
+        [a, b].map((tenant) =>
+          assertRefused(tenant, id, { annotations: { "db.my.domain/adopt-from": uid } })
+        ),
+      );
+      await applyClass("standard", { recovery: { previousClusters: ["cluster-west"] } });
+      await assertRefused(b, id);
+      await a.apply("ledger", { providerId: id });
+    },
+  );
 
   await t.step("an untagged database needs a grant for its ID and the namespace", async () => {
     const { id } = cloud.insert({ name: "handmade" });
@@ -242,12 +249,9 @@ Deno.test("tenant isolation", async (t) => {
       }
     },
 
-    "reapplying a retained resource reports its database and creates none": async () => {
+    "reapplying a retained resource gets its database back and creates none": async () => {
       const id = await retained(a, "again");
-      const object = await a.apply("again", {}, "False/DatabaseExists");
-      assert(conditionOf(object, "Ready").startsWith("False"));
-      assertStringIncludes(messageOf(object, "Ready"), id);
-      assertEquals((await a.apply("again", { ifExists: "Adopt" })).status?.providerId, id);
+      assertEquals((await a.apply("again", {})).status?.providerId, id);
       assertEquals(cloud.databases().filter((d) => d.name === "again").length, 1);
     },
   });

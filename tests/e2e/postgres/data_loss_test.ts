@@ -96,10 +96,10 @@ Deno.test("the operator on PostgreSQL neither loses data nor replaces it with an
       await cluster.ready("rebuilt");
     },
 
-    async "a retained database that its namespace adopts again follows its spec"() {
+    async "a retained database that returns follows its spec"() {
       await create("kept", { deletionPolicy: "Retain" });
       await cluster.delete("kept");
-      await cluster.create("kept", { databaseName: "kept", ifExists: "Adopt" });
+      await cluster.create("kept", { databaseName: "kept" });
       await cluster.edit("kept", { sizeGb: 30 });
       await cluster.ready("kept", ({ observed }) => observed?.sizeGb === 30);
       await hasData("kept");

@@ -159,6 +159,7 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
       const { first: down, second: healthy, cluster } = await setUp(cleanup);
       const kept = await cluster.create("kept", { deletionPolicy: "Retain" });
       await cluster.delete("kept");
+      const misfit = { databaseName: "another" }; // The database does not return, so it is only reported.
       const servers = `${down.urlOf(OPERATOR)}?identity=${kept.split("/")[0]}\n${healthy.urlOf(OPERATOR)}`;
       await cluster.setCredentials({ servers });
       await cluster.edit("orders", { sizeGb: 21 });
@@ -166,7 +167,7 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
       await down.halt();
       await cluster.until("the outage is noticed", () => cluster.operator!.out.includes("ServerUnusable"));
       await cluster.delete("orders", { wait: false });
-      await cluster.apply("kept");
+      await cluster.apply("kept", misfit);
       await cluster.reports("kept", "DatabaseExists");
       await cluster.delete("kept");
       await Promise.all(["a", "b", "c", "d"].map((name) => cluster.create(name)));
@@ -174,7 +175,7 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
 
       await cluster.restart();
       await Promise.all(["b", "c", "d"].map((name) => cluster.delete(name)));
-      await cluster.apply("kept");
+      await cluster.apply("kept", misfit);
       await cluster.reports("kept", "ProviderUnavailable", `:${down.port}`);
       await cluster.create("new", { ifExists: "Create" });
       assert(await cluster.get("orders"));

@@ -103,7 +103,9 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
     async "an unchanged spec.providerId does not point back after a switchover"() {
       const providerId = await cluster.create("adopted", { deletionPolicy: "Retain" });
       await cluster.delete("adopted");
-      const { old, green } = await admin.switchOver(await create("adopted", { providerId }));
+      const { old, green } = await admin.switchOver(
+        await create("adopted", { providerId, ifExists: "Create" }),
+      );
       await owns("adopted", green);
       await cluster.edit("adopted", { deletionPolicy: "Delete" });
       await owns("adopted", green);

@@ -25,7 +25,8 @@ Deno.test("adopting a retained database takes one tag write and emits one Event"
     const id = await provisionAndRetain(world);
     const mark = world.cloud.ledger.mark();
     const events = world.events.length;
-    const { uid } = world.cluster.create("default", "orders", { providerId: id }).metadata;
+    const { uid } =
+      world.cluster.create("default", "orders", { providerId: id, ifExists: "Create" }).metadata;
     await world.available("orders");
     const calls = world.cloud.ledger.mutatingCalls(mark);
     assertEquals(calls.map((c) => [c.verb, c.id]), [["modify", id]]);

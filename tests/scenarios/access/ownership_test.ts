@@ -115,14 +115,14 @@ Deno.test("repointing marks the previous database as retained", () =>
     assertEquals(world.cloud.databases().find((d) => d.id === previous)?.tags[TAG.retained], metadata.uid);
   }));
 
-Deno.test("a recreated resource reports its retained database instead of creating an empty one", () =>
+Deno.test("a recreated resource gets its retained database back instead of creating an empty one", () =>
   inWorld({}, async (world) => {
     world.start();
     await createOrders(world);
     await world.delete("orders");
     world.cluster.create("default", "orders", {});
     await world.run(3 * MINUTE);
-    assertEquals(world.condition("orders", "Synced"), "False/DatabaseExists");
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
     assertEquals(world.cloud.databases().length, 1);
   }));
 

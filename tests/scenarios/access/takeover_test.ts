@@ -46,7 +46,7 @@ const TAKEOVERS = {
     world.cluster.vanish("default", "orders");
     ifExists("Adopt");
     await world.run(2 * POLL_INTERVAL);
-    world.cluster.create("default", "orders");
+    world.cluster.create("default", "orders", { version: "15" }); // It does not fit, so it does not just return.
   },
   recovery: async ({ world }) => {
     await world.delete("orders");

@@ -257,7 +257,8 @@ for (const kept of [true, false]) {
         if (phase !== "before") return;
         if (verb === "patchStatus" && writes++ === 0) {
           world.cluster.vanish("default", "orders");
-          world.cluster.create("default", "orders"); // The new resource has another UID, so the patch fails.
+          // The new resource has another UID, so the patch fails.
+          world.cluster.create("default", "orders", { ifExists: "Create" });
         }
         if (verb === "get" && reads++ === 0 && kept) {
           throw new KubeError("network", "the connection was reset");

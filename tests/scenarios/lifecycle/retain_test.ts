@@ -225,13 +225,13 @@ Deno.test("a resource with the Retain policy is finalized if its database is mis
     await world.gone(names[0]!, POLL_INTERVAL);
   }));
 
-Deno.test("in a recreated namespace, the advice to adopt mentions the grant that it needs", () =>
+Deno.test("a recreated namespace is told of the setting that it needs, and cannot adopt without it", () =>
   withOrders({ spec: { deletionPolicy: "Retain" } }, async (world) => {
     await world.delete("orders");
     world.kube.recreateNamespace("default");
     world.cluster.create("default", "orders");
     await world.reaches("orders", "Synced", "False/DatabaseExists");
-    assertStringIncludes(message(world, "orders"), "spec.adoption");
+    assertStringIncludes(message(world, "orders"), "namespaceMatch");
     world.cluster.edit("default", "orders", { ifExists: "Adopt" });
     await world.reaches("orders", "Synced", "False/Conflict");
   }));

@@ -9,6 +9,7 @@ import { buildDatabase, buildResource, RESOURCE_UID } from "../../support/builde
 const database = buildDatabase() as Database;
 const listed = [{ database, sentAt: 0 }];
 const result: ListResult = {
+  others: [],
   pages: 1,
   sentAt: 0,
   byId: new Map([[database.id, { database, sentAt: 0 }]]),

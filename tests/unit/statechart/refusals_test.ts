@@ -215,7 +215,13 @@ for (const [whose, base] of Object.entries({ live: MISSING, deleted: { ...DELETE
   }, { unconfirmed: { found: [{}] } });
 }
 
-const PREDECESSOR = { id: "db-1", kept: database(LOCKED) };
+const PREDECESSOR = {
+  id: "db-1",
+  database: database(LOCKED),
+  className: "simulated",
+  recovery: {},
+  inAccount: true,
+};
 const NOT_RECOVERABLE: Record<string, Facts> = {
   observer: OBSERVER,
   overLimit: OVER_LIMIT,
