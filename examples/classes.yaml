@@ -18,6 +18,10 @@ spec:
     engines: [postgres]
     versions: ["15", "16", "17"]
     sizeGb: { min: 10, max: 500 }
+  defaults:
+    deletionPolicy: Retain
+  recovery:
+    namespaceMatch: Name # Not if a namespace's name can pass to another team, nor for CI and previews.
   rateLimit: { concurrency: 32, perSecond: 20 }
 ---
 apiVersion: crd.my.domain/v1
@@ -38,12 +42,6 @@ spec:
       - name: instanceClass
         values: [db.m7g.large, db.m7g.xlarge]
   defaults:
-    deletionPolicy: Snapshot
-    onMissing: Report
-  # For PostgreSQL servers, use this spec instead. They take no final snapshot, so Delete cannot be undone.
-  # provider: postgres
-  # credentialsSecretRef:
-  #   name: class-production
-  # defaults:
-  #   deletionPolicy: Retain
-  #   onMissing: Report
+    deletionPolicy: Retain
+  recovery:
+    namespaceMatch: Name

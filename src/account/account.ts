@@ -11,6 +11,7 @@ import type { ClassRecovery } from "../api/class_schema.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Clock } from "../util/clock.ts";
+import { equal } from "../util/equal.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import type { Random } from "../util/random.ts";
@@ -333,6 +334,14 @@ export class ProviderAccount {
   /** Checks the account's identity, and polls and purges its databases, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     await Promise.all([this.identity.run(signal), this.poller.run(signal), this.purger.run(signal)]);
+  }
+
+  /** Applies the class's `spec.recovery`. Creates wait for a new list, which has another cluster's latest databases. */
+  setRecovery(recovery: ClassRecovery | undefined): void {
+    if (equal(recovery, this.recovery)) return;
+    this.recovery = recovery;
+    this.#listedAt = -Infinity;
+    if (this.#hasPolled) this.poller.requestPoll();
   }
 
   /** Applies new settings. A new poll interval takes effect at the next {@linkcode run}. */

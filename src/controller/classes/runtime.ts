@@ -178,11 +178,7 @@ export class ClassRuntime {
       this.#referencedAt = this.changedAt;
       this.#watchSecret(spec?.credentialsSecretRef);
     }
-    this.account.recovery = spec?.recovery;
-    // A poll finds the orphans and the due purges of a previous cluster.
-    if (previous !== undefined && !equal(previous.recovery, spec?.recovery)) {
-      this.account.poller.requestPoll();
-    }
+    this.account.setRecovery(spec?.recovery);
     if (object !== undefined) this.account.configure(this.#settings());
     if (spec !== undefined) {
       const needsProvider = recreated || this.#provider === undefined || previous === undefined ||

@@ -7,8 +7,9 @@
  * @module
  */
 import { assert } from "@std/assert";
-import { ANNOTATION } from "../../../src/api/constants.ts";
-import { request } from "../support/namespace.ts";
+import { ANNOTATION, IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
+import type { Kube } from "../support/kube.ts";
+import { CLASSES, request } from "../support/namespace.ts";
 import type { Replicas } from "./replicas.ts";
 import type { Server } from "./servers.ts";
 import { MAIN, NAME, type Tenant } from "./tenant.ts";
@@ -94,6 +95,11 @@ export const ACTIONS = {
   },
   // The default recovery window outlasts the run, so an undo never races with a purge.
   "delete": { from: ["live"], weight: 2, run: (tenant) => tenant.delete() },
+  "delete the namespace": {
+    from: ["live"],
+    weight: 1,
+    run: (tenant) => tenant.published().then(() => tenant.recreateNamespace()),
+  },
   "undo the deletion": { from: ["deleted"], weight: 3, run: (tenant) => tenant.apply() },
   "delete, and let the window expire": {
     from: ["live"],
@@ -111,6 +117,7 @@ export const ACTIONS = {
 
 /** What a fault can act on. */
 export interface System {
+  readonly kube: Kube;
   readonly replicas: Replicas;
   readonly postgres: Server;
   readonly mariadb: Server;
@@ -122,4 +129,12 @@ export const FAULTS: Record<string, (system: System) => Promise<void>> = {
   "terminate the leader": ({ replicas }) => replicas.stopLeader("SIGTERM"),
   "crash PostgreSQL": ({ postgres }) => postgres.crash(),
   "crash MariaDB": ({ mariadb }) => mariadb.crash(),
+  async "change the default class"({ kube }) {
+    const { body } = await request(kube, "GET", `${CLASSES}/postgres`);
+    const wasDefault = body.metadata.annotations?.[IS_DEFAULT_CLASS] === "true";
+    for (const [name, isDefault] of [["postgres", !wasDefault], ["mariadb", wasDefault]]) {
+      const annotations = { [IS_DEFAULT_CLASS]: `${isDefault}` };
+      await request(kube, "PATCH", `${CLASSES}/${name}`, { metadata: { annotations } });
+    }
+  },
 };

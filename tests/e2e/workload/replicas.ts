@@ -15,6 +15,8 @@ export class Replicas implements AsyncDisposable {
   readonly #started: Child[] = [];
   /** The processes that should be running, by pod name. */
   readonly #pods = new Map<string, Child>();
+  /** Empty while there is no cluster. */
+  #clusterId = "first";
 
   constructor(private readonly kube: Kube) {}
 
@@ -25,6 +27,7 @@ export class Replicas implements AsyncDisposable {
 
   /** Starts the missing replicas. Throws if one exited for another reason than losing the Lease. */
   replenish(): void {
+    if (this.#clusterId === "") return;
     for (const [pod, child] of this.#pods) {
       if (child.running) continue;
       assert(
@@ -35,10 +38,22 @@ export class Replicas implements AsyncDisposable {
     }
     while (this.#pods.size < REPLICAS) {
       const pod = `operator-${this.#started.length}`;
-      const child = startOperator(this.kube.kubeconfig, FLAGS, { env: { POD_NAME: pod } });
+      const child = startOperator(this.kube.kubeconfig, [...FLAGS, `--cluster-id=${this.#clusterId}`], {
+        env: { POD_NAME: pod },
+      });
       this.#started.push(child);
       this.#pods.set(pod, child);
     }
+  }
+
+  /** Kills all replicas, runs `work` with their cluster ID, and lets new replicas start with another. */
+  async replaceCluster(work: (previous: string) => Promise<void>): Promise<void> {
+    const previous = this.#clusterId;
+    this.#clusterId = "";
+    this.#pods.clear();
+    await Promise.all(this.#started.map((child) => child.end()));
+    await work(previous);
+    this.#clusterId = `after-${previous}`;
   }
 
   /** Signals the leader and waits for it to exit. Throws if no running replica holds the Lease. */

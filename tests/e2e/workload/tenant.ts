@@ -42,6 +42,8 @@ export class Tenant {
   readonly #seen = new Map<string, Credentials>();
   /** The passwords that must leave their Secret and never return. */
   readonly #retired = new Set<string>();
+  /** Whether a Secret has shown that the database exists. */
+  #hasDatabase = false;
 
   constructor(readonly ns: Namespace, readonly server: Server, private readonly signal: AbortSignal) {}
 
@@ -54,7 +56,9 @@ export class Tenant {
   async apply(): Promise<void> {
     const { engine, version } = this.server;
     const users = [...this.users].map(([name, access]) => ({ name, access }));
-    await this.ns.apply(NAME, { className: engine, engine, version, users, ...this.spec });
+    // Only the first resource of a database names its class. The others must find it.
+    const className = this.#hasDatabase ? undefined : engine;
+    await this.ns.apply(NAME, { className, engine, version, users, ...this.spec });
     this.state = "live";
   }
 
@@ -68,6 +72,17 @@ export class Tenant {
     await this.retry(async () => assertEquals((await this.ns.get(NAME))?.metadata.finalizers, undefined));
   }
 
+  /** Deletes the namespace with everything in it, and creates it again. */
+  async recreateNamespace(): Promise<void> {
+    const { kube, name } = this.ns;
+    await this.retire();
+    await request(kube, "DELETE", `/api/v1/namespaces/${name}`);
+    this.state = "deleted";
+    await this.retry(async () => {
+      assertEquals((await request(kube, "POST", "/api/v1/namespaces", { metadata: { name } })).status, 201);
+    });
+  }
+
   /** Returns the content of every Secret in the namespace, by user. */
   async secrets(): Promise<Map<string, Credentials>> {
     const { body } = await request(this.ns.kube, "GET", `/api/v1/namespaces/${this.ns.name}/secrets`);
@@ -77,7 +92,9 @@ export class Tenant {
       const credentials = { username: username!, password: password!, database: database! };
       secrets.set(metadata.name.replace(`${NAME}-`, ""), credentials);
       // A pending password is not published yet, and has no username.
-      if (username !== undefined) this.#seen.set(credentials.password, credentials);
+      if (username === undefined) continue;
+      this.#seen.set(credentials.password, credentials);
+      this.#hasDatabase = true;
     }
     return secrets;
   }
@@ -133,6 +150,7 @@ export class Tenant {
       assertEquals(left, [], "left after the recovery window");
     });
     await this.check();
+    this.#hasDatabase = false;
     Object.assign(this, { state: "absent", spec: {}, rows: 0 });
     for (const collection of [this.users, this.#seen, this.#retired]) collection.clear();
   }

@@ -44,7 +44,12 @@ export async function runWorkload(options: WorkloadOptions): Promise<string> {
     startMariadbServer().then((server) => stack.use(server)),
   ]);
   await installCrd(kube);
-  return await new Workload(options, kube, { replicas: stack.use(new Replicas(kube)), postgres, mariadb })
+  return await new Workload(options, kube, {
+    kube,
+    replicas: stack.use(new Replicas(kube)),
+    postgres,
+    mariadb,
+  })
     .run();
 }
 
@@ -77,6 +82,7 @@ class Workload {
       this.#as("faults", () => this.#injectFaults(fork())),
       ...this.#tenants.map((tenant) => this.#as(tenant.ns.name, () => this.#act(tenant, fork()))),
     ]);
+    await this.#as("faults", () => this.#replaceCluster());
     await this.#as("settling", () => this.#settle(fork()));
     const failure = this.#stop.signal.reason;
     this.#stop.abort();
@@ -97,7 +103,11 @@ class Workload {
         const secret = { namespace: "default", name: engine };
         return [
           { apiVersion: "v1", kind: "Secret", metadata: secret, stringData: { servers: url } },
-          classManifest(engine, { provider, credentialsSecretRef: secret }),
+          classManifest(engine, {
+            provider,
+            credentialsSecretRef: secret,
+            recovery: { namespaceMatch: "Name" },
+          }),
         ];
       }),
     ]);
@@ -143,6 +153,24 @@ class Workload {
     while (goals.some(([actor, goal]) => this.#stepsOf(actor) < goal)) {
       await delay(250, { signal: this.#stop.signal });
     }
+  }
+
+  /** Loses every resource and Secret without a cleanup, and lists the lost cluster in the classes. */
+  async #replaceCluster(): Promise<void> {
+    const live = this.#tenants.filter(({ state }) => state === "live");
+    await Promise.all(live.map((tenant) => tenant.published()));
+    this.#record("faults", "replace the cluster");
+    await this.system.replicas.replaceCluster(async (previous) => {
+      await Promise.all(live.map(async (tenant) => {
+        await tenant.ns.patch(NAME, { metadata: { finalizers: null } });
+        await tenant.recreateNamespace();
+      }));
+      for (const { engine } of this.#servers) {
+        await request(this.kube, "PATCH", `${CLASSES}/${engine}`, {
+          spec: { recovery: { previousClusters: [previous] } },
+        });
+      }
+    });
   }
 
   /** Brings back and checks every database, then deletes everything and checks that nothing is left. */

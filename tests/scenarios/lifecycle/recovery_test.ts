@@ -12,7 +12,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
 import { fleet, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import type { Process, World } from "../../support/world.ts";
+import type { Process, ProcessDeps, World } from "../../support/world.ts";
 
 const HOUR = 60 * MINUTE;
 type Spec = Partial<ExternalDatabaseSpec>;
@@ -199,6 +199,127 @@ test("a database that a repoint replaced is no match, and returns only by its ID
   }
   assertEquals(s.cloud.get(s.id)?.tags[TAG.replaced], undefined);
 });
+
+/** Ways in which `orders` loses its resource. */
+const DEPARTURES: Record<string, Change> = {
+  locked: ({ world }) => world.delete("orders"),
+  retained: ({ world }) => {
+    world.cluster.edit("default", "orders", { deletionPolicy: "Retain" });
+    return world.delete("orders");
+  },
+  "left in use": ({ world }) => world.cluster.vanish("default", "orders"),
+};
+
+const SILVER = { ...GOLD, parameters: { cloud: "silver" } };
+
+/** Starts the operator again, with a default class in another account. */
+async function restart(s: Setup, deps: ProcessDeps = {}): Promise<Process> {
+  s.process.crash();
+  await s.world.run(2_000);
+  s.accounts.classes.apply("silver", SILVER, { isDefault: true });
+  return s.accounts.start(deps);
+}
+
+for (const [how, depart] of Object.entries(DEPARTURES)) {
+  test(
+    `a database that was ${how} returns with its class and policies`,
+    { driftPolicy: "Report" },
+    async (s) => {
+      await depart(s);
+      await s.editClass({ defaults: { recoveryWindow: "1m" } });
+      s.accounts.cloud("gold").faults.add({ verbs: ["list"], times: 1, fault: { delayMs: 20_000 } });
+      await restart(s);
+      await provision(s.world, "orders", { onMissing: "Recreate" });
+      const { providerId, adopted, policies } = s.world.get("orders")!.status!;
+      const deletion = how === "retained"
+        ? { deletionPolicy: "Retain" }
+        : { deletionPolicy: "Delete", recoveryWindow: "9d" };
+      assertEquals([providerId, adopted, s.accounts.names("silver")], [s.id, undefined, []]);
+      assertEquals<unknown>(policies, { ...deletion, onMissing: "Recreate", driftPolicy: "Report" });
+    },
+    { defaults: { recoveryWindow: "9d", onMissing: "Report" } },
+  );
+
+  test(
+    `a recreated namespace ${how === "left in use" ? "waits for" : "gets"} a database that was ${how}`,
+    {},
+    async (s) => {
+      await depart(s);
+      s.world.kube.recreateNamespace("default");
+      await restart(s);
+      s.world.cluster.create("default", "orders");
+      await s.world.reaches("orders", "Synced", "False/DatabaseExists");
+      s.accounts.classes.apply("gold", { ...GOLD, recovery: { namespaceMatch: "Name" } });
+      await s.world.run(2 * MINUTE);
+      assertEquals(s.world.get("orders")?.status?.providerId, how === "left in use" ? undefined : s.id);
+    },
+  );
+}
+
+test("an imported database stays adopted when it returns", {}, async (s) => {
+  const providerId = s.cloud.insert().id;
+  await s.editClass({ adoption: [{ namespace: "default", providerIds: [providerId] }] });
+  await provision(s.world, "legacy", { providerId, deletionPolicy: "Delete" });
+  await s.world.delete("legacy");
+  await s.editClass({});
+  await provision(s.world, "legacy");
+  const { status } = s.world.get("legacy")!;
+  assertEquals([status?.providerId, status?.adopted], [providerId, true]);
+});
+
+test("a resource waits if its earlier class no longer allows its namespace", {}, async (s) => {
+  await s.world.delete("orders");
+  await s.editClass({ allowed: { namespaceSelector: { matchLabels: { team: "other" } } } });
+  await restart(s);
+  s.world.cluster.create("default", "orders");
+  await s.world.reaches("orders", "Synced", "False/DatabaseExists");
+  assertStringIncludes(message(s.world, "orders"), "gold");
+  s.world.cluster.edit("default", "orders", { ifExists: "Create" });
+  await s.world.available("orders");
+  assertEquals([s.state(), s.accounts.names("silver")], ["Locked", ["orders"]]);
+});
+
+test(
+  "a database that a failing class hid is reported, and kept until the resource declines it",
+  ONE_HOUR,
+  async (s) => {
+    s.world.waive("recovery", "A failed class blocks no other");
+    await s.world.delete("orders");
+    s.accounts.tokens.set("gold", "another");
+    await restart(s);
+    await provision(s.world);
+    s.accounts.tokens.clear();
+    await s.world.run(2 * HOUR);
+    assertEquals([s.state(), s.world.condition("orders", "Synced")], ["Locked", "False/DatabaseExists"]);
+    for (const ifExists of ["Create", undefined] as const) {
+      s.world.cluster.edit("default", "orders", { ifExists });
+      await s.world.run(5_000);
+    }
+    await s.world.run(2 * POLL_INTERVAL);
+    assertEquals([s.state(), s.world.condition("orders", "Synced")], ["gone", "True/Available"]);
+  },
+);
+
+test(
+  "a previous cluster's locked database gets one more full window, and its others stay",
+  ONE_HOUR,
+  async (s) => {
+    await provision(s.world, "unlisted");
+    await s.world.delete("orders");
+    s.process.crash();
+    s.world.cluster.vanish("default", "unlisted");
+    await s.world.run(50 * MINUTE);
+    await s.editClass({ recovery: { previousClusters: [s.cloud.get(s.id)!.tags[TAG.cluster]!] } });
+    const first = s.accounts.start({ clusterId: "next" });
+    await s.world.run(30 * MINUTE);
+    first.crash();
+    const { operator } = s.accounts.start({ clusterId: "next" });
+    await s.world.run(29 * MINUTE);
+    assertEquals(s.state(), "Locked");
+    await s.world.run(2 * MINUTE);
+    assertEquals([s.accounts.names("gold"), operator.orphans.orphans.length], [["unlisted"], 1]);
+  },
+);
 
 test("another namespace can neither take a locked database nor delay its purge", ONE_HOUR, async (s) => {
   await s.world.delete("orders");

@@ -1,0 +1,276 @@
+/** Follows "Get data back" and the migration guide on two real clusters, with PostgreSQL and MariaDB. @module */
+import { dirname } from "node:path";
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
+import { runDocument, shellEnv } from "../../docs/run.ts";
+import { read } from "../../docs/support.ts";
+import { logged, startOperator } from "../../support/operator_process.ts";
+import { installCrd } from "../support/crd.ts";
+import { applyAll } from "../support/helm.ts";
+import { type Kube, startKube } from "../support/kube.ts";
+import { CLASSES, classManifest, classReaches, Namespace, request, until } from "../support/namespace.ts";
+import { manifest, messageOf } from "../support/operator.ts";
+import { concurrently } from "../support/steps.ts";
+import {
+  type Credentials,
+  type Server,
+  startMariadbServer,
+  startPostgresServer,
+} from "../workload/servers.ts";
+
+const SECTIONS = (await read("docs/how-to/get-data-back.md")).split(/^## /m);
+const MIGRATION = await read("docs/how-to/migrate-cluster.md");
+
+/** Each server has a class that is named after its engine. */
+function classOf({ engine, provider }: Server, name: string = engine, spec = {}) {
+  return classManifest(name, {
+    provider,
+    credentialsSecretRef: { namespace: "default", name: engine },
+    ...spec,
+  });
+}
+
+/** A resource with one row of data, and its manifests in a folder that stands for Git. */
+class App {
+  readonly dir: string;
+  readonly className: string;
+  ns: Namespace;
+
+  constructor(
+    kube: Kube,
+    readonly server: Server,
+    readonly name: string,
+    readonly spec: Record<string, unknown> = {},
+  ) {
+    this.ns = new Namespace(kube, `${name}-${server.engine}`);
+    this.dir = `${kube.dir}/${this.ns.name}`;
+    this.className = `${spec["className"] ?? server.engine}`;
+  }
+
+  async create(): Promise<this> {
+    const { engine, version } = this.server;
+    const items = [
+      { apiVersion: "v1", kind: "Namespace", metadata: { name: this.ns.name } },
+      manifest(this.ns.name, this.name, { className: engine, engine, version, ...this.spec }),
+    ];
+    await Deno.mkdir(`${this.dir}/manifests`, { recursive: true });
+    await Deno.writeTextFile(
+      `${this.dir}/manifests/app.json`,
+      JSON.stringify({ apiVersion: "v1", kind: "List", items }),
+    );
+    await this.follow("A resource was deleted");
+    await using session = await this.connect();
+    await session.sql("CREATE TABLE t AS SELECT 1 AS n");
+    return this;
+  }
+
+  /** Runs the commands under a heading of the guide. */
+  follow(heading: string, env = {}): Promise<void> {
+    return this.run(SECTIONS.find((text) => text.startsWith(heading))!, env);
+  }
+
+  run(markdown: string, env: object): Promise<void> {
+    const { kubeconfig, kubectlBin } = this.ns.kube;
+    return runDocument(this.ns.name, markdown.replaceAll("standard", this.className), {
+      directory: this.dir,
+      env: { ...shellEnv(dirname(kubectlBin)), KUBECONFIG: kubeconfig, ...env },
+      prelude: `kubectl() { command kubectl -n ${this.ns.name} "$@"; }`,
+    });
+  }
+
+  async login(): Promise<Credentials> {
+    await this.ns.ready(this.name);
+    const { username, password, database } = (await this.ns.secret(`${this.name}-connection`))!;
+    return { username: username!, password: password!, database: database! };
+  }
+
+  async connect(login?: Credentials) {
+    return await this.server.connect(login ?? await this.login());
+  }
+
+  async assertHasData(login?: Credentials): Promise<void> {
+    await using session = await this.connect(login);
+    assertEquals(await session.sql("SELECT n FROM t"), [{ n: 1 }]);
+  }
+
+  /** Waits for `DatabaseExists` with a short message that includes `text`. */
+  async waits(text: string): Promise<void> {
+    const resource = await this.ns.waitFor(
+      this.name,
+      (each) => messageOf(each, "Synced").includes(text),
+      text,
+    );
+    await this.ns.reaches(this.name, "Ready", "False/DatabaseExists");
+    assert(messageOf(resource, "Synced").length < 400, messageOf(resource, "Synced"));
+  }
+}
+
+Deno.test("applying the manifests again brings the data back", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
+  const [old, next, ...servers] = await Promise.all([
+    use(startKube()),
+    use(startKube()),
+    use(startPostgresServer()),
+    use(startMariadbServer()),
+  ]);
+  const operate = (kube: Kube) =>
+    stack.use(startOperator(kube.kubeconfig, ["--poll-interval=10s", "--call-timeout=10s"]));
+  const operators = await Promise.all([old, next].map(async (kube) => {
+    await installCrd(kube);
+    await applyAll(
+      kube,
+      servers.flatMap((server) => [
+        {
+          apiVersion: "v1",
+          kind: "Secret",
+          metadata: { namespace: "default", name: server.engine },
+          stringData: { servers: server.url },
+        },
+        classOf(server),
+        classOf(server, `${server.engine}-kept`, { defaults: { deletionPolicy: "Retain" } }),
+      ]),
+    );
+    return operate(kube);
+  }));
+  const OLD_ID = (await request(old, "GET", "/api/v1/namespaces/kube-system")).body.metadata.uid;
+  const onBoth = (cases: Record<string, (server: Server) => Promise<void>>) =>
+    concurrently(
+      t,
+      Object.fromEntries(
+        Object.entries(cases).flatMap(([name, run]) =>
+          servers.map((server) => [`${name} (${server.engine})`, () => run(server)])
+        ),
+      ),
+    );
+
+  for (const server of servers) {
+    await t.step(`after the default class has changed (${server.engine})`, async () => {
+      const makeDefault = (chosen: Server) =>
+        Promise.all(
+          servers.map((each) =>
+            request(old, "PATCH", `${CLASSES}/${each.engine}`, {
+              metadata: { annotations: { [IS_DEFAULT_CLASS]: `${each === chosen}` } },
+            })
+          ),
+        );
+      await makeDefault(server);
+      const app = await new App(old, server, "default", { className: undefined }).create();
+      await makeDefault(servers.find((each) => each !== server)!);
+      await app.ns.deleteAll();
+      await app.follow("A resource was deleted");
+      await app.assertHasData();
+    });
+  }
+
+  await onBoth({
+    async "after a retained resource was deleted, with the same login"(server) {
+      const app = await new App(old, server, "kept", { className: `${server.engine}-kept` }).create();
+      const login = await app.login();
+      await using session = await app.connect();
+      await app.ns.deleteAll();
+      await app.follow("A resource was deleted");
+      assertEquals([await app.login(), await session.sql("SELECT n FROM t")], [login, [{ n: 1 }]]);
+      await app.assertHasData();
+    },
+
+    async "after its namespace was deleted, even once the recovery window has ended"(server) {
+      const app = await new App(old, server, "namespace", { recoveryWindow: "40s" }).create();
+      const { username } = await app.login();
+      await app.ns.kubectl(`delete namespace ${app.ns.name}`);
+      await app.follow("A resource was deleted");
+      await app.waits("namespaceMatch");
+      await app.waits("The purge waits for this resource");
+      await app.follow("A namespace was deleted");
+      await app.assertHasData();
+      assertEquals((await app.login()).username, username);
+    },
+
+    async "in a migration, which the application does not notice and which is not reversed"(server) {
+      const app = await new App(old, server, "orders", { className: `${server.engine}-kept` }).create();
+      const login = await app.login();
+      await using session = await app.connect();
+      if (server.engine === "mariadb") {
+        await session.sql("CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO SELECT 1");
+      }
+      await next.kubectl("create", "namespace", app.ns.name);
+      await app.run(MIGRATION, { OLD: old.kubeconfig, NEW: next.kubeconfig });
+      const moved = Object.assign(new App(next, server, app.name), { ns: new Namespace(next, app.ns.name) });
+      assertEquals([await moved.login(), await session.sql("SELECT n FROM t")], [login, [{ n: 1 }]]);
+      await moved.assertHasData();
+      if (server.engine === "mariadb") {
+        const [event] = await session.sql("SHOW EVENTS");
+        assertEquals([event?.["Status"], event?.["Definer"]], ["ENABLED", `${login.username}@%`]);
+      }
+      const nextId = (await request(next, "GET", "/api/v1/namespaces/kube-system")).body.metadata.uid;
+      await moved.ns.deleteAll();
+      await request(old, "PATCH", `${CLASSES}/${app.className}`, {
+        spec: { recovery: { previousClusters: [nextId] } },
+      });
+      await app.follow("A resource was deleted");
+      await app.waits("taken over");
+    },
+  });
+
+  const lost = new Map(
+    await Promise.all(servers.map(async (server) => {
+      const apps = await Promise.all(
+        ["idle", "busy", "forgotten"].map((name) => new App(old, server, name).create()),
+      );
+      const before = await Promise.all(
+        apps.map(async (app) => ({
+          app,
+          login: await app.login(),
+          status: (await app.ns.get(app.name))!.status!,
+        })),
+      );
+      return [server, before] as const;
+    })),
+  );
+  await Promise.all(operators.map((each) => each.end()));
+  const nextOperator = operate(next);
+  await onBoth({
+    async "after the cluster was lost, but not from under a client without its Secret"(server) {
+      const [idle, busy, forgotten] = lost.get(server)!;
+      const secret =
+        (await request(old, "GET", `/api/v1/namespaces/${busy!.app.ns.name}/secrets/busy-connection`)).body;
+      await using session = await busy!.app.connect(busy!.login);
+      for (const { app } of [idle!, busy!]) {
+        app.ns = new Namespace(next, app.ns.name);
+        await app.follow("A resource was deleted");
+        await app.waits(OLD_ID);
+      }
+      await idle!.app.follow("The cluster is lost", { OLD_ID });
+      await idle!.app.assertHasData();
+      const { status } = (await idle!.app.ns.get("idle"))!;
+      assertEquals([status?.policies, (await idle!.app.login()).username], [
+        idle!.status.policies,
+        idle!.login.username,
+      ]);
+      await assertRejects(() => idle!.app.connect(idle!.login));
+
+      await busy!.app.waits("client session");
+      await applyAll(next, [{
+        ...secret,
+        metadata: { ...secret.metadata, uid: null, resourceVersion: null, managedFields: null },
+      }]);
+      assertEquals([await busy!.app.login(), await session.sql("SELECT n FROM t")], [busy!.login, [{
+        n: 1,
+      }]]);
+
+      const isOrphan = ({ code, providerId }: Record<string, unknown>) =>
+        code === "OrphanFound" && providerId === forgotten!.status.providerId;
+      await until("the orphan is reported", () => logged(nextOperator).some(isOrphan));
+      await forgotten!.app.assertHasData(forgotten!.login);
+    },
+  });
+
+  const { app } = lost.get(servers[0])![0]!;
+  await t.step("after its class was deleted", async () => {
+    await Deno.writeTextFile(`${app.dir}/class.yaml`, JSON.stringify(classOf(app.server)));
+    await request(next, "DELETE", `${CLASSES}/${app.className}`);
+    await app.follow("A class was deleted");
+    await classReaches(next, app.className, "Ready", "True/Available");
+    await app.assertHasData();
+  });
+});
