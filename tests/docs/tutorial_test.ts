@@ -1,12 +1,12 @@
-/** Runs the README and the tutorial in the demo, without kubectl. tests/e2e runs the other guides. @module */
-import { assertEquals, assertRejects } from "@std/assert";
+/** Runs the tutorial in the demo, without kubectl. tests/e2e runs the other guides. @module */
+import { assertRejects } from "@std/assert";
 import { denoArgs, tempDirectory } from "../unit/cli/support.ts";
 import { runDocument, shellEnv, startDemo } from "./run.ts";
-import { codeBlocks, read, ROOT } from "./support.ts";
+import { read, ROOT } from "./support.ts";
 
 const block = (language: string, text: string) => `\`\`\`${language}\n${text}\n\`\`\`\n`;
 
-Deno.test("the introductory guides work in the demo", async (t) => {
+Deno.test("the tutorial works in the demo", async () => {
   await using directory = await tempDirectory();
   await Deno.symlink(`${ROOT}examples`, `${directory.path}/examples`);
   // The guides run commands with `deno task -q`. Make the shell run main.ts directly instead, because each
@@ -15,20 +15,7 @@ Deno.test("the introductory guides work in the demo", async (t) => {
   const prelude = `deno() { shift 2; command deno ${main} "$@"; }`;
   const shell = { directory: directory.path, env: shellEnv(), prelude };
   await using _demo = await startDemo(shell);
-
-  await t.step("README.md", async () => {
-    const blocks = codeBlocks(await read("README.md"));
-    const textOf = (language: string) => blocks.find((block) => block.language === language)!.text;
-    assertEquals(textOf("yaml"), await read("examples/database.yaml"));
-    const transcript = textOf("console").replace(/ +\d+Mi/, "").replace(/ \d+s$/m, " …"); // The age varies, and the mock cloud reports no usage.
-    const commands = transcript.match(/(?<=^\$ ).*/gm)!.join("\n");
-    const output = transcript.replace(/^\$ .*\n/gm, "");
-    const script = commands.replace(/^kubectl/gm, "deno task -q demo kubectl");
-    await runDocument("README.md", block("sh", script) + block("text", output), shell);
-  });
-  await t.step("tutorial.md", async () => {
-    await runDocument("tutorial.md", await read("docs/tutorial.md"), shell);
-  });
+  await runDocument("tutorial.md", await read("docs/tutorial.md"), shell);
 });
 
 Deno.test("a guide fails if a command fails or prints unexpected output", async () => {

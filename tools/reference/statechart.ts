@@ -8,7 +8,9 @@ import { exitLabels, LEGEND, NOTATION } from "../../src/dashboard/chart/labels.t
 import { allDiagrams } from "../../src/dashboard/chart/layout.ts";
 import { toSvg } from "../../src/dashboard/chart/svg.tsx";
 import { EVENTS } from "../../src/statechart/events.ts";
+import { ACTOR_MODEL } from "./actors.ts";
 import { code, generatedFrom, page, table } from "./markdown.ts";
+import { drawStory, STORIES } from "./stories.ts";
 
 const SOURCE = new URL("../../src/statechart/", import.meta.url);
 
@@ -22,11 +24,15 @@ const QUESTIONS = [
   ["What happens if a copy fails halfway?", "Creating.copying"],
 ] as const;
 
-/** The path and generator of each statechart diagram's SVG file. */
-export const STATECHART_DIAGRAMS = allDiagrams().map((diagram) => ({
-  path: `docs/${fileOf(diagram.path)}`,
-  make: () => toSvg(diagram),
-}));
+/** The path and generator of each SVG file. */
+export const STATECHART_DIAGRAMS = [
+  ...allDiagrams().map((diagram) => ({ path: `docs/${fileOf(diagram.path)}`, make: () => toSvg(diagram) })),
+  ...STORIES.map((story) => ({
+    path: `docs/${fileOf(`story-${story.name}`)}`,
+    make: async () => toSvg(await drawStory(story), story.title),
+  })),
+  { path: "docs/actors.svg", make: () => toSvg(ACTOR_MODEL, "One actor for each database") },
+];
 
 /** Returns the text of docs/statechart.md. */
 export function statechartPage(): string {
@@ -36,6 +42,11 @@ export function statechartPage(): string {
     "Each `ExternalDatabase` has an actor that runs this statechart. `status.state` holds its top-level state. " +
       "`deno task statechart` prints the overview, and `--state Deleting` opens one state. " +
       "The dashboard shows the same diagrams with live data.",
+    "## Four stories",
+    "Each picture is generated from a run of the operator against the mock cloud, which has no logins. " +
+      "A dashed step happens outside the actor, and a bold one makes a change.",
+    ...STORIES.map(({ title, name, summary }) => `![${title}. ${summary}](${fileOf(`story-${name}`)})`),
+    "## Overview",
     `![The six top-level states and their transitions](${fileOf("")})`,
     table(
       ["Question", "Diagram"],

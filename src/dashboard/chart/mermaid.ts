@@ -4,26 +4,24 @@
  * @module
  */
 import type { ChartState } from "./chart.ts";
-import { activityLabel, entryOf, eventLabel, exitLabels, guardLabel, LEGEND } from "./labels.ts";
+import { activityLabel, entryOf, eventLabel, guardLabel, LEGEND } from "./labels.ts";
+import { layOutOverview } from "./overview.ts";
 
-/** Returns a Mermaid diagram of a state's children. For the root state, this is the overview. */
+/** Returns a Mermaid diagram of a state's children. For the root state, this is the overview, in plain words. */
 export function toMermaid(state: ChartState): string {
-  const lines = [
-    ...state.path === "" ? overview(state) : opened(state),
-    ...LEGEND.map((rule) => `%% ${rule}`),
-  ];
-  return `stateDiagram-v2\n${lines.map((line) => `  ${line}\n`).join("")}`;
+  const lines = state.path === ""
+    ? overview(state)
+    : [...opened(state), ...LEGEND.map((rule) => `%% ${rule}`)];
+  return `stateDiagram-v2\n${[...lines].map((line) => `  ${line}\n`).join("")}`;
 }
 
 function* overview(root: ChartState): Generator<string> {
-  yield `[*] --> ${root.initial}`;
-  for (const { path, handlers, kind } of root.states) {
-    for (const [to, lines] of exitLabels(root, handlers)) yield `${path} --> ${to} : ${lines.join("<br>")}`;
-    if (kind === "final") yield `${path} --> [*]`;
+  for (const { from, to, label } of layOutOverview(root).arrows) {
+    if (label === undefined) yield `[*] --> ${to}`;
+    else yield* from.map((source) => `${source} --> ${to} : ${label.lines.join(" ")}`);
   }
-  for (const [to, lines] of exitLabels(root, root.handlers)) {
-    yield `note right of ${to} : From any earlier state on ${lines.join(", ")}`;
-  }
+  for (const { path, kind } of root.states) if (kind === "final") yield `${path} --> [*]`;
+  yield "%% To see the events and guards inside a state, add an option such as --state Deleting.";
 }
 
 function* opened(parent: ChartState): Generator<string> {

@@ -6,8 +6,7 @@ import { Lines, Shapes } from "./shapes.tsx";
 import { diagramCss } from "./style.ts";
 
 /** Returns the SVG text, with a heading and a short legend. It follows the viewer's light or dark theme. */
-export function toSvg(diagram: Diagram): string {
-  const title = diagram.path || "ExternalDatabase lifecycle";
+export function toSvg(diagram: Diagram, title = diagram.path || "ExternalDatabase lifecycle"): string {
   const description = wrap(diagram.description, WIDTH - 28);
   const legend = diagram.path === "" ? [] : [NOTATION, LEGEND[0]];
   const top = 36 + description.length * LINE;

@@ -4,8 +4,10 @@ import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "
 import { runTool as runConsole } from "../../../src/demo/tools/console.ts";
 import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
+import { runDocument, shellEnv } from "../../docs/run.ts";
+import { read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
-import { type Child, tempDirectory } from "../../unit/cli/support.ts";
+import { type Child, denoArgs, tempDirectory } from "../../unit/cli/support.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import { inOrder } from "../support/steps.ts";
 import { demoIn, folderOf, remainsOf } from "./support.ts";
@@ -78,6 +80,18 @@ Deno.test("the demo on PostgreSQL", async (t) => {
       await secret("storefront-connection", "DATABASE_URL"),
       await secret("storefront-connection"),
     );
+  });
+
+  await step("the README's walk reads its row after a deletion", async () => {
+    const readme = await read("README.md");
+    assertStringIncludes(readme, await read("examples/database.yaml"));
+    await using clone = await tempDirectory();
+    await Deno.symlink(`${ROOT}examples`, `${clone.path}/examples`);
+    await Deno.symlink(`${cwd.path}/.demo`, `${clone.path}/.demo`);
+    // `npx --yes deno@VERSION task -q` would first build the dashboard and contact the JSR registry.
+    const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
+    const prelude = `npx() { shift 4; deno ${main} "$@"; }`;
+    await runDocument("README.md", readme, { directory: clone.path, env: shellEnv(), prelude });
   });
 
   await step("the read-only example can read but not write", async () => {

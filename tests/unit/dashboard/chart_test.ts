@@ -166,13 +166,11 @@ Deno.test("arrows stay inside the diagram and never pass through a state", () =>
   }
 });
 
-Deno.test("the Mermaid output shows events, ordered guards, choices and collapsed operations", () => {
+Deno.test("Mermaid shows the overview in plain words, and events, ordered guards and choices inside a state", () => {
   for (
     const [state, line] of [
-      [undefined, "Creating --> Available : database.inSync"],
-      [undefined, "Creating --> Drifted : other database events"],
-      [undefined, "Pending --> Creating : [wasCreating]"],
-      [undefined, "database.unrecorded [foundOwned or mayCreate]"],
+      [undefined, "Creating --> Available : database is ready"],
+      [undefined, "Available --> Deleting : resource deleted"],
       ["Deleting", "state present <<choice>>"],
       ["Deleting", "resolving --> absent : database.notFound 2. [else]"],
       ["Deleting", "requesting : requesting (mutates delete)"],
