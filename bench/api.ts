@@ -3,10 +3,13 @@
  *
  * @module
  */
+import { delay } from "@std/async";
 import { API_VERSION, PLURAL } from "../src/api/constants.ts";
 import type { ExternalDatabase } from "../src/api/schema.ts";
 import { lines } from "../src/kube/transport/watch_stream.ts";
 import type { Kube } from "../tests/e2e/support/kube.ts";
+
+const MAX_ATTEMPTS = 10;
 
 const RESOURCES = `/apis/${API_VERSION}/namespaces/default/${PLURAL}`;
 
@@ -57,9 +60,15 @@ export class Api<T = ExternalDatabase> {
     }
   }
 
-  async #request(path: string, init: RequestInit): Promise<Response> {
+  async #request(path: string, init: RequestInit, attempt = 1): Promise<Response> {
     const options = { ...init, headers: { ...init.headers, ...this.headers }, client: this.#client };
     const response = await fetch(this.url + this.collection + path, options as RequestInit);
+    // An API server that has just started refuses a watch until its cache is ready.
+    if (response.status === 429 && path.includes("watch=true") && attempt < MAX_ATTEMPTS) {
+      await response.body?.cancel();
+      await delay(1_000);
+      return await this.#request(path, init, attempt + 1);
+    }
     if (!response.ok) throw new Error(`${init.method ?? "GET"} ${path} failed: ${await response.text()}`);
     return response;
   }
