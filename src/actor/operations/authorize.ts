@@ -8,6 +8,7 @@ import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
 import type { Database } from "../../providers/provider.ts";
+import { otherTenant } from "../../statechart/conditions/predecessors.ts";
 import { isGranted, matchesSelector } from "../../statechart/model/access.ts";
 import { isReleased, isRetained } from "../../statechart/model/database.ts";
 import { isOriginal, isSuccessor } from "../../statechart/model/ownership.ts";
@@ -83,7 +84,10 @@ export async function authorizeAccess(
   const { namespace, uid } = object.metadata;
   const byGrant = isGranted(namespace, database, env.view(uid));
   const tenancy = tenancyIn(env.view(uid), object, namespaceUid, database, isReleased(database));
-  if (!byGrant && tenancy === undefined) throw accessRefused(id);
+  if (!byGrant && tenancy === undefined) {
+    const cause = otherTenant(run.stores.context(), database);
+    throw cause === undefined ? accessRefused(id) : new OperationError("taken", cause);
+  }
 
   const tagged = await taggedResource(env, database, signal);
   // A resource with this ID in `status.providerId` still owns the database, even if someone removed or

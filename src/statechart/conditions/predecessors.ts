@@ -30,7 +30,8 @@ export function databaseExists(ctx: Context): ConditionValue {
   }
   const cause = matches.length > 1
     ? `Several databases have this namespace and name: ${idsOf(matches)}. Select one with spec.providerId.`
-    : `Database ${quote(database.id)} ${obstacleOf(ctx, found[0]!, database)}.`;
+    : otherTenant(ctx, database, found[0]!.recovery ?? {}) ??
+      `Database ${quote(database.id)} ${obstacleOf(ctx, found[0]!, database)}.`;
   const { lock } = database;
   const purge = lock === undefined || !matches.concat(local).includes(found[0]!)
     ? ""
@@ -43,29 +44,39 @@ export function databaseExists(ctx: Context): ConditionValue {
   );
 }
 
-/** Completes a sentence about the database with the one cause that applies, and its fix. */
-function obstacleOf(ctx: Context, { className, recovery }: Predecessor, database: Database): string {
-  const { object, view } = ctx;
-  const { tags } = database;
-  const cluster = tags[TAG.cluster] ?? "";
+const ADOPT = "To use it, set spec.providerId and ask an administrator for a grant";
+
+/**
+ * Says why the database of an earlier resource with this name counts as another tenant's, and which setting
+ * changes that. Returns `undefined` for any other database, whose origin the resource must not learn.
+ */
+export function otherTenant(
+  ctx: Context,
+  database: Database,
+  recovery = ctx.view.class.recovery,
+): string | undefined {
+  const { [TAG.cluster]: cluster = "", [TAG.className]: className = "", ...tags } = database.tags;
   const tenant = tenantOf(ctx);
   const released = isReleased(database);
-  const setting = (name: string) => `recovery.${name} in class ${quote(className)}`;
-  const adopt = "To use it, set spec.providerId and ask an administrator for a grant";
-  if (isOriginal(database) === false) return `is a copy of an earlier resource's database. ${adopt}`;
-  if (tenancyOf(tags, released, tenant, recovery) === undefined) {
-    const local = cluster === view.clusterId;
-    if (wasLostBy(tags, local ? tenant.namespaceUid : view.clusterId)) {
-      return `was taken over by cluster ${quote(cluster)}. ${adopt}`;
-    }
-    return local && released
-      ? `is from an earlier namespace with this name. If it is yours, ask an administrator to set ${
-        setting("namespaceMatch")
-      } to Name`
-      : `belongs to ${local ? "an earlier namespace in " : ""}cluster ${quote(cluster)}. Only if that ${
-        local ? "namespace" : "cluster"
-      } is gone for good, ask an administrator to add this ID to ${setting("previousClusters")}`;
+  if (tags[TAG.namespace] !== tenant.namespace || tags[TAG.crName] !== ctx.object.metadata.name) {
+    return undefined;
   }
+  if (tenancyOf(database.tags, released, tenant, recovery) !== undefined) return undefined;
+  const [subject, where] = [`Database ${quote(database.id)}`, `in class ${quote(className)}.`];
+  const local = cluster === tenant.clusterId;
+  if (wasLostBy(tags, local ? tenant.namespaceUid : tenant.clusterId)) {
+    return `${subject} was taken over by cluster ${quote(cluster)}. ${ADOPT}.`;
+  }
+  return local && released
+    ? `${subject} is from an earlier namespace with this name. If it is yours, ask an administrator to set recovery.namespaceMatch to Name ${where}`
+    : `${subject} belongs to ${local ? "an earlier namespace in " : ""}cluster ${quote(cluster)}. ` +
+      `Only if that is gone for good, ask an administrator to add this ID to recovery.previousClusters ${where}`;
+}
+
+/** Completes a sentence about the tenant's own database with the one cause that applies, and its fix. */
+function obstacleOf(ctx: Context, { className }: Predecessor, database: Database): string {
+  const { object, view } = ctx;
+  if (isOriginal(database) === false) return `is a copy of an earlier resource's database. ${ADOPT}`;
   if (className !== view.class.name) {
     const how = isNew(object)
       ? "set spec.className"

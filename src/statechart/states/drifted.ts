@@ -8,6 +8,7 @@ import { formatDuration } from "../../util/format_duration.ts";
 import { quote, quoteAll, truncateText } from "../../util/text.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import { failureCondition } from "../conditions/failure.ts";
+import { otherTenant } from "../conditions/predecessors.ts";
 import { polledReadiness, secretFailure } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
 import { describeChange, type Drift, driftOf, isEmpty } from "../model/drift.ts";
@@ -408,7 +409,7 @@ function conflict(ctx: Context): ConditionValue {
     no(
       "Conflict",
       `Database ${id} is not tagged with this resource's UID, so the operator does not manage it.` +
-        (reclaimable ? ` To adopt it, set spec.providerId to ${id}.` : ""),
+        (reclaimable ? ` ${otherTenant(ctx, database) ?? `To adopt it, set spec.providerId to ${id}.`}` : ""),
     );
 }
 
