@@ -323,8 +323,14 @@ export class ProviderClient {
     return this.#modify(id, "metadata", request, how, (o) => this.#has("recovery").unlock(id, request, o));
   }
 
-  postponePurge(id: string, seconds: number, how: MutationCall) {
-    return this.#modify(id, "values", {}, how, (o) => this.#has("recovery").postpone(id, seconds, o));
+  postponePurge(id: string, seconds: number, how: MutationCall, tags?: TagPatch) {
+    return this.#modify(
+      id,
+      "values",
+      {},
+      how,
+      (o) => this.#has("recovery").postpone(id, seconds, { ...o, tags }),
+    );
   }
 
   /** Deletes a database, taking a snapshot first if `finalSnapshot` is set. */

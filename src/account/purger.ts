@@ -198,8 +198,7 @@ export class Purger {
     const seconds = Math.ceil((firstSeenAt + windowMs - clock.monotonic()) / 1_000);
     if (seconds <= 0) return false;
     const how = { priority: "poll", context: { signal }, precondition: () => {} } as const;
-    await client.postponePurge(database.id, seconds, how);
-    await client.tag(database.id, { [TAG.extendedBy]: mark }, how);
+    await client.postponePurge(database.id, seconds, how, { [TAG.extendedBy]: mark });
     return true;
   }
 

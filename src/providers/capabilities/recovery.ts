@@ -43,9 +43,13 @@ export interface Recovery {
   unlock(id: string, request: UnlockRequest, options: CallOptions): Promise<Tagged>;
   /**
    * Moves the purge to this many seconds from now, by the server's clock, unless it is already later. Fails as
-   * `busy` if the database is not locked.
+   * `busy` if the database is not locked. The `tags` change in the same step.
    */
-  postpone(id: string, seconds: number, options: CallOptions): Promise<Database>;
+  postpone(
+    id: string,
+    seconds: number,
+    options: CallOptions & { readonly tags?: TagPatch | undefined },
+  ): Promise<Database>;
   /**
    * Drops a locked database whose purge time has passed. It reads the record again under the database's lock,
    * so that a recovery wins. If no database of that name exists, it removes only the logins and the record,

@@ -98,7 +98,8 @@ export function createSimulatedProvider(
     recovery: {
       lock: async (id, request, call) => toDatabase(await send({ verb: "lock", id, request }, call)),
       unlock: (id, { lock, tags }, call) => modify(id, { unlock: { purgeAt: lock.purgeAt }, tags }, call),
-      postpone: (id, seconds, call) => modify(id, { postponePurgeSeconds: seconds }, call),
+      postpone: (id, seconds, call) =>
+        modify(id, { postponePurgeSeconds: seconds, ...(call.tags && { tags: call.tags }) }, call),
       purge: async (id, request, call) => void await send({ verb: "purge", id, request }, call),
     },
   };

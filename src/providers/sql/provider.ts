@@ -94,7 +94,8 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
       lock: method("delete", engine.lock),
       unlock: (id, { lock, tags, handover }, options) =>
         modify(id, { unlock: lock, tags, handover }, options),
-      postpone: (id, seconds, options) => modify(id, { postponePurgeSeconds: seconds }, options),
+      postpone: (id, seconds, options) =>
+        modify(id, { postponePurgeSeconds: seconds, tags: options.tags }, options),
       purge: method("delete", engine.purge),
     },
     close: () => servers.close(),

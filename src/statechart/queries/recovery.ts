@@ -100,7 +100,8 @@ export function recoveryObstacle(ctx: Context, database: Database): string | und
 function isOwnPredecessor(ctx: Context, database: Database): boolean {
   const { object: { metadata }, view } = ctx;
   const { tags } = database;
-  return tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
+  return TAG.uid in tags && tags[TAG.namespace] === metadata.namespace &&
+    tags[TAG.crName] === metadata.name &&
     tags[TAG.className] === view.class.name && isOriginal(database) !== false &&
     tenancyOf(tags, isReleased(database), tenantOf(ctx), view.class.recovery) !== undefined;
 }

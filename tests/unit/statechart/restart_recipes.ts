@@ -99,8 +99,13 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
     nameTaken: { steps: [duplicate("AlreadyExists"), create()], fix: [resize] },
     renewingToken: { steps: [duplicate("TokenUsed"), create()] },
     databaseExists: {
-      steps: [...available, edit({ deletionPolicy: "Retain" }), (w) => w.delete("orders"), create()],
-      fix: [edit({ ifExists: "Adopt" })],
+      steps: [
+        ...available,
+        edit({ deletionPolicy: "Retain" }),
+        (w) => w.delete("orders"),
+        create({ version: "15" }),
+      ],
+      fix: [edit({ version: "14.2" })],
     },
     blocked: { steps: [failLists, restart, create()] },
     "observing recordingObserved": { steps: [useExisting({ managementPolicy: "ObserveOnly" })], creates: 0 },
