@@ -12,6 +12,8 @@ spec:
     connectionLimit: "20"
   defaults:
     deletionPolicy: Retain
+  recovery:
+    namespaceMatch: Name # Not if a namespace's name can pass to another team, nor for CI and previews.
 ---
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabase

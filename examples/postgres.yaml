@@ -16,6 +16,8 @@ spec:
     extensions: [citext, pg_trgm, pgcrypto]
   defaults:
     deletionPolicy: Retain
+  recovery:
+    namespaceMatch: Name # Not if a namespace's name can pass to another team, nor for CI and previews.
 ---
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabase

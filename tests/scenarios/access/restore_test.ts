@@ -80,6 +80,20 @@ Deno.test("a grant in the class authorizes only the snapshot and namespace that 
     assertEquals(restored, ["granted"]);
   }));
 
+Deno.test("spec.recovery authorizes the snapshots of a namespace with the same name", () =>
+  inWorld({}, async (world) => {
+    const { classes, restore, restored } = await start(world);
+    classes.apply("gold", { ...GOLD, recovery: { namespaceMatch: "Name", previousClusters: ["west"] } }, {
+      isDefault: true,
+    });
+    restore("earlier-namespace", { tags: { [TAG.namespaceUid]: "earlier" } });
+    restore("previous-cluster", { tags: { [TAG.cluster]: "west" } });
+    restore("other-cluster", { tags: { [TAG.cluster]: "east" } });
+    restore("other-namespace", { tags: { [TAG.cluster]: "west", [TAG.namespace]: "shop" } });
+    await world.run(MINUTE);
+    assertEquals(restored.sort(), ["earlier-namespace", "previous-cluster"]);
+  }));
+
 Deno.test("a snapshot must fit the spec's engine and major version, and the class's size limit", () =>
   inWorld({}, async (world) => {
     const { restore, restored } = await start(world);
