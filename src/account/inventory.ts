@@ -64,6 +64,11 @@ export class Inventory {
     this.#set(id, database);
   }
 
+  /** Returns whether any database is tagged with the resource's namespace and name. */
+  has(metadata: ObjectMeta): boolean {
+    return this.#byName.has(keyText(metadata));
+  }
+
   /** Returns the databases tagged with the resource's namespace and name but another UID. */
   namesakes(metadata: ObjectMeta): readonly Namesake[] {
     return this.#byName.get(keyText(metadata))?.filter(({ tags }) => tags[TAG.uid] !== metadata.uid) ?? [];

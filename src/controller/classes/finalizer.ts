@@ -32,6 +32,8 @@ export interface ClassFinalizerOptions extends ClassUsers {
   readonly watched: () => ExternalDatabaseClass | undefined;
   /** Returns the cached resources that select the class. */
   readonly resources: () => Iterable<ExternalDatabase>;
+  /** Returns whether a resource gets an existing database back. A terminating class still serves it. */
+  readonly isReturning: (resource: ExternalDatabase) => boolean;
   readonly patch: (operations: JsonPatchOperation[], signal: AbortSignal) => Promise<ExternalDatabaseClass>;
 }
 
@@ -54,6 +56,7 @@ export class ClassFinalizer {
     try {
       await this.#update(signal, (object, present) => {
         if (object.metadata.deletionTimestamp === undefined) return [...present, this.#nameFor(resource)];
+        if (this.#o.isReturning(resource)) return [...present];
         throw new KubeError("conflict", "The class is being deleted");
       });
       return await start();
@@ -67,7 +70,7 @@ export class ClassFinalizer {
     const { resources, isComplete } = this.#o;
     return this.#update(signal, async (object, present) => {
       // The first user settles a cluster-wide finalizer, which keeps this cheap for a large class.
-      const users = Iterator.from(resources()).filter((resource) => holdsClass(resource, object))
+      const users = Iterator.from(resources()).filter((resource) => this.#isHeldBy(resource, object))
         .take(this.#o.namespaces.length === 0 ? 1 : Infinity);
       const needed = new Set([...users, ...this.#starting].map((resource) => this.#nameFor(resource)));
       const unused = (name: string) => this.#isOwn(name) && !needed.has(name);
@@ -81,6 +84,13 @@ export class ClassFinalizer {
       }
       return kept;
     });
+  }
+
+  /** Returns whether a resource has started to use the class, and the operator has not finished with it. */
+  #isHeldBy(resource: ExternalDatabase, { metadata }: ExternalDatabaseClass): boolean {
+    return isLateForClass(resource, metadata.deletionTimestamp)
+      ? hasFinalizer(resource) && this.#o.isReturning(resource)
+      : hasFinalizer(resource) || !isTerminating(resource);
   }
 
   #nameFor({ metadata }: ExternalDatabase): string {
@@ -97,7 +107,7 @@ export class ClassFinalizer {
 
   async #isUsed(object: ExternalDatabaseClass, finalizer: string, signal: AbortSignal): Promise<boolean> {
     const isUser = (resource: ExternalDatabase) =>
-      classNameOf(resource) === object.metadata.name && holdsClass(resource, object);
+      classNameOf(resource) === object.metadata.name && this.#isHeldBy(resource, object);
     try {
       return (await listAll(this.#o.cluster, { namespace: namespaceOf(finalizer), signal }, isUser)).length >
         0;
@@ -132,12 +142,6 @@ export class ClassFinalizer {
     this.#queue = done;
     return done;
   }
-}
-
-/** Returns whether a resource has started to use its class, and the operator has not finished with it. */
-function holdsClass(resource: ExternalDatabase, { metadata }: ExternalDatabaseClass): boolean {
-  return !isLateForClass(resource, metadata.deletionTimestamp) &&
-    (hasFinalizer(resource) || !isTerminating(resource));
 }
 
 function namespaceOf(finalizer: string): string | undefined {

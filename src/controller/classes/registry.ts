@@ -221,11 +221,12 @@ export class ClassRegistry {
     }
     const runtime = this.#runtimeOf(name);
     const { spec, missing, deletedAt } = runtime;
-    const refused = deletedAt !== undefined && isLateForClass(object, deletedAt);
+    const refused = deletedAt !== undefined && isLateForClass(object, deletedAt) &&
+      !runtime.isReturning(object);
     return {
       name,
       missing: refused
-        ? `ExternalDatabaseClass "${name}" is being deleted and accepts no new resources`
+        ? `ExternalDatabaseClass "${name}" is being deleted and takes no new databases`
         : missing,
       allowed: spec?.allowed,
       defaults: spec?.defaults,
@@ -285,6 +286,7 @@ export class ClassRegistry {
     const finalizer = new ClassFinalizer({
       ...this.#o.users,
       watched: () => created.object,
+      isReturning: (object) => created.isReturning(object),
       resources: () => this.#o.resourcesOf(created.account),
       patch: (operations, signal) =>
         fenced(() => this.#fence(name), () => this.#o.classes.port.patch(name, operations, { signal })),

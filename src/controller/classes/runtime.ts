@@ -8,7 +8,7 @@
  */
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { checkClass, type ClassCheck } from "../../api/class_validate.ts";
-import type { ObjectKey } from "../../api/schema.ts";
+import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import type { Clock } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
 import type { Logger } from "../../telemetry/log.ts";
@@ -135,6 +135,12 @@ export class ClassRuntime {
       this.account.client.mutationsInFlight === 0;
   }
 
+  /** Returns whether a resource asks for a database that its name already has in this class, as in an undo. */
+  isReturning({ metadata, spec }: ExternalDatabase): boolean {
+    return (spec.ifExists ?? this.spec?.defaults?.ifExists) !== "Create" &&
+      this.account.inventory.has(metadata);
+  }
+
   /** Starts watching the credentials Secret and, once the class is usable, polling its provider account. */
   start(signal: AbortSignal): void {
     this.#signal = signal;
@@ -201,6 +207,7 @@ export class ClassRuntime {
       ...accountState(this.account),
       ...defaults,
       specError: this.#problem,
+      terminating: this.deletedAt && this.name,
       clamped: this.#check.clamped,
       credentials: this.#secretProblem(),
       warnings: ignored ? [NO_RECOVERY, ...info.warnings ?? []] : info?.warnings,

@@ -20,6 +20,8 @@ export interface ClassState {
   readonly specError?: string | undefined;
   /** Describes the out-of-range values that were replaced by the nearest limit. */
   readonly clamped?: string | undefined;
+  /** The name of the class, if it is being deleted. */
+  readonly terminating?: string | undefined;
   /** Whether the class is marked as default. */
   readonly isDefault?: boolean;
   /** Name of a newer default class that takes precedence. */
@@ -66,7 +68,19 @@ function accepted({ specError, clamped, isDefault, newerDefault }: ClassState): 
   return { type: "Accepted", status: "True", reason: "Accepted", message: fullMessage };
 }
 
-function ready(
+/** A fault keeps its reason while the class is being deleted, because the deletion may wait for its repair. */
+function ready(state: ClassState): ConditionFields {
+  const condition = usable(state);
+  if (state.terminating === undefined) return condition;
+  const note = "The class is being deleted, and takes no new databases. To keep it, run " +
+    `kubectl patch edbclass ${state.terminating} --type=merge -p '{"metadata":{"finalizers":null}}' ` +
+    "and apply the class again. Its databases keep running.";
+  return condition.status === "False"
+    ? { ...condition, message: `${sentence(condition.message)} ${note}` }
+    : { ...condition, status: "False", reason: "Terminating", message: note };
+}
+
+function usable(
   { specError, credentials, conflict, unchecked, account, servers = [], error }: ClassState,
 ): ConditionFields {
   const condition = (

@@ -123,6 +123,25 @@ export async function recoveryScenarios(t: Deno.TestContext, kube: Kube): Promis
       assert(!(await leftovers(server)).includes(`role ${login.user}`));
     },
 
+    async "a deleted class serves an undo, and comes back as its condition says"() {
+      const inClass = { ...SPEC, className: "doomed" };
+      await addClass("doomed");
+      await Promise.all(["stays", "undone"].map((name) => withData(shared, name, inClass)));
+      await admin.ok("delete edbclass doomed --wait=false");
+      await classReaches(kube, "doomed", "Ready", "False/Terminating");
+      await admin.ok("replace --force -f -", manifest(shared.name, "undone", inClass));
+      await assertHasData(shared, "undone");
+      await shared.apply("late", inClass);
+      await shared.reaches("late", "Synced", "False/ClassMissing");
+
+      const { body } = await request(kube, "GET", `${CLASSES}/doomed`);
+      const [, command] = /kubectl (.*)'/.exec(messageOf(body as ExternalDatabase, "Ready"))!;
+      await admin.ok(command!.replace("'", ""));
+      await addClass("doomed");
+      await shared.ready("late");
+      await assertHasData(shared, "stays");
+    },
+
     async "a class is not Ready while tenants can connect to its template"() {
       await sql(server, "CREATE DATABASE golden IS_TEMPLATE true");
       await addClass("golden", { template: "golden" });

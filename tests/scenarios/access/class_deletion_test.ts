@@ -77,6 +77,27 @@ test("a terminating class serves its resources across a restart, and accepts no 
   assertEquals(accounts.names("gold"), []);
 });
 
+test("a terminating class is not Ready, and undoes a deletion but creates nothing", async (accounts) => {
+  const { world, classes } = accounts;
+  accounts.cloud("gold").configure({ recovery: true });
+  await ordersInGold(accounts);
+  for (const name of ["undone", "fresh"]) {
+    world.cluster.create("default", name, IN_GOLD);
+    await world.available(name);
+    await world.delete(name);
+  }
+  classes.delete("gold");
+  await world.run(MINUTE);
+  assertEquals(classes.condition("gold", "Ready"), "False/Terminating");
+  world.cluster.create("default", "undone", IN_GOLD);
+  world.cluster.create("default", "fresh", { ...IN_GOLD, ifExists: "Create" });
+  await world.available("undone");
+  await world.delete("orders");
+  await world.run(MINUTE);
+  assertEquals(world.condition("fresh", "Synced"), "False/ClassMissing");
+  assertEquals([finalizers(accounts), accounts.cloud("gold").databases().length], [[CLASS_FINALIZER], 3]);
+});
+
 test("a class keeps its finalizer while the resources cannot be listed", async (accounts) => {
   const { world } = accounts;
   (await ordersInGold(accounts)).crash();
