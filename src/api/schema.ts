@@ -379,6 +379,8 @@ export interface ObjectMeta {
   readonly finalizers?: readonly string[] | undefined;
   readonly annotations?: Readonly<Record<string, string>> | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** The size of the annotations that the client left out to save memory. The operator never stores this field. */
+  readonly droppedAnnotationBytes?: number;
 }
 
 /** A stored resource. Its `spec` may predate the current schema; see `validateSpec`. */

@@ -86,14 +86,22 @@ export function addFinalizer(object: Resource, finalizer = FINALIZER): JsonPatch
 /** The API server's limit on the keys and values of an object's annotations, in bytes. */
 const MAX_ANNOTATION_BYTES = 262_144;
 
+/** Returns the size of annotations, as the API server counts it. */
+export function annotationBytes(annotations: Readonly<Record<string, string>> = {}): number {
+  return new TextEncoder().encode(Object.entries(annotations).flat().join("")).length;
+}
+
 /** Sets an annotation, or returns `undefined` if it does not fit. The patch fails if that annotation has changed. */
 export function annotate(
-  { annotations, resourceVersion }: Pick<ExternalDatabase["metadata"], "annotations" | "resourceVersion">,
+  { annotations, droppedAnnotationBytes = 0, resourceVersion }: Pick<
+    ExternalDatabase["metadata"],
+    "annotations" | "droppedAnnotationBytes" | "resourceVersion"
+  >,
   key: string,
   value: string,
 ): JsonPatchOperation[] | undefined {
-  const text = Object.entries({ ...annotations, [key]: value }).flat().join("");
-  if (new TextEncoder().encode(text).length > MAX_ANNOTATION_BYTES) return undefined;
+  const bytes = annotationBytes({ ...annotations, [key]: value }) + droppedAnnotationBytes;
+  if (bytes > MAX_ANNOTATION_BYTES) return undefined;
   const parent = "/metadata/annotations";
   if (annotations === undefined) {
     const test = { op: "test", path: parent, value: null } as const;

@@ -63,6 +63,7 @@ export interface Watched {
 export interface Source<T extends Watched = ExternalDatabase> {
   /** Performs a quorum read. Rejects with `notFound` if the object does not exist. */
   get(key: ObjectKey, options: RequestOptions): Promise<T>;
+  /** Rejects with `tooLarge` if a page of several objects has too many bytes. `pagesOf` handles that. */
   list(request: ListRequest): Promise<ListPage<T>>;
   /** Opens a watch with bookmarks. The iterable ends when the server ends it and throws when the stream breaks. */
   watch(request: WatchRequest): AsyncIterable<WatchEvent<T>>;

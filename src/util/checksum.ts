@@ -12,3 +12,8 @@ import { createHash } from "node:crypto";
 export function checksum(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
+
+/** Replaces a long text with its checksum, which compares alike. Use it on tenants' text that stays in memory. */
+export function compact<T extends string | undefined>(text: T): T | string {
+  return text !== undefined && text.length > 512 ? checksum(text) : text;
+}

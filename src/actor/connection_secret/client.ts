@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { PAGE_SIZE, pagesOf } from "../../kube/list_all.ts";
 import { type JsonPatchOperation, KubeError } from "../../kube/port.ts";
 import type { NewSecret, Secrets, StoredSecret } from "../../kube/secrets_port.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
@@ -23,11 +24,16 @@ export class SecretClient {
     );
   }
 
-  /** Returns the Secrets that have the operator's managed-by label. */
-  async list(): Promise<readonly StoredSecret[]> {
+  /** Yields the Secrets that have the operator's managed-by label. Keep little of each, because they can be large. */
+  async *list(): AsyncGenerator<StoredSecret> {
     const { namespace, signal } = this;
-    const { items } = await this.#secrets.list({ namespace, signal }).catch(fail);
-    return items.filter(({ metadata }) => metadata.namespace === namespace);
+    try {
+      for await (const { items } of pagesOf(this.#secrets, { namespace, limit: PAGE_SIZE, signal })) {
+        yield* items.filter(({ metadata }) => metadata.namespace === namespace);
+      }
+    } catch (error) {
+      fail(error);
+    }
   }
 
   create(secret: NewSecret): Promise<StoredSecret> {

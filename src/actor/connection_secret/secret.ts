@@ -26,7 +26,7 @@ import {
 } from "../../statechart/model/connection_secret.ts";
 import type { RotationRecord } from "../../statechart/model/rotation.ts";
 import { pendingSecretName, secretRef } from "../../statechart/model/users.ts";
-import { checksum } from "../../util/checksum.ts";
+import { checksum, compact } from "../../util/checksum.ts";
 import { equal } from "../../util/equal.ts";
 import { recordedExtras, recordExtras, type Sections, storedExtrasVersion } from "./extras.ts";
 import { jdbcUriOf, uriOf } from "./uri.ts";
@@ -67,7 +67,7 @@ export function ownerOf(
 ): { readonly name?: string | undefined; readonly uid?: string | undefined } {
   const controller = controllerOf(metadata);
   if (controller !== undefined && !isResource(controller)) return {};
-  const [name, annotated] = metadata.annotations?.[SECRET_ANNOTATION.resource]?.split("/") ?? [];
+  const [name, annotated] = compact(metadata.annotations?.[SECRET_ANNOTATION.resource])?.split("/") ?? [];
   return { name, uid: metadata.labels?.[SECRET_OWNER_LABEL] ?? annotated };
 }
 
@@ -102,7 +102,8 @@ export function passwordOf(secret: StoredSecret): Password | undefined {
 
 /** Parses a Secret's credentials, omitting the password if it fails its checksum. */
 export function credentialsOf(secret: StoredSecret): Credentials {
-  const note = (key: keyof typeof SECRET_ANNOTATION) => secret.metadata.annotations?.[SECRET_ANNOTATION[key]];
+  const { annotations } = secret.metadata;
+  const note = (key: keyof typeof SECRET_ANNOTATION) => compact(annotations?.[SECRET_ANNOTATION[key]]);
   const [overlap = "", time = "", revision] = [note("overlap"), note("publishedAt"), note("revision")];
   const purpose = {
     user: note("user"),
@@ -144,7 +145,7 @@ function storedDetails({ data }: StoredSecret): ConnectionDetails {
   };
 }
 
-/** Summarizes a Secret without its password. */
+/** Summarizes a Secret without its password. The summary is small, whatever the Secret holds. */
 export function summarizeSecret(secret: StoredSecret): OwnSecret {
   const { name, uid, resourceVersion, labels = {}, ownerReferences = [] } = secret.metadata;
   const { password: published, ...purpose } = credentialsOf(secret);
@@ -169,7 +170,7 @@ export function summarizeSecret(secret: StoredSecret): OwnSecret {
     publishedAt: published?.publishedAt,
     facts: serializeDetails(facts),
     damaged: !marked || !intact,
-    extras: storedExtrasVersion(secret),
+    extras: compact(storedExtrasVersion(secret)),
   };
 }
 

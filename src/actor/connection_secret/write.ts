@@ -284,13 +284,16 @@ async function findKept({ client, ctx }: SecretWrite): Promise<StoredSecret | un
   if (!existed || bindingOf(object, user)?.id === status.providerId) return undefined;
   const matches = (s: StoredSecret) =>
     !isPending(s) && credentialsOf(s).user === user && credentialsOf(s).providerId === status.providerId;
-  const kept = (await client.list()).filter(matches);
+  const kept: { name: string; archived: boolean }[] = [];
+  for await (const s of client.list()) {
+    if (matches(s)) kept.push({ name: s.metadata.name, archived: ownerUid(s) === ARCHIVED });
+  }
   // Use an archived Secret only if there is exactly one. With several, an old, leaked password could be
   // chosen.
-  const listed = kept.find((s) => ownerUid(s) !== ARCHIVED) ?? (kept.length === 1 ? kept[0] : undefined);
+  const listed = kept.find((s) => !s.archived) ?? (kept.length === 1 ? kept[0] : undefined);
   // Read the Secret again. A stale list can include a Secret from another tenant's deleted namespace of the
   // same name.
-  const current = listed && await client.get(listed.metadata.name);
+  const current = listed && await client.get(listed.name);
   return current && matches(current) ? current : undefined;
 }
 

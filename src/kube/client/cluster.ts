@@ -4,8 +4,19 @@
  * @module
  */
 import { ApiextensionsV1Api, CoreV1Api, CustomObjectsApi } from "@kubernetes/client-node";
-import { API_VERSION, CRD_NAME, GROUP, KIND, OPERATOR_NAME, PLURAL, VERSION } from "../../api/constants.ts";
+import {
+  ANNOTATION,
+  API_VERSION,
+  CRD_NAME,
+  GROUP,
+  KIND,
+  OPERATOR_NAME,
+  PINNED_CLASS,
+  PLURAL,
+  VERSION,
+} from "../../api/constants.ts";
 import type { ExternalDatabase, ObjectKey, ObjectMeta } from "../../api/schema.ts";
+import { annotationBytes } from "../patches.ts";
 import { type Cluster, ignoreNotFound, KubeError } from "../port.ts";
 import type { Call, Transport } from "../transport/transport.ts";
 import { apiConfiguration, JSON_PATCH, send, type Via } from "./request.ts";
@@ -96,21 +107,34 @@ function named(key: ObjectKey): string {
 
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
-/** Decodes a resource. Drops `managedFields` and kubectl's copy of the manifest, which are large and unused. */
+const OWN_ANNOTATIONS: readonly string[] = [...Object.values(ANNOTATION), PINNED_CLASS];
+/** Beyond this many characters of labels and annotations, only the operator's annotations are kept. */
+const MAX_METADATA_LENGTH = 2_048;
+
+/** Drops the metadata that is large and unused, because every resource stays in memory. */
+function trimmed(metadata: ObjectMeta & { managedFields?: unknown; ownerReferences?: unknown }): ObjectMeta {
+  const { managedFields: _, ownerReferences: __, labels, annotations, ...rest } = metadata;
+  const entries = Object.entries(annotations ?? {}).filter(([key]) => key !== LAST_APPLIED);
+  const isSmall = JSON.stringify([labels, entries]).length <= MAX_METADATA_LENGTH;
+  const kept = Object.fromEntries(entries.filter(([key]) => isSmall || OWN_ANNOTATIONS.includes(key)));
+  const droppedAnnotationBytes = annotationBytes(annotations) - annotationBytes(kept);
+  return {
+    ...rest,
+    ...(isSmall && labels && { labels }),
+    // Keep `annotations` even if it becomes empty here. It still exists on the server, and a later JSON patch
+    // that assumed it was absent would fail.
+    ...(annotations && { annotations: kept }),
+    ...(droppedAnnotationBytes > 0 && { droppedAnnotationBytes }),
+  };
+}
+
 function toObject(value: unknown, call: Call): ExternalDatabase {
   const { generation } = toMetadata(value, call);
   const object = value as Partial<ExternalDatabase>;
-  const { managedFields: _, ...kept } = object.metadata as ObjectMeta & { managedFields?: unknown };
-  // Keep `annotations` even if it becomes empty here. It still exists on the server, and a later JSON patch
-  // that assumed it was absent would fail.
-  if (kept.annotations?.[LAST_APPLIED] !== undefined) {
-    const { [LAST_APPLIED]: _, ...annotations } = kept.annotations;
-    kept.annotations = annotations;
-  }
   return {
     apiVersion: object.apiVersion ?? API_VERSION,
     kind: object.kind ?? KIND,
-    metadata: { ...kept, generation },
+    metadata: { ...trimmed(object.metadata!), generation },
     spec: object.spec ?? {} as ExternalDatabase["spec"],
     ...(object.status ? { status: object.status } : {}),
   };

@@ -48,7 +48,7 @@ export function createJobs(transport: Transport, namespace: string): Jobs {
       // Selecting by UID excludes the pod and the Events of an earlier Job with the same name.
       const pods = await call("list", "Reading the pod of", (via) =>
         core.listNamespacedPod(
-          { namespace, labelSelector: `batch.kubernetes.io/controller-uid=${uidOf(job)}` },
+          { namespace, labelSelector: `batch.kubernetes.io/controller-uid=${uidOf(job)}`, limit: 1 },
           via,
         ));
       const state = stateOf(job, pods.items[0]);
@@ -56,7 +56,7 @@ export function createJobs(transport: Transport, namespace: string): Jobs {
       // Only an Event tells why a quota or an admission controller refused the pod.
       const events = await call("list", "Reading the Events of", (via) =>
         core.listNamespacedEvent(
-          { namespace, fieldSelector: `involvedObject.uid=${uidOf(job)},reason=FailedCreate` },
+          { namespace, fieldSelector: `involvedObject.uid=${uidOf(job)},reason=FailedCreate`, limit: 16 },
           via,
         ));
       return { phase: "Pending", message: events.items.at(-1)?.message };

@@ -17,6 +17,9 @@ import { lines } from "../transport/watch_stream.ts";
 import type { Call, Transport } from "../transport/transport.ts";
 import { send, type Via } from "./request.ts";
 
+/** About twice the size of a full page of ordinary resources. */
+const MAX_PAGE_BYTES = 6 * 1024 * 1024;
+
 /** Describes how to read one kind of object. */
 interface SourceOptions<T> {
   /** Names the objects in error messages. */
@@ -41,7 +44,9 @@ export function source<T extends Watched>(transport: Transport, kind: SourceOpti
       return decode(await send(transport, call, (via) => kind.get(key, via)), call);
     },
     async list({ limit, continueToken, fieldSelector, signal }: ListRequest) {
-      const call = { verb: "list", action: `Listing ${description}`, signal };
+      // The API server limits the size of a single object, and refusing one would stop the list for good.
+      const maxBytes = limit === 1 ? Infinity : MAX_PAGE_BYTES;
+      const call = { verb: "list", action: `Listing ${description}`, signal, maxBytes };
       const page = {
         ...(limit === undefined ? {} : { limit }),
         ...(fieldSelector === undefined ? {} : { fieldSelector }),

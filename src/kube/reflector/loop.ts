@@ -13,6 +13,7 @@ import { backoffMs } from "../../util/backoff.ts";
 import { MAX_TIMER_MS } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { DeadlineError, sleep, withDeadline } from "../../util/wait.ts";
+import { pagesOf } from "../list_all.ts";
 import { KubeError, type Watched, type WatchEvent } from "../port.ts";
 import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchError } from "./options.ts";
 import { ClusterRestoredError } from "./restore.ts";
@@ -102,25 +103,18 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     const list = this.#scope.beginList();
     let count = 0;
     let resourceVersion = "";
-    let continueToken: string | undefined;
-    do {
-      const page = await cluster.list({
-        namespace,
-        // If two paginated lists failed because their continue token expired, request everything at once.
-        ...(this.#expiredLists < 2 ? { limit: pageSize } : {}),
-        continueToken,
-        signal,
-      });
+    // If two paginated lists failed because their continue token expired, request everything at once.
+    const paging = this.#expiredLists < 2 ? { limit: pageSize } : {};
+    for await (const page of pagesOf(cluster, { namespace, ...paging, signal })) {
       signal.throwIfAborted();
-      if (continueToken === undefined) await list.check(resourceVersion = page.resourceVersion);
+      if (resourceVersion === "") await list.check(resourceVersion = page.resourceVersion);
       for (const object of page.items) {
         signal.throwIfAborted();
         await list.upsert(object);
       }
       count += page.items.length;
-      continueToken = page.continueToken;
       this.#contact();
-    } while (continueToken);
+    }
     signal.throwIfAborted();
     list.end();
     this.#listing = false;

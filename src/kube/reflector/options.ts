@@ -10,6 +10,7 @@ import type { Logger } from "../../telemetry/log.ts";
 import type { Metrics } from "../../telemetry/metrics.ts";
 import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
+import { PAGE_SIZE } from "../list_all.ts";
 import { KubeError, type KubeErrorKind, type Source, type Watched } from "../port.ts";
 import type { RestoreGuard } from "./restore.ts";
 import type { ReflectorStore } from "./store.ts";
@@ -17,7 +18,7 @@ import type { ReflectorStore } from "./store.ts";
 /** The default settings of a reflector. */
 export const DEFAULT_TUNING = {
   /** Objects per list page. */
-  pageSize: 500,
+  pageSize: PAGE_SIZE,
   /** The server ends a watch after this many seconds. Some proxies close connections after 300 s. */
   watchTimeoutSeconds: 290,
   /** A watch is considered dead after being silent for its timeout plus this margin. */

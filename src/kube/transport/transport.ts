@@ -8,6 +8,7 @@
  *
  * @module
  */
+import { Buffer } from "node:buffer";
 import { type RequestContext, ResponseContext } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../../api/constants.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -37,7 +38,7 @@ export interface TransportOptions {
    * Request timeout in milliseconds. For a watch, it applies only to the response headers. @default 30_000
    */
   readonly deadlineMs?: number;
-  /** Maximum number of concurrent requests, excluding watches. @default 64 */
+  /** Maximum number of concurrent requests, excluding lists and watches. @default 64 */
   readonly concurrency?: number;
 }
 
@@ -48,6 +49,8 @@ export interface Call {
   readonly action: string;
   /** For metrics: `get`, `list`, `watch`, `patch`, `create`, `update`. */
   readonly verb: string;
+  /** Set for a response that can be large. It fails with `tooLarge` beyond this size, and few run at a time. */
+  readonly maxBytes?: number;
 }
 
 /** An open stream. */
@@ -64,6 +67,9 @@ interface Request {
   readonly body?: string;
 }
 
+/** Maximum number of concurrent requests with {@linkcode Call.maxBytes}. */
+const LARGE_CONCURRENCY = 3;
+
 /** Sends requests to one cluster. */
 export class Transport {
   readonly config: ClusterConfig;
@@ -72,6 +78,7 @@ export class Transport {
   readonly #metrics: Metrics;
   readonly #fetch: Fetch;
   readonly #slots: Semaphore;
+  readonly #largeSlots = new Semaphore(LARGE_CONCURRENCY);
   readonly #connection: Connection;
   readonly #deadlineMs: number;
 
@@ -100,13 +107,14 @@ export class Transport {
       headers: context.getHeaders(),
       ...(typeof body === "string" ? { body } : {}),
     };
+    const slots = call.maxBytes === undefined ? this.#slots : this.#largeSlots;
     return await this.#measured(call, () =>
-      this.#slots.run(() =>
+      slots.run(() =>
         withDeadline(
           { clock: this.clock, ms: this.#deadlineMs, action: call.action, signal: call.signal },
           (signal) =>
             this.#exchange(request, signal, call, async (response) => {
-              const text = await response.text();
+              const text = await textOf(response, call);
               const type = response.headers.get("content-type")?.split(";")[0]?.trim() ?? "";
               if (response.ok && text !== "" && !type.endsWith("json")) {
                 throw new KubeError("server", `${call.action}: expected JSON but received "${type}"`, {
@@ -253,4 +261,16 @@ export class Transport {
       { cause: error },
     );
   }
+}
+
+async function textOf(response: Response, { action, maxBytes }: Call): Promise<string> {
+  if (maxBytes === undefined || response.body === null) return await response.text();
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of response.body) { // Throwing inside the loop cancels the stream.
+    size += chunk.byteLength;
+    if (size > maxBytes) throw new KubeError("tooLarge", `${action}: the response exceeds ${maxBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
 }

@@ -7,7 +7,7 @@ import { LRUCache } from "lru-cache";
 import { isSameEngine, uriSchemeOf } from "../../api/engines.ts";
 import type { SecretRef } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
-import { checksum } from "../../util/checksum.ts";
+import { checksum, compact } from "../../util/checksum.ts";
 import type { RotationRecord } from "./rotation.ts";
 
 /**
@@ -112,7 +112,7 @@ export function isComplete(facts: ConnectionDetails): boolean {
 export function serializeDetails(
   { type, provider, host, port, database, username }: ConnectionDetails,
 ): string {
-  return JSON.stringify([type, provider, host ?? null, port ?? null, database ?? null, username ?? null]);
+  return compact(JSON.stringify([type, provider, host, port, database, username]));
 }
 
 /**

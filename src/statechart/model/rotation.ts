@@ -8,11 +8,12 @@
 import { ANNOTATION } from "../../api/constants.ts";
 import { durationMs, parseDuration } from "../../api/duration.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { compact } from "../../util/checksum.ts";
 import { specOf } from "./spec.ts";
 
 /** What a Secret records about the rotation that produced a password. */
 export interface RotationRecord {
-  /** Value of the `rotate-password` annotation when the password was generated. */
+  /** Value of the `rotate-password` annotation when the password was generated, or its checksum if it is long. */
   readonly rotation?: string | undefined;
   /** Set if the password belongs to the second of the Secret's two logins. */
   readonly alternate?: boolean | undefined;
@@ -28,7 +29,13 @@ export interface RotationRecord {
 /** Returns whether the `rotate-password` annotation has changed since the password was generated. */
 export function isRotationRequested(object: ExternalDatabase, { rotation }: RotationRecord): boolean {
   const asked = object.metadata.annotations?.[ANNOTATION.rotatePassword];
-  return asked !== undefined && asked !== rotation;
+  return asked !== undefined && compact(asked) !== compact(rotation);
+}
+
+/** Returns the value of the `rotate-password` annotation that produced the password, in full if it is still set. */
+export function handledRotation(object: ExternalDatabase, record: RotationRecord): string | undefined {
+  const asked = object.metadata.annotations?.[ANNOTATION.rotatePassword];
+  return asked === undefined || isRotationRequested(object, record) ? record.rotation : asked;
 }
 
 /**

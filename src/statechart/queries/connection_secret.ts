@@ -20,6 +20,7 @@ import {
 import { ownership } from "../model/ownership.ts";
 import { isAdopted } from "../model/policies.ts";
 import {
+  handledRotation,
   isRotationRequested,
   needsPublicationTime,
   nextRotation,
@@ -286,7 +287,7 @@ export function bindingStatus(ctx: Context): Binding | undefined {
   if (name === undefined) return undefined;
   const revision = appliedRevision(ctx);
   const rotation = ours !== undefined && ours.revision !== undefined && ours.revision === revision
-    ? ours.rotation
+    ? handledRotation(object, ours)
     : before?.rotation;
   const id = revision === undefined ? before?.id : status?.providerId;
   const record = ours && withoutEndedOverlap(ctx, ours);

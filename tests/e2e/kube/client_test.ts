@@ -1,10 +1,19 @@
 /** The Kubernetes client on a real API server: patches, watches and Events. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
-import { FINALIZER } from "../../../src/api/constants.ts";
+import { summarizeSecret } from "../../../src/actor/connection_secret/secret.ts";
+import {
+  ANNOTATION,
+  FINALIZER,
+  MANAGED_BY,
+  OPERATOR_NAME,
+  SECRET_ANNOTATION,
+} from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { createLeasePort } from "../../../src/kube/client/lease.ts";
+import { createSecrets } from "../../../src/kube/client/secrets.ts";
 import { createEventsPort, EventQueue } from "../../../src/kube/events.ts";
+import { pagesOf } from "../../../src/kube/list_all.ts";
 import { addFinalizer, annotate, patchStatus, removeFinalizer } from "../../../src/kube/patches.ts";
 import { silentLogger } from "../../../src/telemetry/log.ts";
 import { systemClock } from "../../../src/util/clock.ts";
@@ -58,6 +67,36 @@ Deno.test("kubectl's copy of the manifest is dropped, and annotating keeps it on
   assertEquals(metadata.annotations, {});
   await cluster.patch(key, annotate(metadata, "a", "b")!, options);
   assertEquals((await ns.get("applied"))?.metadata.annotations, { ...lastApplied, a: "b" });
+});
+
+Deno.test("large metadata is dropped, and still counts toward the limit on annotations", async () => {
+  const own = { [ANNOTATION.reconcile]: "1" };
+  const annotations = { ...own, "db.my.domain/junk": "x".repeat(262_000) };
+  const { metadata } = await cluster.get((await ns.apply("heavy", {}, { annotations })).metadata, options);
+  assertEquals([metadata.annotations, annotate(metadata, "a", "x".repeat(200))], [own, undefined]);
+});
+
+Deno.test("a list of large Secrets is complete, in small pages, and their summaries are small", async () => {
+  const { name: namespace } = await Namespace.create(kube);
+  const secrets = createSecrets(transport);
+  const long = "x".repeat(20_000);
+  const annotations = Object.fromEntries(Object.values(SECRET_ANNOTATION).map((key) => [key, long]));
+  const labels = { [MANAGED_BY]: OPERATOR_NAME };
+  const data = { host: btoa("x".repeat(1_000_000)) };
+  const names = [..."abcdefghij"];
+  for (const name of names) {
+    await secrets.create(
+      { metadata: { namespace, name, labels, annotations }, type: "Opaque", data },
+      options,
+    );
+  }
+  const listed = [];
+  for await (const { items } of pagesOf(secrets, { namespace, ...options })) {
+    assert(JSON.stringify(items).length < 8_000_000);
+    listed.push(...items.map(summarizeSecret));
+  }
+  assertEquals(listed.map(({ name }) => name), names);
+  assert(JSON.stringify(listed).length < 10_000);
 });
 
 Deno.test("the finalizer is added once and removed without affecting other finalizers", async () => {
