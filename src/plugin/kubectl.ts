@@ -44,9 +44,10 @@ export class Kubectl {
     return secretTexts(JSON.parse(await this.#run("get", "--", "secrets", name)).data);
   }
 
-  /** Lists the Events of a resource, without those of earlier resources that had its name. */
-  async events({ metadata: { uid } }: ExternalDatabase): Promise<CoreEvent[]> {
-    return JSON.parse(await this.#run("get", "events", `--field-selector=involvedObject.uid=${uid}`)).items;
+  /** Lists the Events whose object has these fields, such as `uid=…`. */
+  async events(...fields: string[]): Promise<CoreEvent[]> {
+    const selector = fields.map((field) => `involvedObject.${field}`).join();
+    return JSON.parse(await this.#run("get", "events", `--field-selector=${selector}`)).items;
   }
 
   #run(verb: string, ...args: string[]): Promise<string> {

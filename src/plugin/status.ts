@@ -3,12 +3,13 @@
  *
  * @module
  */
+import { KIND } from "../api/constants.ts";
 import { deletionEffect } from "../api/deletion_effect.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { alignColumns } from "../util/columns.ts";
 import { formatDuration } from "../util/format_duration.ts";
 import type { Invocation } from "./arguments.ts";
-import type { CoreEvent } from "./kubectl.ts";
+import type { CoreEvent, Kubectl } from "./kubectl.ts";
 import { usersOf } from "./resource.ts";
 
 const MAX_EVENTS = 10;
@@ -21,10 +22,25 @@ export async function status({ kubectl, name, clock, print }: Invocation): Promi
     print("");
     table([header, ...rows]);
   };
-  const database = await kubectl.database(name);
+  const database = await kubectl.find(name);
+  if (database === undefined) throw new Error(await notFound(kubectl, name));
   table([...summary(database), ["Deletion:", deletionEffect(database)]]);
   section(["USER", "ACCESS", "SECRET", "NEXT ROTATION"], userRows(database, clock.now()));
-  section(["LAST SEEN", "TYPE", "REASON", "MESSAGE"], eventRows(await kubectl.events(database), clock.now()));
+  section(
+    ["LAST SEEN", "TYPE", "REASON", "MESSAGE"],
+    eventRows(await kubectl.events(`uid=${database.metadata.uid}`), clock.now()),
+  );
+}
+
+/** Only the operator knows the locked databases. A tenant can see the Event of a deletion, until that expires. */
+async function notFound(kubectl: Kubectl, name: string): Promise<string> {
+  const last = (await kubectl.events(`kind=${KIND}`, `name=${name}`)).toSorted((a, b) =>
+    seenAt(a) - seenAt(b)
+  )
+    .findLast(({ reason = "" }) => ["Locked", "Retained", "Deleted"].includes(reason));
+  const advice = last?.message ??
+    "If it was deleted within its recovery window, apply its manifest again to undo the deletion and get the data back.";
+  return `NotFound: there is no ${KIND} ${name} in this namespace. ${advice}`;
 }
 
 function summary({ metadata, spec, status = {} }: ExternalDatabase): string[][] {
@@ -62,9 +78,11 @@ function userRows(database: ExternalDatabase, now: number): string[][] {
   });
 }
 
+function seenAt({ series, eventTime, metadata }: CoreEvent): number {
+  return Date.parse(series?.lastObservedTime ?? eventTime ?? metadata.creationTimestamp);
+}
+
 function eventRows(events: readonly CoreEvent[], now: number): string[][] {
-  const seenAt = ({ series, eventTime, metadata }: CoreEvent) =>
-    Date.parse(series?.lastObservedTime ?? eventTime ?? metadata.creationTimestamp);
   return events.toSorted((a, b) => seenAt(a) - seenAt(b)).slice(-MAX_EVENTS).map((event) => {
     const { series, type = "", reason = "", message = "" } = event;
     const age = formatDuration(Math.max(0, now - seenAt(event)));

@@ -5,7 +5,7 @@
  */
 import { isWithin } from "../../statechart/path.ts";
 import type { DatabaseList } from "./api/types.ts";
-import { compare, type FleetRow, rowCondition } from "./fleet.ts";
+import { compare, type FleetRow, type KeptRow, rowCondition } from "./fleet.ts";
 import { healthOf, isProblem } from "./health.ts";
 
 /** Default page size. */
@@ -84,7 +84,7 @@ export function pageOf(rows: readonly FleetRow[], search: string): DatabaseList 
 
 /** Returns the matching rows in the requested order. `rows` must already be sorted by name. */
 export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): FleetRow[] {
-  const words = (filter.q ?? "").toLowerCase().split(/\s+/).filter((word) => word !== "");
+  const words = wordsOf(filter);
   const selected = rows.filter((row) =>
     (filter.namespace === undefined || row.namespace === filter.namespace) &&
     (filter.state === undefined || row.state === filter.state) &&
@@ -110,13 +110,27 @@ export function selectRows(rows: readonly FleetRow[], filter: FleetFilter): Flee
   }
 }
 
+/** Returns the locked databases that match, the last to be purged first. They have no state or conditions. */
+export function selectRecoverable(rows: readonly KeptRow[], filter: FleetFilter): KeptRow[] {
+  if (isFiltered({ ...filter, q: undefined, namespace: undefined, class: undefined })) return [];
+  const words = wordsOf(filter);
+  return rows.filter((row) =>
+    row.state === "Locked" && row.namespace === (filter.namespace ?? row.namespace) &&
+    row.class === (filter.class ?? row.class) && containsAll(row, words)
+  ).sort((a, b) => compare(b.purgeAt ?? "", a.purgeAt ?? ""));
+}
+
+function wordsOf({ q = "" }: FleetFilter): string[] {
+  return q.toLowerCase().split(/\s+/).filter((word) => word !== "");
+}
+
 function hasReason(row: FleetRow, reason: string): boolean {
   return rowCondition(row).reason === reason || row.overQuota?.reason === reason;
 }
 
-function containsAll(row: FleetRow, words: readonly string[]): boolean {
+function containsAll(row: Partial<FleetRow>, words: readonly string[]): boolean {
   const { namespace, name, engine, version, endpoint = "", providerId = "", uid } = row;
-  const message = `${row.message}\n${row.synced?.message ?? ""}`;
+  const message = `${row.message ?? ""}\n${row.synced?.message ?? ""}`;
   const text = `${namespace}/${name}\n${engine} ${version}\n${message}\n${endpoint}\n${providerId}\n${uid}`
     .toLowerCase();
   return words.every((word) => text.includes(word));

@@ -5,6 +5,7 @@ import { eventually } from "../../support/eventually.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
 import { sampleRow, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
 import { newServer, OPERATOR } from "../postgres/support.ts";
+import { parseManifests } from "../support/helm.ts";
 import { inOrder } from "../support/steps.ts";
 import { openPage, textOf, waitForText } from "./browser.ts";
 import { DATABASES, startOperator, TIMEOUT_MS } from "./operator.ts";
@@ -152,6 +153,19 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
     await waitForText(page, "default/undo", ".class:has(.servers) .recoverable");
     await waitForText(page, "default/archive", ".class:has(.servers) .retained");
     assertEquals(await page.$$eval(".recoverable li, .retained li", (all) => all.length), 2);
+  });
+
+  await step("a deleted database is found by a search, and its manifest recovers it", async () => {
+    for (const [query, found] of [["q=undo", 1], ["q=archive", 0], ["namespace=other", 0]] as const) {
+      await page.goto(`${operator.url}/?${query}`);
+      await page.waitForSelector(".no-results");
+      assertEquals((await page.$$(".recoverable li")).length, found, query);
+    }
+    await page.goto(operator.url);
+    await page.locator(".recoverable a").click();
+    await waitForText(page, "(in 7 d)", ".recoverable:has(pre) h2");
+    await operator.kube("POST", DATABASES, parseManifests(await textOf(page, ".recoverable pre"))[0]);
+    await page.waitForSelector(".conditions.tone-success");
   });
 
   await step("a failing class shows its cause, even if no resource uses it", async () => {

@@ -12,6 +12,7 @@ import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
 import { freshNamespace, type Kube, startKube } from "../support/kube.ts";
 import { startMysql } from "../support/mysql.ts";
+import { until } from "../support/namespace.ts";
 import { apply, manifest, read } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { type Output, run } from "../support/process.ts";
@@ -84,6 +85,14 @@ Deno.test("kubectl edb", async (t) => {
   await concurrently(t, {
     "connects to PostgreSQL as each user, and rotates": () => useDatabase("orders"),
     "connects to MariaDB as each user, and rotates": () => useDatabase("shop"),
+    "points to the undo of a deleted database, with its deadline": async () => {
+      await succeeds(create("deleted"));
+      await admin("delete", "edb/deleted");
+      await until(
+        "the Event is recorded",
+        async () => /\d{4}-.*undo/.test((await edb("status deleted")).stderr),
+      );
+    },
     "reports why the operator refuses": async () => {
       fails(await create("typo", { engine: "postgress" }), /InvalidSpec.*postgress/);
       assertMatch(await succeeds(edb("status typo")), /InvalidSpec[^]*postgress/);
@@ -133,7 +142,7 @@ Deno.test("kubectl edb", async (t) => {
   });
 
   await t.step("mistakes exit with 1", async () => {
-    fails(await edb("status nothing"), /NotFound/);
+    fails(await edb("status nothing"), /NotFound.*undo/);
     fails(await edb("status orders --contxt=viewer"), /--contxt/);
     fails(await edb("connect orders --db-user=nobody"), /nobody/);
   });

@@ -4,10 +4,11 @@
  * @module
  */
 import { Hono } from "hono";
+import { keyText } from "../../../api/schema.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { safeJson } from "../../../util/text.ts";
 import { compare, type KeptRow } from "../fleet.ts";
-import { pageOf, parseFilter, selectRows } from "../query.ts";
+import { pageOf, parseFilter, selectRecoverable, selectRows } from "../query.ts";
 import { excerptOf, type FleetSnapshot, recentSnapshots } from "./snapshot.ts";
 import type { ClassesOverview, FleetOverview, FleetSummary, KeptGroup } from "./types.ts";
 import type { FleetView } from "./view.ts";
@@ -17,17 +18,21 @@ export function apiRoutes(view: FleetView, clock: Clock): Hono {
   const app = new Hono();
   const snapshot = recentSnapshots(view, clock);
   const summaryOf = ({ counts }: FleetSnapshot): FleetSummary => ({ ...view.summary(), ...counts });
+  const recoverable = (search: string) => selectRecoverable(view.kept(), parseFilter(search));
 
   app.get("/api/summary", () => json(summaryOf(snapshot())));
 
   app.get("/api/fleet", (c) => {
     const { search } = new URL(c.req.url);
     const fleet = snapshot();
+    const deleted = Map.groupBy(recoverable(search), keyText);
+    if (deleted.size > 0) { for (const row of fleet.rows) deleted.delete(keyText(row)); }
     const overview: FleetOverview = {
       summary: summaryOf(fleet),
       problems: fleet.problems,
       orphans: excerptOf(view.orphans()),
       list: pageOf(selectRows(fleet.rows, parseFilter(search)), search),
+      recoverable: excerptOf([...deleted.values()].flat()),
     };
     return json(overview);
   });
@@ -52,10 +57,7 @@ export function apiRoutes(view: FleetView, clock: Clock): Hono {
 
   app.get("/api/orphans", () => json({ items: view.orphans() }));
 
-  app.get(
-    "/api/recoverable",
-    () => json({ items: view.kept().filter(({ state }) => state === "Locked") }),
-  );
+  app.get("/api/recoverable", (c) => json({ items: recoverable(new URL(c.req.url).search) }));
 
   app.get(
     "/api/retained",

@@ -35,6 +35,8 @@ export interface FleetOverview {
   readonly problems: readonly ProblemGroup[];
   readonly orphans: Excerpt<OrphanRow>;
   readonly list: DatabaseList;
+  /** The locked databases that match the filter and whose name no resource has, the last to be purged first. */
+  readonly recoverable: Excerpt<KeptRow>;
 }
 
 /** The resources that have a problem of the same severity and reason, by name. */

@@ -7,13 +7,14 @@ import { Statechart } from "../chart/statechart.tsx";
 import { stateColorClass } from "../state_color.ts";
 import type { ResourceName } from "../reasons/help.tsx";
 import { Link } from "../link.tsx";
-import { announcement, database, finalHistory, now } from "../live/model.ts";
+import { announcement, database, finalHistory, now, recoverable } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
 import { Conditions } from "./conditions.tsx";
 import { CopyButton } from "../copy.tsx";
 import { Access, Failures, Properties, Replacement } from "./panels.tsx";
 import { Fields } from "./fields.tsx";
 import { History } from "./history.tsx";
+import { Undo } from "./recoverable.tsx";
 import { detailText, indexAt, moveSelection, presentFrame, stepFrame } from "./steps.ts";
 import { HistoryControls } from "./history_controls.tsx";
 import { Countdown, RelativeTime } from "../timestamps.tsx";
@@ -26,6 +27,16 @@ export function DatabaseView({ namespace, name }: ResourceName): JSX.Element {
     if (detail) setLast(detail);
   }, [detail]);
   const loaded = detail ?? last;
+  if (!loaded && detail === null && recoverable.value.length > 0) {
+    return (
+      <>
+        <div class="view-header">
+          <h1 tabIndex={-1}>{displayText(`${namespace}/${name}`)}</h1>
+        </div>
+        <Undo rows={recoverable.value} />
+      </>
+    );
+  }
   if (!loaded) {
     return (
       <section class="empty" aria-busy={detail === undefined}>
@@ -108,6 +119,7 @@ export function DatabaseContent({ detail, gone }: {
         <NextAction detail={detail} />
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
+      {gone && <Undo rows={recoverable.value} />}
       <div class="columns">
         <div class="left">
           <Conditions row={row} conditions={detail.conditions} />

@@ -1,5 +1,6 @@
 /** The overview: counts by state, problems and the database list. @module */
 import type { JSX } from "preact";
+import { RecoverableList } from "../database/recoverable.tsx";
 import { filter, overview } from "../live/model.ts";
 import { plural } from "../text/format.ts";
 import { Attention } from "./attention.tsx";
@@ -29,6 +30,7 @@ export function FleetView(): JSX.Element {
             {isFiltered(filter.value) &&
               `Showing ${value.list.total} of ${plural(value.summary.total, "database")}`}
           </p>
+          <RecoverableList {...value.recoverable} />
           <Table list={value.list} />
         </section>
       )}

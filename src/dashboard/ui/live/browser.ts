@@ -8,7 +8,9 @@ import { systemRandom } from "../../../util/random.ts";
 import type { Diagram } from "../../chart/diagram.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { ClassesOverview, DatabaseDetail, FleetOverview, FleetSummary } from "../../server/api/types.ts";
+import type { KeptRow } from "../../server/fleet.ts";
 import { type FleetFilter, formatFilter } from "../../server/query.ts";
+import type { ResourceName } from "../reasons/help.tsx";
 import { databasePath, parseRoute } from "../route.ts";
 import * as model from "./model.ts";
 import { Poller } from "./poller.ts";
@@ -100,10 +102,19 @@ async function loadView(): Promise<void> {
     const path = `/api${databasePath(route.namespace, route.name)}`;
     const detail = await findJson<DatabaseDetail>(path);
     const finalHistory = detail === null ? await findJson<HistoryAnswer>(`${path}/history`) : null;
+    const recoverable = detail === null ? await findRecoverable(route) : [];
     if (route !== model.route.value) return; // The user has opened another view in the meantime.
+    model.recoverable.value = recoverable;
     model.database.value = detail;
     model.finalHistory.value = finalHistory;
   }
+}
+
+async function findRecoverable({ namespace, name }: ResourceName): Promise<KeptRow[]> {
+  const { items } = await getJson<{ items: KeptRow[] }>(
+    `/api/recoverable${formatFilter({ namespace, q: name })}`,
+  );
+  return items.filter((row) => row.name === name);
 }
 
 /** Throws unless the request succeeds. */

@@ -7,6 +7,7 @@ import { computed, signal } from "@preact/signals";
 import type { Diagram } from "../../chart/diagram.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { DatabaseDetail, FleetOverview, FleetSummary, KeptGroup } from "../../server/api/types.ts";
+import type { KeptRow } from "../../server/fleet.ts";
 import { type FleetFilter, parseFilter } from "../../server/query.ts";
 import type { Route } from "../route.ts";
 import type { Connection } from "./poller.ts";
@@ -27,6 +28,8 @@ export const summary = signal<FleetSummary | undefined>(undefined);
 export const database = signal<DatabaseDetail | null | undefined>(undefined);
 /** The history of the selected resource, if it was deleted. It has the steps that followed the last poll. */
 export const finalHistory = signal<HistoryAnswer | null>(null);
+/** The locked databases of the selected resource, if it was deleted. */
+export const recoverable = signal<readonly KeptRow[]>([]);
 /** The statechart's diagrams, starting with the overview. Undefined while loading. */
 export const chart = signal<readonly Diagram[] | undefined>(undefined);
 /** The recoverable and retained databases. Loaded only for the view of classes. */
