@@ -44,8 +44,12 @@ async function notFound(kubectl: Kubectl, name: string): Promise<string> {
 }
 
 function summary({ metadata, spec, status = {} }: ExternalDatabase): string[][] {
-  const { observed = {}, conditions = [] } = status;
-  const rows = [["Name:", `${metadata.namespace}/${metadata.name}`], ["State:", status.state ?? "Pending"]];
+  const { observed = {}, conditions = [], state = "Pending" } = status;
+  const blocked = state !== "Available" && conditions.some((c) => c.type === "Stalled");
+  const rows = [["Name:", `${metadata.namespace}/${metadata.name}`], [
+    "State:",
+    blocked ? `${state} (blocked)` : state,
+  ]];
   for (const type of ["Ready", "Synced", "WithinQuota"]) {
     const condition = conditions.find((c) => c.type === type);
     if (condition === undefined || (type === "WithinQuota" && condition.status === "True")) continue;

@@ -4,7 +4,13 @@
  * @module
  */
 import type { ProviderCall } from "../../account/call_context.ts";
-import { type Cluster, type JsonPatchOperation, KubeError } from "../../kube/port.ts";
+import {
+  type Cluster,
+  type EventRecord,
+  type EventRecorder,
+  type JsonPatchOperation,
+  KubeError,
+} from "../../kube/port.ts";
 import type { Secrets } from "../../kube/secrets_port.ts";
 import type {
   CreateRequest,
@@ -15,17 +21,24 @@ import type {
 } from "../../providers/provider.ts";
 import type { Clock } from "../../util/clock.ts";
 import { errorText, list, valueText } from "./text.ts";
-import type { CallRecord } from "./types.ts";
+import type { CallRecord, OperationRecord } from "./types.ts";
 
 /** Maximum number of calls recorded per operation. */
 const MAX_CALLS = 12;
 
-/** Collects the calls of one operation. */
+/** Collects the calls and Events of one operation. */
 export class CallRecorder {
   readonly calls: CallRecord[] = [];
+  events: OperationRecord["events"];
 
   /** `guarded` catches errors from recording a call, so that they cannot fail the call itself. */
   constructor(private readonly clock: Clock, private readonly guarded: (record: () => void) => void) {}
+
+  event({ type, reason, note }: EventRecord): void {
+    this.events = (this.events ?? []).concat(
+      type === "Warning" ? { reason, warning: errorText(note) } : { reason },
+    );
+  }
 
   /** Records a provider call. */
   cloud(call: ProviderCall): void {
@@ -97,14 +110,19 @@ function loginText({ user = "main", access, alternate }: Login): string {
   return `${user} (${access}${alternate ? ", alternate" : ""})`;
 }
 
+type Clients = { cluster: Cluster; secrets: Secrets; recorder: EventRecorder };
+
 /** Returns Kubernetes clients that record their gets and writes. Of a Secret, only the name is stored. */
-export function recordedClients(
-  { cluster, secrets }: { cluster: Cluster; secrets: Secrets },
-  calls: CallRecorder,
-): { cluster: Cluster; secrets: Secrets } {
+export function recordedClients({ cluster, secrets, recorder }: Clients, calls: CallRecorder): Clients {
   const recorded = (verb: "patch" | "patchStatus"): Cluster["patch"] => (key, patch, options) =>
     calls.kubernetes(verb, writtenPaths(patch), cluster[verb](key, patch, options));
   return {
+    recorder: {
+      record(event) {
+        calls.event(event);
+        recorder.record(event);
+      },
+    },
     cluster: {
       ...cluster,
       get: (key, options) => calls.kubernetes("get", [], cluster.get(key, options)),

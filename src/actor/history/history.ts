@@ -172,7 +172,8 @@ export class History {
         const detail = failure && `${errorText(error)} (${retryText(failure)})`;
         // Use concat and slice instead of push, which allocates spare capacity. Every step has these arrays,
         // so the waste would add up.
-        step.results = step.results.concat({ operation, outcome, detail, calls: recorder.calls.slice() });
+        const { calls, events } = recorder;
+        step.results = step.results.concat({ operation, outcome, detail, calls: calls.slice(), events });
         if (step === history.current) this.#append(history);
       });
     return { recorder, end };

@@ -103,5 +103,6 @@ function isRepeat(a: Step, b: Step): boolean {
 }
 
 function outcomes({ results }: Step): string {
-  return results.map(({ operation, outcome }) => operation + outcome).join();
+  return results.map(({ operation, outcome, events }) => [operation, outcome, events?.map((e) => e.reason)])
+    .join();
 }

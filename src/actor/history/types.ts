@@ -61,6 +61,8 @@ export interface OperationRecord {
   /** The error message and the retry delay. */
   readonly detail?: string | undefined;
   readonly calls: readonly CallRecord[];
+  /** The Kubernetes Events that it emitted. `warning` is the text of a Warning. */
+  readonly events?: readonly { readonly reason: string; readonly warning?: string }[] | undefined;
 }
 
 /** A call to the provider or the Kubernetes API. */

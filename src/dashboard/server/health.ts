@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { needsUserAction } from "../../statechart/conditions/attention.ts";
 import { type FleetRow, isDown } from "./fleet.ts";
 
 /** The levels of health, worst first. `tone` is a CSS class. */
@@ -29,6 +30,15 @@ export function conditionHealth(row: FleetRow): Health {
 /** Rates a row by its conditions, or by the loss of an earlier database if that is worse. */
 export function healthOf(row: FleetRow): Health {
   return row.replaced && !isDown(row) ? HEALTH.replaced : conditionHealth(row);
+}
+
+/** Returns what stops a resource whose state would otherwise suggest progress. */
+export function standstillOf(row: FleetRow): "Blocked" | "Paused" | undefined {
+  if (row.state === "Available" || (row.state === "Drifted" && row.synced?.reason !== "UpdateFailed")) {
+    return undefined;
+  }
+  if (row.synced?.reason === "Paused") return "Paused";
+  return row.attention && needsUserAction(row.synced?.reason ?? row.reason) ? "Blocked" : undefined;
 }
 
 /** Whether a person should look at a database with this health. */

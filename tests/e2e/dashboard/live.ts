@@ -162,8 +162,10 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
       const before = (await operator.detail("orders")).history.entries.at(-1)?.n ?? 0;
       const focused = () =>
         page.evaluate(() => document.activeElement?.closest("[data-step]")?.getAttribute("data-step"));
+      await page.click(".timeline summary");
       await page.focus("[data-step] .step-button");
       const reading = await focused();
+      assert(reading);
       operator.cloud.edit(await providerIdOf(operator, "orders"), { version: "14.1" });
       await page.waitForFunction(
         () => (globalThis as unknown as { seen: string[] }).seen.join() === "Available,Drifted,Available",
@@ -190,6 +192,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
       for (const text of [out.cause, out.event, "modify", modify.detail ?? "", modify.outcome]) {
         assertStringIncludes(historyText, text);
       }
+      await page.$eval(`details:has([data-step="${out.n}"])`, (details) => details.setAttribute("open", ""));
       await page.click(`[data-step="${out.n}"] .step-button`);
       await page.waitForFunction(() => document.querySelectorAll("svg.one .taken").length > 0);
       assertEquals(await activeState(page), "Drifted");

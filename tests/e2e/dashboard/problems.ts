@@ -1,5 +1,6 @@
 /** Tests that the dashboard shows every problem with its cause, and invents none. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
 import { eventually } from "../../support/eventually.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
@@ -166,6 +167,26 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
     await waitForText(page, "(in 7 d)", ".recoverable:has(pre) h2");
     await operator.kube("POST", DATABASES, parseManifests(await textOf(page, ".recoverable pre"))[0]);
     await page.waitForSelector(".conditions.tone-success");
+  });
+
+  await step("the history reads as a timeline, with the detail folded and nothing red", async () => {
+    await operator.patch("undo", { metadata: { annotations: { [ANNOTATION.rotatePassword]: "1" } } });
+    for (const text of ["Recovered after deletion", "Password rotated"]) {
+      await waitForText(page, text, ".timeline");
+    }
+    assertNotMatch(
+      await page.$eval(".timeline", (all) => (all as HTMLElement).innerText),
+      /unrecorded|\/status/,
+    );
+    assertStringIncludes(await textOf(page, ".timeline"), "notFound");
+    assertEquals(await textOf(page, ".timeline .danger"), "");
+  });
+
+  await step("a blocked database shows no progress and no connect command", async () => {
+    await createDatabase("taken", { databaseName: "postgres" });
+    await page.goto(`${operator.url}/databases/default/taken`);
+    await waitForText(page, "Blocked", ".status-line");
+    assertEquals([await textOf(page, ".next"), await textOf(page, ".access .command")], ["", ""]);
   });
 
   await step("a failing class shows its cause, even if no resource uses it", async () => {

@@ -33,8 +33,11 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
     // A hibernating actor (one stopped for being idle) has no snapshot.
     activeState: snapshot ? pathOf(snapshot.value) : hibernating ? "Available.inSync" : stateOf(runner),
     secrets: [undefined, ...usersOf(object).map(({ name }) => name)].flatMap((user) => {
-      const name = bindingOf(object, user)?.name;
-      return typeof name === "string" ? [{ name, user, access: loginOf(object, user).access }] : [];
+      // A binding names its Secret before that exists, and gets an ID once the database has the password.
+      const { name, id } = bindingOf(object, user) ?? {};
+      return typeof name === "string" && id !== undefined
+        ? [{ name, user, access: loginOf(object, user).access }]
+        : [];
     }),
     fields: fieldsOf(runner),
     conditions: (["Ready", "Synced", "WithinQuota"] as const).flatMap((type) => conditionOf(runner, type)),

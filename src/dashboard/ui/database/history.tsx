@@ -1,4 +1,4 @@
-/** The panel that lists an actor's events, transitions and API calls. @module */
+/** The panel that shows a resource's timeline, and the events, transitions and API calls behind it. @module */
 import { useEffect, useRef } from "preact/hooks";
 import type { JSX } from "preact";
 import type {
@@ -11,9 +11,10 @@ import { stepOf, topOf } from "../../../statechart/path.ts";
 import { stateColorClass } from "../state_color.ts";
 import { displayText } from "../text/safe.ts";
 import { count, duration, plural, timeOfDay } from "../text/format.ts";
-import { TimeOfDay } from "../timestamps.tsx";
+import { RelativeTime, TimeOfDay } from "../timestamps.tsx";
 import { CopyButton } from "../copy.tsx";
-import { groupByGeneration, historyText, triggerText } from "./steps.ts";
+import { historyText, triggerText } from "./steps.ts";
+import { timelineOf } from "./timeline.ts";
 
 /** Props of {@linkcode History}. */
 export interface HistoryProps {
@@ -22,7 +23,7 @@ export interface HistoryProps {
   readonly onSelect: (at: number | undefined) => void;
 }
 
-/** Lists history entries grouped by resource generation, newest first. */
+/** Lists the milestones, newest first. Each unfolds to its steps. */
 export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
   const { entries, dropped } = history;
   const list = useRef<HTMLElement>(null);
@@ -30,7 +31,7 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
     const step = at === undefined
       ? undefined
       : list.current?.querySelector<HTMLElement>(`[data-step="${at}"]`);
-    const frame = step?.closest<HTMLElement>(".generations");
+    const frame = step?.closest<HTMLElement>(".timeline");
     if (!step || !frame) return;
     // Bring the selected history entry into view by scrolling only the list. scrollIntoView would also scroll
     // the page, and move the chart off the screen.
@@ -50,22 +51,23 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
         <CopyButton text={() => historyText(history)} label="Copy history" />
       </div>
       {entries.length === 0 && <p class="muted">No activity since the operator started.</p>}
-      <div class="generations" tabIndex={0} role="region" aria-label="Steps, newest first">
-        {groupByGeneration(entries).map((group) => (
-          <section
-            key={group.generation}
-            id={`generation-${group.generation}`}
+      <div class="timeline" tabIndex={0} role="region" aria-label="Timeline, newest first">
+        {timelineOf(entries).map(({ title, notes, warning, entries }) => (
+          <details
+            key={entries[0]!.n}
+            open={entries.some(({ n }) => n === at)}
           >
-            <h3>
-              Generation {group.generation}
-              <span class="muted">{plural(group.entries.length, "step")}</span>
-            </h3>
+            <summary>
+              <b class={warning ? "warning" : undefined}>{displayText(title)}</b>
+              <RelativeTime at={entries.at(-1)!.lastAt ?? entries.at(-1)!.at} />
+              {notes.map((note) => <small key={note}>{displayText(note)}</small>)}
+            </summary>
             <ol reversed>
-              {group.entries.map((entry) => (
+              {entries.toReversed().map((entry) => (
                 <Step key={entry.n} entry={entry} selected={entry.n === at} onSelect={onSelect} />
               ))}
             </ol>
-          </section>
+          </details>
         ))}
       </div>
     </section>
@@ -77,7 +79,7 @@ function Step({ entry, selected, onSelect }: {
   readonly selected: boolean;
   readonly onSelect: (at: number | undefined) => void;
 }): JSX.Element {
-  const { n, at, cause, from, to, durationMs, results, repeated = 0, lastAt } = entry;
+  const { n, at, from, to, durationMs, results, repeated = 0, lastAt } = entry;
   return (
     <li data-step={n} class={selected ? "step selected" : "step"}>
       <button
@@ -93,7 +95,6 @@ function Step({ entry, selected, onSelect }: {
           <span class="flag">×{count(repeated + 1)}{lastAt && `, last ${timeOfDay(lastAt)}`}</span>
         )}
       </button>
-      {cause && <p class="cause">{displayText(cause)}</p>}
       <p class="state-path">
         {from === to && <span class="muted">stayed in</span>}
         <StateName path={from} />
@@ -113,7 +114,7 @@ function Step({ entry, selected, onSelect }: {
 function Result({ operation, outcome, detail, calls }: OperationRecord): JSX.Element {
   return (
     <ul class="calls" aria-label="Result and calls">
-      <li class={outcome === "ok" ? "success" : "danger"}>
+      <li class={toneOf(outcome)}>
         <b>{displayText(operation)}: {displayText(outcome)}</b>
         {detail && <span class="detail">{displayText(detail)}</span>}
       </li>
@@ -141,9 +142,8 @@ function StateName(
 
 function Call({ call }: { readonly call: CallRecord }): JSX.Element {
   const { to, verb, outcome, detail, durationMs } = call;
-  const good = outcome === "ok";
   return (
-    <li class={good ? "success" : "danger"}>
+    <li class={toneOf(outcome)}>
       <span class="to">{displayText(to)}</span>
       <code>{displayText(verb)}</code>
       <b>{displayText(outcome)}</b>
@@ -151,4 +151,9 @@ function Call({ call }: { readonly call: CallRecord }): JSX.Element {
       {detail && <span class="detail">{displayText(detail)}</span>}
     </li>
   );
+}
+
+/** "Not found" is an answer, not a failure. If it is unexpected, the operation fails or the resource warns. */
+function toneOf(outcome: string): string {
+  return outcome === "ok" ? "success" : ["notFound", "absent", "canceled"].includes(outcome) ? "" : "danger";
 }

@@ -52,9 +52,9 @@ export function Access({ row, secrets }: Pick<DatabaseDetail, "row" | "secrets">
       <h2>Storage</h2>
       <Usage row={row} />
       <h2>Connect</h2>
-      {secrets.length > 0
+      {secrets.length > 0 && row.ready !== "False"
         ? <Command text={displayText(`kubectl edb connect ${row.name} -n ${row.namespace}`)} />
-        : <p class="muted">The operator has written no connection Secret for this database.</p>}
+        : <p class="muted">You can connect once the database is ready and has a connection Secret.</p>}
       <ul class="long-list">
         {row.endpoint && (
           <li>

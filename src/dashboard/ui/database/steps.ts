@@ -27,23 +27,6 @@ export function stepFrame({ from, via, to }: HistoryEntry): Frame {
   return { active: to, from, via };
 }
 
-/** The history entries of one resource generation, newest first. */
-export interface GenerationGroup {
-  readonly generation: number;
-  readonly entries: readonly HistoryEntry[];
-}
-
-/** Groups history entries by generation, newest first. */
-export function groupByGeneration(entries: readonly HistoryEntry[]): GenerationGroup[] {
-  const all: { generation: number; entries: HistoryEntry[] }[] = [];
-  for (const entry of entries.toReversed()) {
-    const last = all.at(-1);
-    if (last?.generation === entry.generation) last.entries.push(entry);
-    else all.push({ generation: entry.generation, entries: [entry] });
-  }
-  return all;
-}
-
 /**
  * Moves the history selection `by` entries from entry number `at`, and returns the new entry number. For both
  * `at` and the result, undefined means the live state, which comes after the newest entry.

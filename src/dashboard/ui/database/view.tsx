@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { DatabaseDetail } from "../../server/api/types.ts";
+import { standstillOf } from "../../server/health.ts";
 import { stepOf } from "../../../statechart/path.ts";
 import { Statechart } from "../chart/statechart.tsx";
 import { stateColorClass } from "../state_color.ts";
@@ -90,7 +91,8 @@ export function DatabaseContent({ detail, gone }: {
   useEffect(() => {
     announcement.value = description;
   }, [description]);
-  const inner = stepOf(detail.activeState);
+  const standstill = standstillOf(row);
+  const inner = standstill ? `in ${row.state}` : stepOf(detail.activeState);
   return (
     <>
       <nav class="crumbs" aria-label="Breadcrumb">
@@ -102,9 +104,9 @@ export function DatabaseContent({ detail, gone }: {
         <div>
           <h1 tabIndex={-1} ref={heading}>{displayText(row.name)}</h1>
           <p class="status-line">
-            <span class={`badge big ${stateColorClass(row.state)}`}>
+            <span class={`badge big ${stateColorClass(standstill ?? row.state)}`}>
               <i class="dot" aria-hidden="true" />
-              {displayText(row.state)}
+              {displayText(standstill ?? row.state)}
               {inner !== "" && <code>{displayText(inner)}</code>}
             </span>
             <span class="muted">{displayText(`${row.engine} ${row.version}`)}</span>
@@ -116,7 +118,7 @@ export function DatabaseContent({ detail, gone }: {
             )}
           </p>
         </div>
-        <NextAction detail={detail} />
+        {!standstill && <NextAction detail={detail} />}
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
       {gone && <Undo rows={recoverable.value} />}
@@ -126,7 +128,7 @@ export function DatabaseContent({ detail, gone }: {
           <Replacement row={row} />
           <Failures failures={detail.failures} />
         </div>
-        <Access row={row} secrets={detail.secrets} />
+        <Access row={row} secrets={gone ? [] : detail.secrets} />
         <div class="left">
           <section class="panel chart-panel" aria-labelledby="chart-heading">
             <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>

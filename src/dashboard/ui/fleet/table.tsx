@@ -11,7 +11,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import type { JSX } from "preact";
 import type { FleetOverview } from "../../server/api/types.ts";
 import { stateColorClass } from "../state_color.ts";
-import { healthOf, isProblem } from "../../server/health.ts";
+import { healthOf, isProblem, standstillOf } from "../../server/health.ts";
 import { Usage } from "../usage.tsx";
 import { follow } from "../link.tsx";
 import { setOffset } from "../live/browser.ts";
@@ -153,7 +153,8 @@ function Row({ row, index, height, isTabStop, onFocus }: {
     }
   }, [row.uid]);
   const path = databasePath(row.namespace, row.name);
-  const inner = row.detail?.startsWith(`${row.state}.`) ? row.detail.slice(row.state.length + 1) : row.detail;
+  const standstill = standstillOf(row);
+  const inner = standstill ? `in ${row.state}` : row.detail?.replace(`${row.state}.`, "");
   const { reason, message } = rowCondition(row);
   const health = healthOf(row);
   return (
@@ -181,10 +182,10 @@ function Row({ row, index, height, isTabStop, onFocus }: {
           {displayText([`${row.engine} ${row.version}`, row.className].filter(Boolean).join(" · "))}
         </small>
       </span>
-      <span role="cell" class={`c-state ${stateColorClass(row.state)}`}>
+      <span role="cell" class={`c-state ${stateColorClass(standstill ?? row.state)}`}>
         <span class="badge">
           <i class="dot" aria-hidden="true" />
-          {displayText(row.state)}
+          {displayText(standstill ?? row.state)}
         </span>
         {inner && inner !== row.state && <small>{displayText(inner)}</small>}
       </span>
@@ -199,7 +200,7 @@ function Row({ row, index, height, isTabStop, onFocus }: {
         <Usage row={row} />
       </span>
       <span role="cell" class="c-next">
-        <Countdown at={row.nextTryAt} />
+        <Countdown at={standstill ? undefined : row.nextTryAt} />
       </span>
       <span role="cell" class="c-age muted">
         <Age at={row.createdAt} />

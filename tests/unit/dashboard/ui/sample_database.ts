@@ -10,9 +10,11 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
     operation: string,
     outcome: string,
     detail: string,
+    ...reasons: string[]
   ) => [{
     operation,
     outcome,
+    events: reasons.map((reason) => ({ reason })),
     calls: [{ to: "cloud" as const, verb: operation, outcome, detail, durationMs: 200 }],
   }];
   const steps: (Pick<HistoryEntry, "event" | "to"> & Partial<HistoryEntry>)[] = [
@@ -21,7 +23,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
       event: "database.unrecorded",
       guards: ["mayCreate"],
       to: "Creating.requesting",
-      results: ran("create", "ok", "sizeGb 10"),
+      results: ran("create", "ok", "sizeGb 10", "Created"),
     },
     { event: "database.provisioning", to: "Creating.provisioning" },
     { event: "database.inSync", to: "Available.inSync" },
@@ -33,7 +35,11 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
       to: "Drifted.spec.updating",
       results: ran("modify", "throttled", "Rate exceeded"),
     },
-    { event: "database.drifted", to: "Drifted.spec.updating", results: ran("modify", "ok", "sizeGb 20") },
+    {
+      event: "database.drifted",
+      to: "Drifted.spec.updating",
+      results: ran("modify", "ok", "sizeGb 20", "Updating"),
+    },
     { event: "database.modifying", to: "Drifted.spec.awaitingUpdate" },
     { event: "database.inSync", cause: "database.sizeGb 10 → 20", to: "Available.inSync" },
   ];

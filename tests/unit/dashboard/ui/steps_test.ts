@@ -1,12 +1,12 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import {
   detailText,
-  groupByGeneration,
   historyText,
   moveSelection,
   presentFrame,
   stepFrame,
 } from "../../../../src/dashboard/ui/database/steps.ts";
+import { timelineOf } from "../../../../src/dashboard/ui/database/timeline.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
 import { NOW, sampleRow } from "./samples.ts";
 
@@ -33,17 +33,12 @@ Deno.test("history navigation stops at the oldest entry and at the current state
   assertEquals(moveSelection(entries.slice(4), 2, 1), 6);
 });
 
-Deno.test("groups history by generation, newest first", () => {
-  const entries = sampleHistory();
-  assertEquals(
-    groupByGeneration(entries).map((
-      { generation, entries },
-    ) => [generation, entries.map((entry) => entry.n)]),
-    [
-      [2, [9, 8, 7, 6]],
-      [1, [5, 4, 3, 2, 1]],
-    ],
-  );
+Deno.test("the timeline folds each step into the next Event, newest first", () => {
+  assertEquals(timelineOf(sampleHistory()).map(({ title, entries }) => [title, entries.map(({ n }) => n)]), [
+    ["Checked", [8, 9]],
+    ["Update requested", [3, 4, 5, 6, 7]],
+    ["Created", [1, 2]],
+  ]);
 });
 
 Deno.test("the copied text includes fields, conditions, steps and calls", () => {
