@@ -8,7 +8,6 @@
  *
  * @module
  */
-import { Buffer } from "node:buffer";
 import { type RequestContext, ResponseContext } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../../api/constants.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -265,12 +264,25 @@ export class Transport {
 
 async function textOf(response: Response, { action, maxBytes }: Call): Promise<string> {
   if (maxBytes === undefined || response.body === null) return await response.text();
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of response.body) { // Throwing inside the loop cancels the stream.
-    size += chunk.byteLength;
-    if (size > maxBytes) throw new KubeError("tooLarge", `${action}: the response exceeds ${maxBytes} bytes`);
-    chunks.push(chunk);
+  const reader = readerOf(response.body);
+  const decoder = new TextDecoder();
+  let text = "";
+  for (let buffer = new ArrayBuffer(65_536), size = 0; size <= maxBytes;) {
+    const { done, value } = await reader.read(new Uint8Array(buffer));
+    if (done) return text + decoder.decode();
+    text += decoder.decode(value, { stream: true });
+    size += value.byteLength;
+    buffer = value.buffer;
   }
-  return Buffer.concat(chunks).toString();
+  await reader.cancel();
+  throw new KubeError("tooLarge", `${action}: the response exceeds ${maxBytes} bytes`);
+}
+
+/** Prefers a reader that reuses a buffer. The garbage collector lets discarded buffers pile up to 100 MiB. */
+function readerOf(body: NonNullable<Response["body"]>) {
+  try {
+    return body.getReader({ mode: "byob" });
+  } catch {
+    return body.getReader(); // Only a body from the network is a byte stream.
+  }
 }
