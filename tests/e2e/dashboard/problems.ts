@@ -111,7 +111,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
   await createClass("shared", { allowed: { extensions: ["citext"] } });
   await createDatabase("shop", { extensions: ["citext"], users: [{ name: "reports", access: "ReadOnly" }] });
   await createDatabase("undo", {});
-  await createDatabase("archive", { deletionPolicy: "Retain" });
+  await createDatabase("archive", { deletionPolicy: "Retain", databaseName: "archive" });
   await until(
     "all are in sync",
     (rows) => rows.filter((row) => row.ready === "True" && row.synced?.status === "True").length === 6,
@@ -183,13 +183,14 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
   });
 
   await step("a blocked database shows no progress and no connect command", async () => {
-    await createDatabase("taken", { databaseName: "postgres" });
+    await createDatabase("taken", { databaseName: "archive" });
     await page.goto(`${operator.url}/databases/default/taken`);
     await waitForText(page, "Blocked", ".status-line");
     assertEquals([await textOf(page, ".next"), await textOf(page, ".access .command")], ["", ""]);
   });
 
   await step("a failing class shows its cause, even if no resource uses it", async () => {
+    await page.goto(`${operator.url}/classes`);
     await createClass("no-secret", {});
     await createClass("invalid", { parameters: { connectionLimit: "plenty" } });
     await server.halt();

@@ -36,7 +36,9 @@ export function timelineOf(entries: readonly HistoryEntry[]): Milestone[] {
       : entry.results.flatMap(({ events = [] }) => events);
     if (events.length === 0 && entry !== entries.at(-1)) continue;
     const titles = new Set(events.map(({ reason }) => TITLES.get(reason) ?? inWords(reason)));
-    const idle = entry.synced === "Available" ? "Checked" : `Waiting: ${inWords(entry.synced).toLowerCase()}`;
+    const idle = entry.synced === "Available"
+      ? "Matches the spec"
+      : `Waiting: ${inWords(entry.synced).toLowerCase()}`;
     const warnings = events.flatMap(({ warning }) => warning ?? []);
     milestones.unshift({
       title: [...titles].join(" · ") || idle,

@@ -10,7 +10,6 @@ import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { ClassesOverview, DatabaseDetail, FleetOverview, FleetSummary } from "../../server/api/types.ts";
 import type { KeptRow } from "../../server/fleet.ts";
 import { type FleetFilter, formatFilter } from "../../server/query.ts";
-import type { ResourceName } from "../reasons/help.tsx";
 import { databasePath, parseRoute } from "../route.ts";
 import * as model from "./model.ts";
 import { Poller } from "./poller.ts";
@@ -102,7 +101,7 @@ async function loadView(): Promise<void> {
     const path = `/api${databasePath(route.namespace, route.name)}`;
     const detail = await findJson<DatabaseDetail>(path);
     const finalHistory = detail === null ? await findJson<HistoryAnswer>(`${path}/history`) : null;
-    const recoverable = detail === null ? await findRecoverable(route) : [];
+    const recoverable = detail === null ? await findRecoverable(route.namespace, route.name) : [];
     if (route !== model.route.value) return; // The user has opened another view in the meantime.
     model.recoverable.value = recoverable;
     model.database.value = detail;
@@ -110,7 +109,7 @@ async function loadView(): Promise<void> {
   }
 }
 
-async function findRecoverable({ namespace, name }: ResourceName): Promise<KeptRow[]> {
+async function findRecoverable(namespace: string, name: string): Promise<KeptRow[]> {
   const { items } = await getJson<{ items: KeptRow[] }>(
     `/api/recoverable${formatFilter({ namespace, q: name })}`,
   );

@@ -35,7 +35,7 @@ Deno.test("history navigation stops at the oldest entry and at the current state
 
 Deno.test("the timeline folds each step into the next Event, newest first", () => {
   assertEquals(timelineOf(sampleHistory()).map(({ title, entries }) => [title, entries.map(({ n }) => n)]), [
-    ["Checked", [8, 9]],
+    ["Matches the spec", [8, 9]],
     ["Update requested", [3, 4, 5, 6, 7]],
     ["Created", [1, 2]],
   ]);
