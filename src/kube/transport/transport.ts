@@ -37,7 +37,7 @@ export interface TransportOptions {
    * Request timeout in milliseconds. For a watch, it applies only to the response headers. @default 30_000
    */
   readonly deadlineMs?: number;
-  /** Maximum number of concurrent requests, excluding watches. @default 64 */
+  /** Maximum number of concurrent requests, excluding lists and watches. @default 64 */
   readonly concurrency?: number;
 }
 
@@ -48,6 +48,8 @@ export interface Call {
   readonly action: string;
   /** For metrics: `get`, `list`, `watch`, `patch`, `create`, `update`. */
   readonly verb: string;
+  /** Set for a response that can be large. It fails with `tooLarge` beyond this size, and few run at a time. */
+  readonly maxBytes?: number;
 }
 
 /** An open stream. */
@@ -64,6 +66,9 @@ interface Request {
   readonly body?: string;
 }
 
+/** Maximum number of concurrent requests with {@linkcode Call.maxBytes}. */
+const LARGE_CONCURRENCY = 3;
+
 /** Sends requests to one cluster. */
 export class Transport {
   readonly config: ClusterConfig;
@@ -72,6 +77,7 @@ export class Transport {
   readonly #metrics: Metrics;
   readonly #fetch: Fetch;
   readonly #slots: Semaphore;
+  readonly #largeSlots = new Semaphore(LARGE_CONCURRENCY);
   readonly #connection: Connection;
   readonly #deadlineMs: number;
 
@@ -100,13 +106,14 @@ export class Transport {
       headers: context.getHeaders(),
       ...(typeof body === "string" ? { body } : {}),
     };
+    const slots = call.maxBytes === undefined ? this.#slots : this.#largeSlots;
     return await this.#measured(call, () =>
-      this.#slots.run(() =>
+      slots.run(() =>
         withDeadline(
           { clock: this.clock, ms: this.#deadlineMs, action: call.action, signal: call.signal },
           (signal) =>
             this.#exchange(request, signal, call, async (response) => {
-              const text = await response.text();
+              const text = await textOf(response, call);
               const type = response.headers.get("content-type")?.split(";")[0]?.trim() ?? "";
               if (response.ok && text !== "" && !type.endsWith("json")) {
                 throw new KubeError("server", `${call.action}: expected JSON but received "${type}"`, {
@@ -252,5 +259,30 @@ export class Transport {
       `${failed.message} (insecure-skip-tls-verify needs deno's flag --unsafely-ignore-certificate-errors=${host})`,
       { cause: error },
     );
+  }
+}
+
+async function textOf(response: Response, { action, maxBytes }: Call): Promise<string> {
+  if (maxBytes === undefined || response.body === null) return await response.text();
+  const reader = readerOf(response.body);
+  const decoder = new TextDecoder();
+  let text = "";
+  for (let buffer = new ArrayBuffer(65_536), size = 0; size <= maxBytes;) {
+    const { done, value } = await reader.read(new Uint8Array(buffer));
+    if (done) return text + decoder.decode();
+    text += decoder.decode(value, { stream: true });
+    size += value.byteLength;
+    buffer = value.buffer;
+  }
+  await reader.cancel();
+  throw new KubeError("tooLarge", `${action}: the response exceeds ${maxBytes} bytes`);
+}
+
+/** Prefers a reader that reuses a buffer. The garbage collector lets discarded buffers pile up to 100 MiB. */
+function readerOf(body: NonNullable<Response["body"]>) {
+  try {
+    return body.getReader({ mode: "byob" });
+  } catch {
+    return body.getReader(); // Only a body from the network is a byte stream.
   }
 }

@@ -1,10 +1,12 @@
 /** Tests that the dashboard shows every problem with its cause, and invents none. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
 import { eventually } from "../../support/eventually.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
 import { sampleRow, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
 import { newServer, OPERATOR } from "../postgres/support.ts";
+import { parseManifests } from "../support/helm.ts";
 import { inOrder } from "../support/steps.ts";
 import { openPage, textOf, waitForText } from "./browser.ts";
 import { DATABASES, startOperator, TIMEOUT_MS } from "./operator.ts";
@@ -109,7 +111,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
   await createClass("shared", { allowed: { extensions: ["citext"] } });
   await createDatabase("shop", { extensions: ["citext"], users: [{ name: "reports", access: "ReadOnly" }] });
   await createDatabase("undo", {});
-  await createDatabase("archive", { deletionPolicy: "Retain" });
+  await createDatabase("archive", { deletionPolicy: "Retain", databaseName: "archive" });
   await until(
     "all are in sync",
     (rows) => rows.filter((row) => row.ready === "True" && row.synced?.status === "True").length === 6,
@@ -154,7 +156,41 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
     assertEquals(await page.$$eval(".recoverable li, .retained li", (all) => all.length), 2);
   });
 
+  await step("a deleted database is found by a search, and its manifest recovers it", async () => {
+    for (const [query, found] of [["q=undo", 1], ["q=archive", 0], ["namespace=other", 0]] as const) {
+      await page.goto(`${operator.url}/?${query}`);
+      await page.waitForSelector(".no-results");
+      assertEquals((await page.$$(".recoverable li")).length, found, query);
+    }
+    await page.goto(operator.url);
+    await page.locator(".recoverable a").click();
+    await waitForText(page, "(in 7 d)", ".recoverable:has(pre) h2");
+    await operator.kube("POST", DATABASES, parseManifests(await textOf(page, ".recoverable pre"))[0]);
+    await page.waitForSelector(".conditions.tone-success");
+  });
+
+  await step("the history reads as a timeline, with the detail folded and nothing red", async () => {
+    await operator.patch("undo", { metadata: { annotations: { [ANNOTATION.rotatePassword]: "1" } } });
+    for (const text of ["Recovered after deletion", "Password rotated"]) {
+      await waitForText(page, text, ".timeline");
+    }
+    assertNotMatch(
+      await page.$eval(".timeline", (all) => (all as HTMLElement).innerText),
+      /unrecorded|\/status/,
+    );
+    assertStringIncludes(await textOf(page, ".timeline"), "notFound");
+    assertEquals(await textOf(page, ".timeline .danger"), "");
+  });
+
+  await step("a blocked database shows no progress and no connect command", async () => {
+    await createDatabase("taken", { databaseName: "archive" });
+    await page.goto(`${operator.url}/databases/default/taken`);
+    await waitForText(page, "Blocked", ".status-line");
+    assertEquals([await textOf(page, ".next"), await textOf(page, ".access .command")], ["", ""]);
+  });
+
   await step("a failing class shows its cause, even if no resource uses it", async () => {
+    await page.goto(`${operator.url}/classes`);
     await createClass("no-secret", {});
     await createClass("invalid", { parameters: { connectionLimit: "plenty" } });
     await server.halt();

@@ -2,18 +2,20 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { DatabaseDetail } from "../../server/api/types.ts";
+import { standstillOf } from "../../server/health.ts";
 import { stepOf } from "../../../statechart/path.ts";
 import { Statechart } from "../chart/statechart.tsx";
 import { stateColorClass } from "../state_color.ts";
 import type { ResourceName } from "../reasons/help.tsx";
 import { Link } from "../link.tsx";
-import { announcement, database, finalHistory, now } from "../live/model.ts";
+import { announcement, database, finalHistory, now, recoverable } from "../live/model.ts";
 import { displayText } from "../text/safe.ts";
 import { Conditions } from "./conditions.tsx";
 import { CopyButton } from "../copy.tsx";
 import { Access, Failures, Properties, Replacement } from "./panels.tsx";
 import { Fields } from "./fields.tsx";
 import { History } from "./history.tsx";
+import { Undo } from "./recoverable.tsx";
 import { detailText, indexAt, moveSelection, presentFrame, stepFrame } from "./steps.ts";
 import { HistoryControls } from "./history_controls.tsx";
 import { Countdown, RelativeTime } from "../timestamps.tsx";
@@ -26,6 +28,16 @@ export function DatabaseView({ namespace, name }: ResourceName): JSX.Element {
     if (detail) setLast(detail);
   }, [detail]);
   const loaded = detail ?? last;
+  if (!loaded && detail === null && recoverable.value.length > 0) {
+    return (
+      <>
+        <div class="view-header">
+          <h1 tabIndex={-1}>{displayText(`${namespace}/${name}`)}</h1>
+        </div>
+        <Undo rows={recoverable.value} />
+      </>
+    );
+  }
   if (!loaded) {
     return (
       <section class="empty" aria-busy={detail === undefined}>
@@ -79,7 +91,8 @@ export function DatabaseContent({ detail, gone }: {
   useEffect(() => {
     announcement.value = description;
   }, [description]);
-  const inner = stepOf(detail.activeState);
+  const standstill = standstillOf(row);
+  const inner = standstill ? `in ${row.state}` : stepOf(detail.activeState);
   return (
     <>
       <nav class="crumbs" aria-label="Breadcrumb">
@@ -91,9 +104,9 @@ export function DatabaseContent({ detail, gone }: {
         <div>
           <h1 tabIndex={-1} ref={heading}>{displayText(row.name)}</h1>
           <p class="status-line">
-            <span class={`badge big ${stateColorClass(row.state)}`}>
+            <span class={`badge big ${stateColorClass(standstill ?? row.state)}`}>
               <i class="dot" aria-hidden="true" />
-              {displayText(row.state)}
+              {displayText(standstill ?? row.state)}
               {inner !== "" && <code>{displayText(inner)}</code>}
             </span>
             <span class="muted">{displayText(`${row.engine} ${row.version}`)}</span>
@@ -105,16 +118,17 @@ export function DatabaseContent({ detail, gone }: {
             )}
           </p>
         </div>
-        <NextAction detail={detail} />
+        {!standstill && <NextAction detail={detail} />}
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
+      {gone && <Undo rows={recoverable.value} />}
       <div class="columns">
         <div class="left">
           <Conditions row={row} conditions={detail.conditions} />
           <Replacement row={row} />
           <Failures failures={detail.failures} />
         </div>
-        <Access row={row} secrets={detail.secrets} />
+        <Access row={row} secrets={gone ? [] : detail.secrets} />
         <div class="left">
           <section class="panel chart-panel" aria-labelledby="chart-heading">
             <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>
