@@ -14,6 +14,12 @@ Deno.test("actionlint accepts the workflows", async () => {
   assertEquals([files.length, code, stdout + stderr], [3, 0, ""]);
 });
 
+Deno.test("the released plugin has the permissions of the documented installation", () => {
+  const [released, documented] = [".github/workflows/release.yaml", "docs/kubectl-plugin.md"]
+    .map((path) => /--allow-run.*/.exec(Deno.readTextFileSync(ROOT + path))![0]);
+  assertEquals(released, documented);
+});
+
 Deno.test("the released chart and install.yaml run the published image, and need the version's tag", async () => {
   const [image, binary, folder] = ["ghcr.io/example/fork", await helmBinary(), await Deno.makeTempDir()];
   try {
