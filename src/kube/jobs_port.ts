@@ -3,8 +3,26 @@
  *
  * @module
  */
+import * as z from "zod";
 import type { ObjectKey } from "../api/schema.ts";
 import type { RequestOptions } from "./port.ts";
+
+const labelMap = z.record(z.string(), z.string());
+
+/** What an administrator can set on the Jobs' pods. The API server validates the nested fields. */
+export const podSettingsSchema = z.strictObject({
+  podLabels: labelMap,
+  nodeSelector: labelMap,
+  tolerations: z.array(z.looseObject({})),
+  affinity: z.looseObject({}),
+  priorityClassName: z.string(),
+  resources: z.looseObject({}),
+  /** Also the group ID. With `null`, the cluster must assign both, as OpenShift does. */
+  runAsUser: z.int().min(1).nullable(),
+}).partial();
+
+/** The values of {@linkcode podSettingsSchema}. */
+export type PodSettings = z.infer<typeof podSettingsSchema>;
 
 /** A program to run once, in one pod that is never restarted or replaced. */
 export interface JobRequest {

@@ -55,6 +55,14 @@ copies:
   enabled: true
   # Defaults to externaldatabase-operator-copies or, if namespaces is set, to the Deployment's name with -copies.
   namespace: ""
+  # The Jobs' pods do not inherit the operator's settings of the same names.
+  priorityClassName: ""
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  podLabels: {}
+  # Replaces the default: requests of 100m CPU and 128Mi of memory, and a memory limit of 1Gi.
+  resources: {}
 
 # Command-line flags (see docs/reference/flags.md). null selects the operator's default.
 operator:
@@ -86,6 +94,11 @@ extraArgs: []
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# Containers that start before the operator and stop after it, such as a database proxy. They can see its processes and files.
+sidecars: []
+
+# The user and group ID of the operator and the copy Jobs. On OpenShift, set it to null, so that the cluster assigns them.
+runAsUser: 65532
 
 # helm upgrade also upgrades the CRDs. With keep, helm uninstall leaves the CRDs and their resources in place.
 crds:

@@ -4,6 +4,7 @@
  * @module
  */
 import type { ListenAddress } from "../../util/address.ts";
+import type { PodSettings } from "../../kube/jobs_port.ts";
 import type { LogLevel } from "../../telemetry/log.ts";
 import { DEFAULT_MISSING_GRACE, DEFAULT_POLL_INTERVAL } from "../../statechart/view.ts";
 import type { Flag } from "./flag.ts";
@@ -23,6 +24,7 @@ import {
   labelSelector,
   listenAddress,
   numberBetween,
+  podSettings,
 } from "./values.ts";
 
 /** Logging options. */
@@ -40,6 +42,7 @@ export interface StartOptions extends LogOptions, HttpOptions {
   readonly namespaces: readonly string[];
   readonly operatorNamespace?: string | undefined;
   readonly copyNamespace?: string | undefined;
+  readonly copyPod?: PodSettings | undefined;
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
   readonly missingGraceMs: number;
@@ -113,6 +116,12 @@ export const START_FLAGS: readonly Flag[] = [
     value: "name",
     parse: dnsLabel,
     description: "dedicated namespace for the Jobs that copy PostgreSQL databases (default: no such copies)",
+  },
+  {
+    name: "copy-pod",
+    value: "json",
+    parse: podSettings,
+    description: "placement, resources, labels and user ID of those Jobs' pods, as in the Helm value copies",
   },
   {
     name: "poll-interval",

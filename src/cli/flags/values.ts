@@ -3,9 +3,11 @@
  *
  * @module
  */
+import { ZodError } from "zod";
 import type { ListenAddress } from "../../util/address.ts";
 import { parseDuration } from "../../api/duration.ts";
 import { parseLabelSelector } from "../../api/label_selector.ts";
+import { type PodSettings, podSettingsSchema } from "../../kube/jobs_port.ts";
 
 /** Returns a parser that converts a duration within the given range to milliseconds. */
 export function durationBetween(min: string, max: string): (text: string) => number {
@@ -86,6 +88,17 @@ export function dnsName(text: string): string {
 export function labelSelector(text: string): string {
   parseLabelSelector(text);
   return text;
+}
+
+/** Parses the JSON of `--copy-pod`. */
+export function podSettings(text: string): PodSettings {
+  const advice = `Use a JSON object with any of ${Object.keys(podSettingsSchema.shape).join(", ")}`;
+  try {
+    return podSettingsSchema.parse(JSON.parse(text));
+  } catch (cause) {
+    const [issue] = cause instanceof ZodError ? cause.issues : [];
+    throw new Error(issue ? `${[...issue.path, issue.message].join(": ")}. ${advice}` : advice, { cause });
+  }
 }
 
 /** Validates `--cluster-id`. The format is restricted because the operator tags each database with the ID. */

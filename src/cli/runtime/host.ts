@@ -19,6 +19,7 @@ import type { ClusterConfig } from "../../kube/config/load.ts";
 import { createClasses } from "../../kube/client/classes.ts";
 import { createCluster } from "../../kube/client/cluster.ts";
 import { createJobs } from "../../kube/client/jobs.ts";
+import type { PodSettings } from "../../kube/jobs_port.ts";
 import { createSecrets } from "../../kube/client/secrets.ts";
 import { createEventsPort, EventQueue } from "../../kube/events.ts";
 import { createLeasePort } from "../../kube/client/lease.ts";
@@ -53,6 +54,7 @@ export interface HostOptions extends Omit<OperatorSettings, "ratePerSecond">, Pa
   readonly callTimeoutMs: number;
   /** The namespace of the Jobs that copy databases. Without it, no Job is run. */
   readonly copyNamespace?: string | undefined;
+  readonly copyPod?: PodSettings | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
   readonly lease?: { readonly namespace: string; readonly name: string } | undefined;
   /**
@@ -107,7 +109,7 @@ function shardOf(
 /** Runs until the signal aborts. Rejects if the address is in use, leadership is lost or etcd is restored. */
 export async function hostOperator(options: HostOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log, signal, onListen, tracing } = environment;
-  const { config, provider, identity, lease } = options;
+  const { config, provider, identity, lease, copyNamespace, copyPod } = options;
   const loop = startLoopMonitor(clock);
   const metrics = createMetrics({ loop, lostLogLines: log.lost, version: project.version });
   const transport = new Transport({ config, clock, metrics, tracing });
@@ -131,7 +133,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         ...options,
         cluster: createCluster(transport),
         secrets: createSecrets(transport),
-        jobs: options.copyNamespace === undefined ? undefined : createJobs(transport, options.copyNamespace),
+        jobs: copyNamespace === undefined ? undefined : createJobs(transport, copyNamespace, copyPod),
         classes: { ...options.classes, port: createClasses(transport) },
         shard,
         recorder,

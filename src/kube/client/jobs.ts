@@ -3,9 +3,16 @@
  *
  * @module
  */
-import { BatchV1Api, CoreV1Api, type V1Job, type V1Pod, type V1Secret } from "@kubernetes/client-node";
+import {
+  BatchV1Api,
+  CoreV1Api,
+  type V1Job,
+  type V1Pod,
+  type V1PodSpec,
+  type V1Secret,
+} from "@kubernetes/client-node";
 import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
-import type { JobRequest, Jobs, JobState } from "../jobs_port.ts";
+import type { JobRequest, Jobs, JobState, PodSettings } from "../jobs_port.ts";
 import { ignoreNotFound, KubeError, type RequestOptions } from "../port.ts";
 import type { Transport } from "../transport/transport.ts";
 import { apiConfiguration, send, type Via } from "./request.ts";
@@ -15,9 +22,10 @@ const APPLICATION = "externaldatabase-copy";
 /** The chart's admission policy admits this type only in the namespace of the Jobs. */
 const SECRET_TYPE = "db.my.domain/copy";
 const NOBODY = 65532;
+const RESOURCES = { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "1Gi" } };
 
 /** Creates a client for the Jobs in `namespace`. */
-export function createJobs(transport: Transport, namespace: string): Jobs {
+export function createJobs(transport: Transport, namespace: string, pod: PodSettings = {}): Jobs {
   const batch = new BatchV1Api(apiConfiguration(transport));
   const core = new CoreV1Api(apiConfiguration(transport));
   const sender =
@@ -32,7 +40,7 @@ export function createJobs(transport: Transport, namespace: string): Jobs {
       const job = await call(
         "create",
         "Creating",
-        (via) => batch.createNamespacedJob({ ...target, body: jobFor(request) }, via),
+        (via) => batch.createNamespacedJob({ ...target, body: jobFor(request, pod) }, via),
       );
       await call(
         "create",
@@ -78,8 +86,9 @@ function uidOf({ metadata }: V1Job): string {
   return metadata.uid;
 }
 
-function jobFor({ name, resource, image, command, deadlineSeconds }: JobRequest): V1Job {
-  const labels = { "app.kubernetes.io/name": APPLICATION, [MANAGED_BY]: OPERATOR_NAME };
+function jobFor({ name, resource, image, command, deadlineSeconds }: JobRequest, pod: PodSettings): V1Job {
+  const { podLabels, resources = RESOURCES, runAsUser = NOBODY, ...placement } = pod;
+  const labels = { ...podLabels, "app.kubernetes.io/name": APPLICATION, [MANAGED_BY]: OPERATOR_NAME };
   const annotations = { "db.my.domain/copy-for": `${resource.namespace}/${resource.name}` };
   return {
     metadata: { name, labels, annotations },
@@ -96,6 +105,7 @@ function jobFor({ name, resource, image, command, deadlineSeconds }: JobRequest)
           annotations: { ...annotations, "linkerd.io/inject": "disabled" },
         },
         spec: {
+          ...placement as Partial<V1PodSpec>,
           restartPolicy: "Never",
           terminationGracePeriodSeconds: 5,
           serviceAccountName: APPLICATION,
@@ -103,8 +113,7 @@ function jobFor({ name, resource, image, command, deadlineSeconds }: JobRequest)
           enableServiceLinks: false,
           securityContext: {
             runAsNonRoot: true,
-            runAsUser: NOBODY,
-            runAsGroup: NOBODY,
+            ...(runAsUser !== null && { runAsUser, runAsGroup: runAsUser }),
             seccompProfile: { type: "RuntimeDefault" },
           },
           volumes: [{ name: "tmp", emptyDir: { sizeLimit: "256Mi" } }],
@@ -115,7 +124,7 @@ function jobFor({ name, resource, image, command, deadlineSeconds }: JobRequest)
             command: command.map((argument) => argument.split("$").join("$$")),
             envFrom: [{ secretRef: { name } }],
             volumeMounts: [{ name: "tmp", mountPath: "/tmp" }],
-            resources: { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "1Gi" } },
+            resources,
             securityContext: {
               allowPrivilegeEscalation: false,
               readOnlyRootFilesystem: true,

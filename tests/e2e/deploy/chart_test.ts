@@ -57,6 +57,7 @@ Deno.test("optional values appear in the rendered objects", () => {
   ) assertStringIncludes(text, word);
   const [{ env, args, volumeMounts }] = podOf(everything).containers;
   const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
+  delete variables.EDB_COPY_POD; // jobs.ts creates a Job with it.
   assertEquals(
     Object.fromEntries(Object.entries(variables).filter(([name]) => /^(EDB|AWS)_/.test(name))),
     {
@@ -82,6 +83,14 @@ Deno.test("optional values appear in the rendered objects", () => {
   );
   assertEquals(args.at(-1), "--operator-namespace=credentials");
   assertEquals(volumeMounts.length, 3);
+});
+
+Deno.test("the operator gets its sidecars and user ID, or leaves the ID to the cluster", async () => {
+  const { initContainers: [{ name, restartPolicy }], securityContext } = podOf(everything);
+  assertEquals([name, restartPolicy, securityContext.runAsUser], ["proxy", "Always", 1000680000]);
+  const { runAsNonRoot, runAsUser, runAsGroup } =
+    podOf(await renderChart("--set=runAsUser=null")).securityContext;
+  assertEquals([runAsNonRoot, runAsUser, runAsGroup], [true, undefined, undefined]);
 });
 
 Deno.test("the http provider gets its credentials and access to its host", async () => {
@@ -193,6 +202,7 @@ const INVALID_VALUES = {
   "shards[0].name=a": "classSelector",
   "shards[0].name=a,shards[0].classSelector=x": "default",
   "shards[0].name=a,shards[0].classSelector=x,shards[1].name=b,shards[1].classSelector=x": "classSelector",
+  "runAsUser=0": "runAsUser",
   "copies.namespace=kube-system": "copies.namespace",
   "copies.namespace=team-a,namespaces={team-a}": "copies.namespace",
   "connectionSecrets.scope=named": "connectionSecrets.namespaces",

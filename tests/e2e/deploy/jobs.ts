@@ -3,13 +3,15 @@
  * and no kubelet, so the steps create each pod from its Job's template and write its status.
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { parse } from "yaml";
+import { podSettings } from "../../../src/cli/flags/values.ts";
 import { createJobs } from "../../../src/kube/client/jobs.ts";
 import { createSecrets } from "../../../src/kube/client/secrets.ts";
 import type { JobState } from "../../../src/kube/jobs_port.ts";
 import { eventually } from "../../support/eventually.ts";
 import { assertFails, connect, never } from "../kube/support.ts";
 import { accountKubeconfig } from "../support/account.ts";
-import type { Manifest } from "../support/helm.ts";
+import { CHART, exampleValues, findKind, type Manifest, renderChart } from "../support/helm.ts";
 import { COPIES, NAME, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { post } from "./support.ts";
@@ -95,6 +97,23 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
       "PodSecurity",
     );
   });
+
+  await t.step(
+    "a copy's pod gets the placement, resources, labels and user ID in the Helm values",
+    async () => {
+      const { copies } = parse(await Deno.readTextFile(`${CHART}/ci/everything-values.yaml`));
+      for (const [name, id] of [["chosen", 1000680000], ["assigned", undefined]] as const) {
+        const chart = await renderChart(exampleValues("everything"), `--set=runAsUser=${id ?? null}`);
+        const [{ env }] = findKind(chart, "Deployment").spec.template.spec.containers;
+        const pod = podSettings(env.find(({ name }: Manifest) => name === "EDB_COPY_POD").value);
+        await createJobs(operator.transport, COPIES, pod).start(request(name), options);
+        const { metadata: { labels: { team } }, spec } = (await send(`${JOBS}/${name}`)).spec.template;
+        const actual = { ...spec, podLabels: { team }, resources: spec.containers[0].resources };
+        for (const [key, value] of Object.entries(copies)) assertEquals(actual[key], value);
+        assertEquals([spec.securityContext.runAsUser, spec.securityContext.runAsNonRoot], [id, true]);
+      }
+    },
+  );
 
   await t.step("the operator's token runs Jobs in no other namespace, and gets no token there", async () => {
     for (const namespace of [SYSTEM, "team-a"]) {

@@ -31,6 +31,21 @@ extraArgs: ["--operator-namespace=credentials"]
 extraEnv: [{ name: AWS_CA_BUNDLE, value: /etc/more/ca.pem }]
 extraVolumes: [{ name: more, configMap: { name: more } }]
 extraVolumeMounts: [{ name: more, mountPath: /etc/more, readOnly: true }]
+sidecars:
+  - name: proxy
+    image: registry.example:5000/team/proxy:1
+    securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+runAsUser: 1000680000
+copies:
+  priorityClassName: system-cluster-critical
+  nodeSelector: { pool: batch }
+  tolerations: [{ key: batch, operator: Exists }]
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms: [{ matchExpressions: [{ key: zone, operator: In, values: [a] }] }]
+  podLabels: { team: platform }
+  resources: { requests: { cpu: "1", memory: 2Gi }, limits: { memory: 2Gi } }
 crds: { keep: false }
 serviceAccount: { annotations: { example.com/owner: platform } }
 resources: { requests: { cpu: 50m, memory: 128Mi } }

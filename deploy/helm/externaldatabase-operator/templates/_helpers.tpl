@@ -18,6 +18,15 @@
 {{- .Values.copies.namespace | default (printf "%s-copies" (include "edb.clusterName" . | replace "." "-" | trunc 56)) -}}
 {{- end -}}
 
+{{/* The JSON for --copy-pod. Empty values are omitted, so that the operator's defaults apply. */}}
+{{- define "edb.copyPod" -}}
+{{- $pod := dict "runAsUser" .Values.runAsUser -}}
+{{- range $key, $value := omit .Values.copies "enabled" "namespace" -}}
+{{- if $value }}{{ $_ := set $pod $key $value }}{{ end -}}
+{{- end -}}
+{{- toJson $pod -}}
+{{- end -}}
+
 {{- define "edb.serviceAccountName" -}}
 {{- .Values.serviceAccount.name | default (include "edb.fullname" .) -}}
 {{- end -}}

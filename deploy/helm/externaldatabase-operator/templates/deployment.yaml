@@ -52,8 +52,10 @@ spec:
       {{- end }}
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        {{- with .Values.runAsUser }}
+        runAsUser: {{ int . }}
+        runAsGroup: {{ int . }}
+        {{- end }}
         seccompProfile:
           type: RuntimeDefault
       {{- with .Values.priorityClassName }}
@@ -82,6 +84,12 @@ spec:
             matchLabels:
               {{- toYaml $selector | nindent 14 }}
         {{- end }}
+      {{- with .Values.sidecars }}
+      initContainers:
+        {{- range . }}
+        - {{- toYaml (merge (dict "restartPolicy" "Always") .) | nindent 10 }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: operator
           image: {{ include "edb.image" . | quote }}
@@ -128,6 +136,8 @@ spec:
             {{- if .Values.copies.enabled }}
             - name: EDB_COPY_NAMESPACE
               value: {{ include "edb.copyNamespace" . }}
+            - name: EDB_COPY_POD
+              value: {{ include "edb.copyPod" . | quote }}
             {{- end }}
             {{- if eq .Values.provider "http" }}
             - name: EDB_CLOUD_URL
