@@ -195,6 +195,7 @@ export class ProviderAccount {
         const known = this.#servers !== undefined;
         this.#updateServers();
         this.#serversChangedAt = clock.monotonic();
+        // This includes a restart or a failover, after which the server can lack recent databases and passwords.
         if (known || this.#missedServer() || this.#listError !== undefined) this.poller.retry();
         resources.onAccountChanged(this, true);
       },

@@ -39,6 +39,6 @@ export function closeReplacements(
 }
 
 /** Returns whether a server must be probed often, to notice soon that it was fixed. */
-export function needsAttention({ problem, closed }: ServerStatus): boolean {
-  return problem !== undefined || closed !== undefined;
+export function needsAttention({ problem, endpointProblem, closed }: ServerStatus): boolean {
+  return (problem ?? endpointProblem ?? closed) !== undefined;
 }

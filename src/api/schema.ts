@@ -219,6 +219,7 @@ const internalStatusSchema = z.object({
   server: z.string().max(64).optional().describe(
     "Identity of the SQL server that was sent the create request. Set only until providerId is.",
   ),
+  wasReady: z.boolean().optional().describe("True if the resource has ever been Ready."),
   observeOnly: z.boolean().optional().describe(
     "True if this resource has only observed the database and has never modified or tagged it.",
   ),

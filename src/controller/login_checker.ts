@@ -22,22 +22,27 @@ const ROUND_GAP_MS = 8_000;
 
 /** Logs in to the databases of each provider account, one at a time, to test their connection Secrets. */
 export class LoginChecker {
-  readonly #busy = new WeakSet<ProviderAccount>();
+  /** For each account whose round is running, the resources of the next round, if one was requested. */
+  readonly #next = new WeakMap<ProviderAccount, readonly ActorRunner[] | undefined>();
 
   constructor(private readonly env: RunnerEnv, private readonly signal: AbortSignal) {}
 
   /**
-   * Starts testing the credentials of the given resources, unless tests are already running for this provider
-   * account.
+   * Starts testing the credentials of the given resources. If a round is running for this provider account,
+   * another follows it, because a failover may have undone what it has tested.
    */
   start(account: ProviderAccount, runners: readonly ActorRunner[]): void {
-    if (this.#busy.has(account)) return;
+    if (this.#next.has(account)) return void this.#next.set(account, runners);
     const withLogins = runners.filter(({ stores: { cache: { observation } } }) =>
       observation?.kind === "present" && observation.database.access?.logins !== undefined
     );
     if (withLogins.length === 0) return;
-    this.#busy.add(account);
-    this.#round(withLogins).finally(() => this.#busy.delete(account)).catch((error: unknown) => {
+    this.#next.set(account, undefined);
+    this.#round(withLogins).finally(() => {
+      const next = this.#next.get(account);
+      this.#next.delete(account);
+      if (next !== undefined && !this.signal.aborted) this.start(account, next);
+    }).catch((error: unknown) => {
       if (!this.signal.aborted) throw error;
     });
   }

@@ -9,9 +9,9 @@
 import { cpuUsage } from "node:process";
 import { getHeapStatistics } from "node:v8";
 import type { Gauge } from "prom-client";
-import { finite, type Instruments } from "./instruments.ts";
+import { finite, type Instruments, MAX_LABEL_VALUES } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
-import type { AccountSample, ActorSample, OperatorSample } from "./samples.ts";
+import type { AccountSample, ActorSample, ClassSample, OperatorSample } from "./samples.ts";
 
 /** Registers the gauges and returns a function that updates them and removes obsolete series. */
 export function createGaugeUpdater(
@@ -21,6 +21,7 @@ export function createGaugeUpdater(
 ): (sample: OperatorSample) => void {
   const fleet = resourceGauges(instruments, capped);
   const accounts = accountGauges(instruments, controller, capped);
+  const classes = classGauges(instruments);
   const leading = instruments.gauge(
     "leader_election_master_status",
     "1 if this replica is the leader, 0 if it is on standby or shutting down.",
@@ -52,6 +53,25 @@ export function createGaugeUpdater(
     }
     fleet(sample.actors);
     accounts(sample.accounts);
+    classes(sample.classes ?? []);
+  };
+}
+
+/** Only administrators create classes and list servers, so these labels need no limit. */
+function classGauges(instruments: Instruments): (classes: readonly ClassSample[]) => void {
+  const classReady = instruments.gauge("externaldatabase_class_ready", "1 if the class is Ready.", "class");
+  const serverUp = instruments.gauge(
+    "externaldatabase_server_up",
+    "0 if the last probe found the SQL server, or its clientEndpoint, unusable.",
+    "class",
+    "server",
+  );
+  return (classes) => {
+    for (const gauge of [classReady, serverUp]) gauge.reset();
+    for (const { name, ready, servers } of classes) {
+      classReady.set({ class: name }, Number(ready));
+      for (const { address, up } of servers) serverUp.set({ class: name, server: address }, Number(up));
+    }
   };
 }
 
@@ -61,13 +81,13 @@ function resourceGauges(
 ): (actors: Iterable<ActorSample>) => void {
   const actors = instruments.gauge(
     "externaldatabase_actors",
-    "Number of resources, by state and reason. The reason comes from the first of Ready, Synced and WithinQuota that is not True, or else from Ready.",
+    "Resources, by state and by the reason of the first of Ready, Synced and WithinQuota that is not True.",
     "state",
     "reason",
   );
   const asleep = instruments.gauge(
     "externaldatabase_actors_asleep",
-    "Idle resources whose state machine (actor) is stopped to save memory until something changes.",
+    "Idle resources whose actor is stopped to save memory.",
   );
   const queued = instruments.gauge(
     "externaldatabase_actors_queued",
@@ -75,8 +95,16 @@ function resourceGauges(
   );
   const attention = instruments.gauge(
     "externaldatabase_attention",
-    "Resources that need manual intervention, by reason.",
+    "Resources that need manual intervention.",
     "reason",
+  );
+  const notReady = instruments.gauge(
+    "externaldatabase_not_ready",
+    `1 for each resource that is neither Ready nor being deleted. Beyond ${MAX_LABEL_VALUES} with the same reason and was_ready, the name other counts the rest.`,
+    "namespace",
+    "name",
+    "reason",
+    "was_ready",
   );
   const oldest = instruments.gauge(
     "externaldatabase_oldest_unready_seconds",
@@ -84,11 +112,11 @@ function resourceGauges(
   );
   const replaced = instruments.gauge(
     "externaldatabase_replaced",
-    "Resources whose database went missing and was replaced by a new one.",
+    "Resources whose missing database was replaced.",
   );
   const lastReplacement = instruments.gauge(
     "externaldatabase_last_replacement_timestamp_seconds",
-    "When a missing database of any existing resource was last replaced by a new one, or 0 if never.",
+    "When an existing resource's missing database was last replaced, or 0.",
   );
   const used = instruments.gauge(
     "externaldatabase_storage_used_bytes",
@@ -102,12 +130,14 @@ function resourceGauges(
   );
   return (all) => {
     const byStateAndReason = new Map<string, Map<string, number>>();
+    // Each cause has its own limit, so that many faulty manifests cannot hide the name of a lost database.
+    const notReadyByCause = new Map<string, number>();
     let suspendedCount = 0;
     let queuedCount = 0;
     let age = 0;
     let replacements = 0;
     let replacedAt = 0;
-    for (const gauge of [attention, used, overQuota]) gauge.reset();
+    for (const gauge of [attention, notReady, used, overQuota]) gauge.reset();
     for (const actor of all) {
       if (actor.usage !== undefined) {
         const labels = { database_class: capped("database_class", actor.usage.databaseClass) };
@@ -115,6 +145,17 @@ function resourceGauges(
         overQuota.inc(labels, actor.usage.overQuota ? 1 : 0);
       }
       if (actor.needsAttention) attention.inc({ reason: capped("reason", actor.reason) });
+      if (actor.notReady !== undefined) {
+        const { namespace, name, reason, wasReady } = actor.notReady;
+        const cause = { reason: capped("reason", reason), was_ready: String(wasReady) };
+        const key = `${cause.reason}/${wasReady}`;
+        const count = (notReadyByCause.get(key) ?? 0) + 1;
+        notReadyByCause.set(key, count);
+        const resource = count > MAX_LABEL_VALUES
+          ? { namespace: "other", name: "other" }
+          : { namespace, name };
+        notReady.inc({ ...resource, ...cause });
+      }
       let reasons = byStateAndReason.get(actor.state);
       if (!reasons) byStateAndReason.set(actor.state, reasons = new Map());
       reasons.set(actor.reason, (reasons.get(actor.reason) ?? 0) + 1);
@@ -144,38 +185,38 @@ function accountGauges(
   capped: (label: string, value: string) => string,
 ): (accounts: readonly AccountSample[]) => void {
   const depth = instruments.gauge("workqueue_depth", "Provider calls waiting in the rate limiter.", "name");
-  const classGauges: Gauge<"database_class">[] = [];
+  const byClass: Gauge<"database_class">[] = [];
   const classGauge = (name: string, help: string) => {
-    classGauges.push(instruments.gauge(name, help, "database_class"));
-    return classGauges.at(-1)!;
+    byClass.push(instruments.gauge(name, help, "database_class"));
+    return byClass.at(-1)!;
   };
   const queue = instruments.gauge(
     "externaldatabase_cloud_queue_depth",
-    "Provider calls waiting in the rate limiter, by priority (the lane label).",
+    "Provider calls waiting in the rate limiter, by priority.",
     "database_class",
     "lane",
   );
   const running = classGauge("externaldatabase_cloud_calls_in_flight", "Provider calls in progress.");
   const throttled = classGauge(
     "externaldatabase_cloud_throttled",
-    "1 while calls are paused because the provider throttled the account or requested a delay with HTTP 503.",
+    "1 while calls are paused at the provider's request.",
   );
   const throttledTime = instruments.counter(
     "externaldatabase_cloud_throttled_seconds_total",
-    "Total time that calls were paused because the provider throttled the account or requested a delay.",
+    "Time that calls were paused at the provider's request.",
     "database_class",
   );
   const listed = classGauge(
     "externaldatabase_last_list_timestamp_seconds",
-    "When the last complete list of the provider account's databases started. Before the first list, when polling started.",
+    "When the last complete poll started or, before the first, when polling started.",
   );
   const period = classGauge(
     "externaldatabase_list_period_seconds",
-    "Interval between polls of the account's database list.",
+    "Interval between polls.",
   );
   const absent = classGauge(
     "externaldatabase_mass_absence",
-    "Resources whose missing database is not recreated, because many databases in the provider account disappeared at once (the circuit breaker is open).",
+    "Missing databases that are not recreated, because many disappeared at once.",
   );
   const orphans = classGauge(
     "externaldatabase_orphans",
@@ -183,11 +224,11 @@ function accountGauges(
   );
   const recoverable = classGauge(
     "externaldatabase_recoverable_databases",
-    "Deleted databases that are locked, and can be recovered until their purge.",
+    "Deleted databases that can still be recovered.",
   );
   const blocked = classGauge(
     "externaldatabase_blocked_purges",
-    "Deleted databases whose recovery window has ended, but that the operator cannot purge.",
+    "Deleted databases whose purge is due but blocked.",
   );
   const retained = classGauge(
     "externaldatabase_retained_databases",
@@ -195,7 +236,7 @@ function accountGauges(
   );
   depth.set({ name: controller }, 0);
   return (accounts) => {
-    for (const metric of [queue, throttledTime, ...classGauges]) metric.reset();
+    for (const metric of [queue, throttledTime, ...byClass]) metric.reset();
     let waiting = 0;
     for (const account of accounts) {
       const labels = { database_class: capped("database_class", account.databaseClass) };
@@ -232,7 +273,7 @@ export function addProcessGauges(
 ): void {
   instruments.gauge(
     "externaldatabase_build_info",
-    "Always 1. The label contains the operator version.",
+    "Always 1.",
     "version",
   )
     .set({ version: options.version ?? "unknown" }, 1);

@@ -77,13 +77,13 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const operationTime = instruments.histogram(
     "externaldatabase_effect_duration_seconds",
-    "Duration of reconcile operations. The effect label names the operation, such as create.",
+    "Duration of each operation, such as create.",
     CALL_SECONDS,
     "effect",
   );
   const retries = instruments.counter(
     "externaldatabase_retries_total",
-    "Retries of failed operations. The effect label names the operation, and the class label is the kind of error.",
+    "Retries, by operation and kind of error.",
     "effect",
     "class",
   );
@@ -101,17 +101,17 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const found = instruments.counter(
     "externaldatabase_drift_found_total",
-    "Times that a database drifted from an unchanged spec, by condition reason.",
+    "Times that a database drifted from an unchanged spec.",
     "reason",
   );
   const repaired = instruments.counter(
     "externaldatabase_drift_repaired_total",
-    "Times that a drifted database matched its spec again, by the condition reason that reported the drift.",
+    "Times that a drifted database matched its spec again.",
     "reason",
   );
   const released = instruments.counter(
     "externaldatabase_released_total",
-    "External databases that were kept when their resource was deleted, by cause, such as retain or abandon.",
+    "Databases that were kept when their resource was deleted.",
     "cause",
   );
   const cloudCalls = instruments.counter(
@@ -156,15 +156,15 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const hits = instruments.counter(
     "externaldatabase_cache_hits_total",
-    "Resource changes that were reconciled from cached database state, without a provider call.",
+    "Resource changes that needed no provider call.",
   );
   const misses = instruments.counter(
     "externaldatabase_cache_misses_total",
-    "Times that a resource read its database from the provider instead of using cached state.",
+    "Times that a resource read its database from the provider.",
   );
   const accesses = instruments.counter(
     "externaldatabase_http_access_total",
-    "Requests for metrics by authentication and authorization outcome, if authentication is enabled.",
+    "Requests for metrics, if they need a token.",
     "outcome",
   );
   const expiry = instruments.gauge(
@@ -177,7 +177,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   );
   const historyFailures = instruments.counter(
     "externaldatabase_history_failures_total",
-    "State transitions and API calls that could not be added to a resource's history in the dashboard.",
+    "Entries that could not be added to the dashboard's history.",
   );
   const droppedEvents = instruments.counter(
     "externaldatabase_events_dropped_total",

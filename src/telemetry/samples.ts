@@ -21,6 +21,8 @@ export interface ActorSample {
    * Age in seconds. Set only if the resource has never been Ready, is not paused and needs no intervention.
    */
   readonly unreadySeconds?: number | undefined;
+  /** Set if the resource is neither Ready nor being deleted. The reason is that of Ready. */
+  readonly notReady?: Readonly<{ namespace: string; name: string; reason: string; wasReady: boolean }>;
   /** When the database was last replaced by a new one, in Unix milliseconds. */
   readonly replacedAt?: number | undefined;
 }
@@ -50,6 +52,14 @@ export interface AccountSample {
   readonly retained: number;
 }
 
+/** The state of one class. */
+export interface ClassSample {
+  readonly name: string;
+  readonly ready: boolean;
+  /** Its SQL servers, as of their last probe. An address is `host:port`. */
+  readonly servers: readonly { readonly address: string; readonly up: boolean }[];
+}
+
 /** The state of the operator at scrape time. */
 export interface OperatorSample {
   /** Whether this replica is the leader. */
@@ -57,6 +67,8 @@ export interface OperatorSample {
   readonly actors: Iterable<ActorSample>;
   /** The provider accounts that this process polls. Empty unless it is the leader. */
   readonly accounts: readonly AccountSample[];
+  /** The classes that this process serves, including invalid ones. Absent unless it is the leader. */
+  readonly classes?: readonly ClassSample[] | undefined;
   /**
    * Whether this shard serves each class, by class name. `(default)` stands for the default shard. Set
    * only if the operator is sharded and this process is its shard's leader.

@@ -24,14 +24,16 @@ export async function observabilityPage(): Promise<string> {
 
 function metricsTable(): string {
   const loop = { lagMs: () => 0, onTick: () => {}, stop: () => {} };
-  const rows = createMetrics({ loop, lostLogLines: () => 0 }).describe().map((
-    { name, type, labels, help },
-  ) => [
+  const metrics = createMetrics({ loop, lostLogLines: () => 0 }).describe();
+  const own = metrics.filter(({ name }) => name.startsWith("externaldatabase_"));
+  const rows = own.map(({ name, type, labels, help }) => [
     code(name),
     labels.length === 0 ? type : `${type}: ${codes(labels)}`,
     help,
   ]);
-  return table(["Metric", "Type and labels", "Description"], rows);
+  const others = codes(metrics.filter((metric) => !own.includes(metric)).map(({ name }) => name));
+  return `${table(["Metric", "Type and labels", "Description"], rows)}\n\n` +
+    `\`/metrics\` describes the standard controller and runtime metrics: ${others}.`;
 }
 
 async function alertsTable(): Promise<string> {
@@ -48,6 +50,7 @@ async function alertsTable(): Promise<string> {
 function placeholder(expression: string): string {
   if (expression.includes("Duration")) return "DURATION";
   if (expression.includes("Percentage")) return "N%";
+  if (expression.includes("namespace")) return "NAMESPACE";
   if (expression.includes("reason")) return "REASON";
   return expression.includes("$labels") ? "NAME" : "N";
 }

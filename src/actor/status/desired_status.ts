@@ -66,6 +66,7 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
     observedGeneration: generation,
     conditions,
   };
+  if (main.ready.status === "True") internal.wasReady = true;
   if (before.providerId !== undefined) drop(internal, "server");
   if (database !== undefined && before.providerId === database.id) {
     // Publish details only of a database that the resource owns or is authorized to observe.

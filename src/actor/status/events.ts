@@ -112,7 +112,7 @@ export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, af
   const is = condition(after, "Synced");
   if (is === undefined) return;
   const ready = condition(after, "Ready");
-  if (ready?.status === "True" && wasNeverReady(before)) {
+  if (after.status?.internal?.wasReady && !before.status?.internal?.wasReady) {
     const age = env.clock.now() - Date.parse(after.metadata.creationTimestamp ?? "");
     if (Number.isFinite(age)) env.metrics.ready(env.client.databaseClass, age / 1_000);
   }
@@ -229,17 +229,6 @@ function kept(cause: ReleaseCause, ctx: Context): boolean {
   const { observation } = ctx.cache;
   if (cause !== "retain" || observation === undefined) return true;
   return observation.kind === "present" && observation.database.state !== "Deleting";
-}
-
-/** Returns whether the resource has never been ready. A recreated database does not count as new. */
-function wasNeverReady(before: ExternalDatabase): boolean {
-  const ready = condition(before, "Ready");
-  if (ready?.status === "True" || before.status?.internal?.recreateCount !== undefined) return false;
-  const state = before.status?.state ?? "Pending";
-  if (state === "Pending" || state === "Creating") return true;
-  // The database is available but its initial password has not been applied.
-  return state === "Available" && ready?.reason === "SecretPending" &&
-    before.status?.binding?.revision === undefined;
 }
 
 function condition(object: ExternalDatabase, type: string): Condition | undefined {

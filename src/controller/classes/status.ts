@@ -88,10 +88,9 @@ function ready(
   }
   const pending = condition("Unknown", "Pending", "Waiting for the provider to respond");
   if (unchecked) return pending;
-  // A standby beside its primary is only mentioned, because it stops no work.
-  const [faulty] = servers.filter(({ problem, spare, reachable }) => problem && !(spare && reachable));
+  const faulty = servers.find(faultOf);
   const notes = normalize([...new Set([faulty, ...servers])].flatMap((s) => noteOn(s) ?? []).join(". "));
-  if (faulty?.problem) return condition("False", readFailureReason(faulty.problem), notes);
+  if (faulty) return condition("False", readFailureReason(faultOf(faulty)!), notes);
   if (servers.some(({ closed }) => closed !== undefined)) return condition("False", "ServerClosed", notes);
   if (error !== undefined) {
     return condition("False", readFailureReason(error), sentence(normalize(error.message)));
@@ -110,8 +109,13 @@ function progress(ready: Condition): Condition[] {
   return ready.status === "True" ? [] : [{ ...ready, type, status: "True" }];
 }
 
+/** Returns why a server counts as down. A standby beside its primary does not, because it stops no work. */
+export function faultOf({ problem, endpointProblem, spare, reachable }: ServerView): ServerView["problem"] {
+  return spare && reachable ? undefined : problem ?? endpointProblem;
+}
+
 function noteOn(server: ServerView | undefined): string | undefined {
-  return server?.problem?.message ?? server?.closed;
+  return (server?.problem ?? server?.endpointProblem)?.message ?? server?.closed;
 }
 
 /** Returns `status.servers`. What this process has not learned yet keeps its value from `before`. */

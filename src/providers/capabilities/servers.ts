@@ -14,10 +14,14 @@ export interface ServerStatus {
   /** Undefined until the server responds, unless its URL names the identity. */
   readonly identity?: string | undefined;
   readonly version?: string | undefined;
+  /** An opaque value that changes when the server restarts, or another one takes over its address. */
+  readonly boot?: string | undefined;
   /** Whether the operator could log in and query the server. */
   readonly reachable: boolean;
   /** Why the server's databases can be neither read nor changed. The message names the server. */
   readonly problem?: { readonly errorClass: ProviderErrorClass; readonly message: string } | undefined;
+  /** Why applications cannot reach `endpoint`, if that is a proxy. It does not hinder the operator. */
+  readonly endpointProblem?: ServerStatus["problem"];
   /** Why the server takes no new databases, although its databases are usable. Names the server and the fix. */
   readonly closed?: string | undefined;
   /** Whether the server holds no databases of its own, like a standby whose primary is listed. */

@@ -9,7 +9,8 @@ import { GIB } from "../../api/quantity.ts";
 import type { Clock } from "../../util/clock.ts";
 import { printable } from "../classify.ts";
 import { type Database, type Problem, ProviderError, type UnreadableDatabase } from "../provider.ts";
-import type { Call } from "../sql/call.ts";
+import { Call } from "../sql/call.ts";
+import type { Knock } from "../sql/endpoint_check.ts";
 import type { ServerPage } from "../sql/list.ts";
 import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
@@ -20,7 +21,7 @@ import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { requiresTls } from "../sql/tls.ts";
 import { checkServer, parseVersion } from "./checks.ts";
-import { errorNumber, failure, isError } from "./errors.ts";
+import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
 import {
   type DatabaseRecord,
@@ -91,6 +92,19 @@ interface RecordRow {
   readonly now: string;
 }
 
+/**
+ * Logs in as a user that does not exist. A bare TCP connection would count toward `max_connect_errors`, and the
+ * server could then block a proxy that forwards it.
+ */
+function knockWithLogin(server: ServerAddress, { timeoutMs }: PoolOptions): Knock {
+  return async (address, signal) => {
+    const stranger = { user: "edb_endpoint_check", password: "", sslmode: "disable" } as const;
+    const pool = new ServerPool({ ...server, ...address, ...stranger }, { timeoutMs });
+    await pool.run(new Call("info", signal), () => Promise.resolve())
+      .catch((error) => isStatementError(error) || Promise.reject(error)).finally(() => pool.close());
+  };
+}
+
 /** A server and its connection pool. */
 export class Server extends SqlServer<ServerInfo> {
   readonly pool: ServerPool;
@@ -99,7 +113,7 @@ export class Server extends SqlServer<ServerInfo> {
   #findings: Awaited<ReturnType<typeof checkServer>> = { warnings: [], grantable: "ALL" };
 
   constructor(address: ServerAddress, peers: () => readonly SqlServer[], readonly options: ServerOptions) {
-    super(address, peers);
+    super(address, peers, knockWithLogin(address, options));
     this.pool = new ServerPool(address, options);
   }
 
@@ -181,9 +195,11 @@ export class Server extends SqlServer<ServerInfo> {
   }
 
   async #describe(session: Session): Promise<ServerInfo> {
+    // Above its lowest 24 bits, UUID_SHORT() holds the server's ID and start time. Uptime would give only an estimate.
     const [row] = await session.query<
       {
         version: string;
+        boot: string;
         collated: string;
         readOnly: number | string;
         tlsOnly: number;
@@ -191,6 +207,7 @@ export class Server extends SqlServer<ServerInfo> {
       }
     >(
       `SELECT VERSION() AS version, @@global.collation_server AS collated, @@read_only AS readOnly,
+      CONCAT_WS(' ', @@hostname, @@port, UUID_SHORT() >> 24) AS boot,
       @@require_secure_transport AS tlsOnly /*!80016 , @@partial_revokes AS literalGrants */`,
     );
     if (row === undefined) throw new Error("the server returned no rows");
@@ -214,6 +231,7 @@ export class Server extends SqlServer<ServerInfo> {
     const { engine, version } = parseVersion(row.version);
     return this.identified(session.call, {
       identity: this.address.identity ?? identity,
+      boot: row.boot,
       engine,
       version,
       versionName: `${engine} ${version}`,

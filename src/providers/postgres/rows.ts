@@ -23,6 +23,8 @@ export interface ServerInfoRow extends SetupRow {
   readonly identity: string;
   readonly version: number;
   readonly standby: boolean;
+  /** When the server started, in seconds since the Unix epoch. */
+  readonly boot: string;
   /** False behind a connection pooler. */
   readonly direct: boolean;
   readonly now: Date;
@@ -76,7 +78,7 @@ export const serverInfoSql = (identity: string | undefined, template: string | u
     identity === undefined ? SYSTEM_IDENTIFIER : literal(identity)
   } AS identity, ${IS_DIRECT} AS direct,
     current_setting('server_version_num')::int AS version, pg_is_in_recovery() AS standby, now() AS now,
-    setup.* FROM (${setupSql(template)}) setup`;
+    extract(epoch FROM pg_postmaster_start_time())::text AS boot, setup.* FROM (${setupSql(template)}) setup`;
 
 const STORE_OID = `(SELECT oid FROM pg_database WHERE datname = current_database())`;
 

@@ -3,11 +3,13 @@
  *
  * @module
  */
+import { connect } from "node:net";
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { mutates } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
+import type { Knock } from "../sql/endpoint_check.ts";
 import { type DatabaseId, formatId, loginName } from "../sql/names.ts";
 import { cannotRead } from "../sql/record.ts";
 import { checkServer } from "./checks.ts";
@@ -65,6 +67,16 @@ function untrusted(problem: string): ProviderError {
   return new ProviderError("retryable", problem, { code: "SetupProblem" });
 }
 
+/** Servers and poolers answer this message before any login, and do not log it. */
+const GSSENC_REQUEST = Uint8Array.of(0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x30);
+
+/** Waits for an answer, because a load balancer accepts connections for a pooler that has stopped. */
+const knock: Knock = async (address, signal) => {
+  const socket = connect({ ...address, signal });
+  socket.write(GSSENC_REQUEST);
+  if ((await socket.take(1).toArray()).length === 0) throw new Error("the connection was closed");
+};
+
 /** A PostgreSQL server and its connection pool. */
 export class Server extends SqlServer<ServerInfo> {
   readonly publicSchema: PublicSchema;
@@ -82,7 +94,7 @@ export class Server extends SqlServer<ServerInfo> {
     peers?: () => readonly SqlServer[],
     readonly parameters: PostgresParameters = {},
   ) {
-    super(address, peers);
+    super(address, peers, knock);
     this.publicSchema = new PublicSchema(clock);
     this.#sizes = new Sizes(clock);
     this.#plaintext = new PlaintextCheck(address, clock);
@@ -250,6 +262,7 @@ export class Server extends SqlServer<ServerInfo> {
     if (row.standby) this.refuseStandby(call, row.identity, formatVersion(version));
     return this.identified(call, {
       identity: row.identity,
+      boot: row.boot,
       version,
       versionName: formatVersion(version),
       release: { engine: "postgres", version: formatVersion(version) },

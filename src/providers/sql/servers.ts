@@ -18,6 +18,7 @@ import {
   type SslMode,
 } from "../provider.ts";
 import { Call, POOL_SIZE, statementMs } from "./call.ts";
+import { EndpointCheck, type Knock } from "./endpoint_check.ts";
 import { fits, noServer, type Release } from "./releases.ts";
 import { readServerList, type ServerAddress, type ServerListOptions, type UrlFormat } from "./server_list.ts";
 import { isVerified } from "./tls.ts";
@@ -48,12 +49,15 @@ export interface SqlServerInfo extends Partial<Findings> {
   /** The version, for messages. */
   readonly versionName: string;
   readonly release: Release;
+  /** See {@linkcode ServerStatus.boot}. */
+  readonly boot?: string | undefined;
   /** Whether the server refuses applications that do not use TLS. Undefined if that is not known. */
   readonly tlsOnly?: boolean | undefined;
 }
 
 /** The base class for PostgreSQL and MySQL servers. */
 export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
+  readonly endpointCheck: EndpointCheck;
   #info: Info | undefined;
   /** What the server reported, if it was read-only when it last responded. */
   #standby: { readonly identity: string | undefined; readonly versionName: string } | undefined;
@@ -66,7 +70,10 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
     readonly address: ServerAddress,
     /** Returns the other servers in the server list. */
     private readonly peers: () => readonly SqlServer[] = () => [],
-  ) {}
+    knock?: Knock,
+  ) {
+    this.endpointCheck = new EndpointCheck(address.clientEndpoint, knock);
+  }
 
   /** Queries the server's identity and version, and passes them to {@linkcode identified}. */
   abstract probe(call: Call): Promise<Info>;
@@ -114,13 +121,18 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
   /** What the operator knows about the server. */
   get status(): ServerStatus {
     const { label: address, endpoint, identity, problem, spare, info } = this;
+    const message =
+      `The clientEndpoint ${endpoint} of server ${address} has stopped accepting connections. ` +
+      "An administrator must check that pooler or proxy";
     return {
       address,
       endpoint,
       identity,
       version: (info ?? this.#standby)?.versionName,
+      boot: info?.boot,
       reachable: this.#failure === undefined,
       problem: problem && { errorClass: problem.errorClass, message: problem.message },
+      endpointProblem: this.endpointCheck.down ? { errorClass: "retryable", message } : undefined,
       closed: info?.setupProblem && `Server ${address} takes no new databases: ${info.setupProblem}`,
       spare,
     };
@@ -302,7 +314,11 @@ export class ServerSet<S extends SqlServer> {
     >
   > {
     const listed = (await this.#listed()).toSorted((a, b) => a.label < b.label ? -1 : 1);
-    await this.#refresh(listed);
+    const deadline = { clock: this.options.clock, ms: this.#patienceMs, signal: this.#closed.signal };
+    await Promise.all([
+      this.#refresh(listed),
+      ...listed.map(({ endpointCheck }) => endpointCheck.run(deadline)),
+    ]);
     const servers = listed.map(({ status }) => status);
     if (servers.every(({ problem }) => problem !== undefined)) {
       throw during(call, problemOf(listed)!, servers);

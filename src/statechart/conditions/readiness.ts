@@ -9,6 +9,7 @@ import { quote } from "../../util/text.ts";
 import { type Context, forSecret } from "../context.ts";
 import { adjustedDuration } from "../model/class.ts";
 import { hasUnknownState } from "../model/database.ts";
+import { isServerNewer } from "../model/drift.ts";
 import { repointTarget } from "../model/ownership.ts";
 import { isAdopted } from "../model/policies.ts";
 import { isObserveOnly } from "../model/spec.ts";
@@ -17,7 +18,7 @@ import { isOtherAccount } from "../queries/account.ts";
 import { needsSecret, passwordSupport, secretProblem } from "../queries/connection_secret.ts";
 import { pollMs, unreadAt } from "../queries/deadlines.ts";
 import { mayBeShown, observationOf, presentDatabase, quotedId } from "../queries/observation.ts";
-import { serverProblem } from "../queries/servers.ts";
+import { endpointProblem, serverProblem } from "../queries/servers.ts";
 import { classLimit } from "../queries/suspension.ts";
 import { DUE_AT } from "../secret_machine.ts";
 import { SECRET_OPERATIONS } from "../vocabulary.ts";
@@ -58,7 +59,7 @@ export function readiness(ctx: Context, otherwise: ConditionValue, periodMs = po
     const problem = secretCondition(forSecret(ctx, secret), otherwise);
     if (problem !== undefined) return problem;
   }
-  return ready;
+  return endpointProblem(ctx) ?? ready;
 }
 
 /**
@@ -186,24 +187,29 @@ export function inSyncCondition(ctx: Context): ConditionValue {
   const { object, view } = ctx;
   const unreachable = pollFailure(ctx) ?? (view.now >= unreadAt(ctx) ? UNREAD : undefined);
   if (unreachable !== undefined) return unreachable;
-  const full = storageFull(presentDatabase(ctx));
+  const database = presentDatabase(ctx);
+  const full = storageFull(database);
+  const newer = database && isServerNewer(object.spec, database)
+    ? ` Its server runs version ${database.version}, which is newer than spec.version. Update that field when convenient.`
+    : "";
   if (isObserveOnly(object)) {
     return repointTarget(object) === undefined
-      ? full ?? synced(" The management policy is ObserveOnly.")
+      ? full ?? synced(`${newer} The management policy is ObserveOnly.`)
       : no(
         "Conflict",
         "Cannot switch to the database in spec.providerId, because this resource already owns a database and is ObserveOnly. Set spec.managementPolicy to Full.",
       );
   }
   const emulated = object.spec.deletionProtection === true &&
-    presentDatabase(ctx)?.configuration?.deletionProtection === undefined;
+    database?.configuration?.deletionProtection === undefined;
   const adjusted = adjustedDuration(object);
   return predecessorFound(ctx) ?? classLimit(ctx) ?? secretFailure(ctx) ?? full ?? nothingToRotate(ctx) ??
     (adjusted === undefined ? undefined : no("NotAllowed", adjusted)) ??
     synced(
-      (emulated
-        ? " Only the operator enforces deletion protection, because the provider does not support it."
-        : "") +
+      newer +
+        (emulated
+          ? " Only the operator enforces deletion protection, because the provider does not support it."
+          : "") +
         (pollMs(ctx) > view.pollMs ? LONG_POLL_INTERVAL : ""),
     );
 }

@@ -106,6 +106,18 @@ function comparedSetting(name: string): ComparedField {
   };
 }
 
+/**
+ * Returns whether the database is on a SQL server with a newer major version than the spec's. That is no drift,
+ * because only an administrator decides the version of a server.
+ */
+export function isServerNewer(
+  spec: Pick<ExternalDatabaseSpec, "version">,
+  { databaseName, engine, version }: Compared,
+): boolean {
+  return databaseName !== undefined &&
+    matchVersion(spec.version, version, majorVersionParts(engine)) === "newerMajor";
+}
+
 /** Converts `status.observed` to the fields of a database. */
 export function observedInStatus({ observed = {} }: ExternalDatabaseStatus = {}): Observed {
   const settings = Object.entries(observed.parameters ?? {}).map(([name, actual]) => [name, { actual }]);
@@ -143,7 +155,7 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
     compare: ({ version }, database) => {
       const match = (actual: string) => matchVersion(version, actual, majorVersionParts(database.engine));
       const pending = database.updates?.pending?.version;
-      if (match(database.version) === "satisfied") {
+      if (match(database.version) === "satisfied" || isServerNewer({ version }, database)) {
         return unwanted("version", database.version, pending, database);
       }
       if (match(database.version) === "newerMajor") {

@@ -11,7 +11,7 @@ import type { Database } from "../../providers/provider.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { isReleased } from "../model/database.ts";
-import { driftOf } from "../model/drift.ts";
+import { driftOf, isServerNewer } from "../model/drift.ts";
 import { isOriginal } from "../model/ownership.ts";
 import { ifExistsOf } from "../model/policies.ts";
 import { incarnationOf } from "../model/resource.ts";
@@ -91,7 +91,7 @@ export function recoveryObstacle(ctx: Context, database: Database): string | und
   if (immutable) return `the spec does not fit it (${irreparable.join("; ")})`;
   const parts = majorVersionParts(database.engine);
   const major = spec.version.split(".").slice(0, parts).join(".");
-  return matchVersion(major, database.version, parts) === "satisfied"
+  return matchVersion(major, database.version, parts) === "satisfied" || isServerNewer(spec, database)
     ? undefined
     : `it has version ${quote(database.version)}, but spec.version is ${quote(spec.version)}`;
 }

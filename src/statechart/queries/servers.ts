@@ -14,6 +14,9 @@ import { isObserveOnly, observedId } from "../model/spec.ts";
 import type { ServerView, View } from "../view.ts";
 import { adoptionTarget } from "./discovery.ts";
 
+/** How long a server must be down before a message suggests abandoning a database, in milliseconds. */
+const LONG_OUTAGE_MS = 3_600_000;
+
 /** Returns the identity of the server that holds the database, or that was sent a create which may have succeeded. */
 function ownServer({ object, log }: Context): string | undefined {
   const { providerId, internal } = object.status ?? {};
@@ -34,7 +37,7 @@ export function requiredServers(ctx: Context): readonly string[] | undefined {
 
 /** Returns the condition of a resource whose own server is unlisted, replaced or unusable. */
 export function serverProblem(ctx: Context): ConditionValue | undefined {
-  const { object, view: { servers } } = ctx;
+  const { object, view: { servers, now, serversChangedAt = now } } = ctx;
   const own = servers && ownServer(ctx);
   if (servers === undefined || own === undefined) return undefined;
   const { providerId, endpoint } = object.status ?? {};
@@ -48,15 +51,23 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
     `Server ${own}${endpoint === undefined ? "" : ` (${endpoint})`} is not in the list of servers` +
       (maybe === "" ? ". An administrator must add it" : `, unless it is ${maybe}, which is unavailable`);
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
+  const mayReturnSoon = (problem !== undefined || maybe !== "") && now - serversChangedAt < LONG_OUTAGE_MS;
   const message = causeThen(
     normalize(cause),
     providerId === undefined && "An earlier request may have created the database on this server.",
     reachable === false && ACCOUNT_ADVICE[reason],
-    isTerminating(object) &&
+    isTerminating(object) && !mayReturnSoon &&
       `If the server is gone for good, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`,
   );
   // A server that rejects the operator's password probably still serves applications.
   return reason === "ProviderUnavailable" ? no(reason, message) : unknown(reason, message);
+}
+
+/** Returns `Ready` if applications cannot reach the proxy in front of the resource's server. */
+export function endpointProblem(ctx: Context): ConditionValue | undefined {
+  const affected = ctx.view.servers?.filter(({ endpointProblem, spare }) => endpointProblem && !spare);
+  const problem = affected?.find(({ identity }) => identity === ownServer(ctx))?.endpointProblem;
+  return problem && no("ProviderUnavailable", `${problem.message}.`);
 }
 
 /** Returns why the server with this identity must not get a new database, if it must not. */

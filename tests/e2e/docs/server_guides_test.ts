@@ -21,7 +21,6 @@ Deno.test("the guides for SQL servers work on PostgreSQL", async (t) => {
     ...shellEnv(dirname(await findBinary("kubectl"))),
     KUBECONFIG: cluster.kubeconfig,
     SERVER: `127.0.0.1:${server.port}`,
-    VERSION: "15",
   };
   const servers = `${server.urlOf(OPERATOR)}?sslmode=disable\n`;
   await Deno.writeTextFile(`${cluster.dir}/servers`, servers);

@@ -171,6 +171,8 @@ Deno.test("PgBouncer is refused as a server and works as the clientEndpoint", as
   );
   const { id, endpoint, access } = await direct.create(requestFor(server, { password }), CALL);
   assertEquals([endpoint, access?.sslmode], [`127.0.0.1:${port}`, "disable"]);
+  const poolerProblem = async () => (await direct.info(CALL)).servers![0]!.endpointProblem;
+  assertEquals(await poolerProblem(), undefined, "an endpoint that never answered is not reported");
   const tenant = { user: access!.username, password, database: access!.database, port };
   await Deno.writeTextFile(
     `${dir}/users`,
@@ -198,11 +200,13 @@ Deno.test("PgBouncer is refused as a server and works as the clientEndpoint", as
       "a login through PgBouncer",
       () => sql(server, "SELECT 1", tenant).then(() => true, () => false),
     );
+    await eventually("the pooler is up", async () => await poolerProblem() === undefined);
     await using pooled = providerOn(server.urlOf({ ...OPERATOR, port }));
     await assertRejects(() => pooled.info(CALL), ProviderError, "clientEndpoint");
     await assertRejects(() => pooled.create(requestFor(server), CALL), ProviderError, "clientEndpoint");
     await assertRejects(() => pooled.delete(id, CALL), ProviderError, "clientEndpoint");
     assertEquals(await sql(server, "SELECT 1 FROM pg_locks WHERE locktype = 'advisory'"), []);
   }
+  assertEquals((await poolerProblem())?.errorClass, "retryable");
   await direct.delete(id, CALL);
 });

@@ -247,16 +247,22 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
 });
 
 Deno.test(
-  "rotation, resizing and deletion work after pg_upgrade from 15 to 17",
+  "rotation, resizing, deletion and its undo work after pg_upgrade from 15 to 17, with the old spec.version",
   { ignore: !LONG },
   async () => {
     const installations = Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/postgresql";
     await using server = await newServer(15);
     await using cluster = await TestCluster.start(DROPPING, listing(server));
     const id = await cluster.create("orders", { version: "15" });
+    const undo = { version: "15", recoveryWindow: "1h" };
+    const deleted = await cluster.create("deleted", undo);
+    await cluster.delete("deleted");
     await server.upgradeMajor(`${installations}/15`, `${installations}/17`);
     await cluster.setCredentials({ servers: `${server.urlOf(OPERATOR)}?identity=${id.split("/")[0]}` });
-    await cluster.edit("orders", { version: "17", sizeGb: 30 });
+    assertEquals(await cluster.create("deleted", undo), deleted);
+    await cluster.edit("deleted", { recoveryWindow: "0s" });
+    await cluster.delete("deleted");
+    await cluster.edit("orders", { sizeGb: 30 });
     await cluster.rotatePassword("orders", "1");
     await cluster.ready(
       "orders",

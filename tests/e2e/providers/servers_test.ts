@@ -4,17 +4,21 @@ import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { FaultProxy, mysqlProtocol, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
+import { probe } from "../../support/operator_process.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
-import { type Engine, startMysql } from "../support/mysql.ts";
+import { connect, type Engine, startMysql } from "../support/mysql.ts";
 import { runOrThrow } from "../support/process.ts";
+import { assertFired, forAnHour } from "../support/promtool.ts";
 import { concurrently, inOrder } from "../support/steps.ts";
 import { CLASSES, RESOURCES, TestCluster } from "./cluster.ts";
+import { logsInBy } from "./logins.ts";
 
 /** A real SQL server that the operator reaches through a proxy on `port`. */
 interface Server {
   readonly port: number;
   readonly proxy: FaultProxy<string>;
   readonly url: string;
+  readonly process: { halt(): Promise<unknown>; start(): Promise<unknown> };
   /** Returns the names of the tenants' databases. */
   databases(): Promise<string[]>;
 }
@@ -28,6 +32,9 @@ interface Servers {
   upgradeA(): Promise<void>;
   /** Turns `b` into a read-only copy of `a`. */
   replicateA(): Promise<void>;
+  /** After `replicateA`, puts a server at the address of `a` that lacks a later database and password. */
+  failOver(database: string, username: string): Promise<void>;
+  logsIn(secret: Record<string, string>): Promise<boolean>;
 }
 
 async function postgresServers(stack: AsyncDisposableStack): Promise<Servers> {
@@ -38,6 +45,7 @@ async function postgresServers(stack: AsyncDisposableStack): Promise<Servers> {
     return {
       port: server.port,
       proxy,
+      process: server,
       url: `${server.urlOf({ ...OPERATOR, port: proxy.port })}?sslmode=disable`,
       databases: async () => (await sql<{ n: string }>(server, names)).map(({ n }) => n),
     };
@@ -55,6 +63,12 @@ async function postgresServers(stack: AsyncDisposableStack): Promise<Servers> {
       await runOrThrow("sh", ["-c", script, first.dir, second.dir]);
       await Promise.all([first.start(), second.start()]);
     },
+    async failOver() {
+      await sql(second, "SELECT pg_promote()");
+      a.proxy.target = b.port;
+      a.proxy.reset();
+    },
+    logsIn: logsInBy,
   };
 }
 
@@ -67,6 +81,7 @@ async function mysqlServers(stack: AsyncDisposableStack, engine: Engine): Promis
     return {
       port: server.port,
       proxy,
+      process: server,
       url: server.url("sslmode=disable", `127.0.0.1:${proxy.port}`),
       databases: async () => (await server.sql(names)).map(({ n }) => n!),
     };
@@ -79,6 +94,13 @@ async function mysqlServers(stack: AsyncDisposableStack, engine: Engine): Promis
     b,
     upgradeA: async () => void await first.sql(setIdentity),
     replicateA: async () => void await second.sql(`${setIdentity}; SET GLOBAL read_only = 1`),
+    async failOver(database, username) {
+      await first.sql(`DROP DATABASE ${database}; ALTER USER ${username} IDENTIFIED BY 'earlier'`);
+      await first.crash();
+    },
+    logsIn: ({ username: user = "", password = "" }) =>
+      connect({ host: "127.0.0.1", port: a.port, user, password })
+        .then((session) => (session[Symbol.dispose](), true), () => false),
   };
 }
 
@@ -96,7 +118,7 @@ function start({ proxy, port }: Server): void {
 async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack) => Promise<Servers>) {
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();
-  const { provider, spec, a, b, upgradeA, replicateA } = await open(stack);
+  const { provider, spec, a, b, upgradeA, replicateA, failOver, logsIn } = await open(stack);
   // With this interval, no step can pass by waiting for the next poll.
   const cluster = stack.use(
     await TestCluster.start({ provider, defaults: { pollInterval: "1h" } }, { servers: a.url }),
@@ -127,12 +149,19 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
   };
   const abandon = async (name: string) => {
     const { uid } = (await cluster.get(name))!.metadata;
-    await cluster.delete(name, { wait: false });
-    await notReady(name, `${ANNOTATION.abandon}=${uid}`);
     await cluster.request("PATCH", `${RESOURCES}/${name}`, {
       metadata: { annotations: { [ANNOTATION.abandon]: uid } },
     });
     await cluster.gone(name);
+  };
+  const metrics = async () => (await probe(cluster.operator!, "/metrics")).text;
+  /** Asserts the alerts after five minutes and after an hour, if the operator's metrics stay as they are. */
+  const assertAlerts = async (critical: string, ...warnings: string[]) => {
+    const series = forAnHour(await metrics())
+      .filter(({ series }) => !series.includes("orphans")); // Earlier steps abandon databases.
+    const soon = [`severity="critical",${critical}`];
+    const later = warnings.map((labels) => `severity="warning",${labels}`);
+    await assertFired(series, "count by (severity, server, name)", { 5: soon, 60: [...soon, ...later] });
   };
   const identity = (await cluster.create("on-a", spec)).split("/")[0]!;
 
@@ -252,13 +281,27 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     },
   );
 
-  await step("the deletion of a resource whose server is gone names the abandon annotation", async () => {
-    stop(b);
-    await abandon("on-b");
-    start(b);
-    await list(a.url);
-    await classIs("True");
-  });
+  await step(
+    "a stopped server raises one alert, and a deletion does not suggest abandoning at once",
+    async () => {
+      await cluster.ready("on-b");
+      await b.process.halt();
+      await cluster.rotatePassword("on-b", "outage");
+      await notReady("on-b", addressOf(b));
+      await assertAlerts(`server="${addressOf(b)}"`);
+      await cluster.delete("on-b", { wait: false });
+      await cluster.until(
+        "the deletion",
+        async () => (await cluster.get("on-b"))!.status!.state === "Deleting",
+      );
+      await notReady("on-b", addressOf(b));
+      assert(!JSON.stringify(await cluster.get("on-b")).includes(ANNOTATION.abandon));
+      await abandon("on-b");
+      await b.process.start();
+      await list(a.url);
+      await classIs("True");
+    },
+  );
 
   await step("a new identity at a recorded address blocks creates until identity= is set", async () => {
     await cluster.operator!.end();
@@ -281,6 +324,8 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     await classIs("False", `identity=${identity}`);
     await cluster.apply("fresh", spec);
     await notReady("fresh", ANNOTATION.abandon);
+    await cluster.delete("on-a", { wait: false });
+    await notReady("on-a", `${ANNOTATION.abandon}=${(await cluster.get("on-a"))!.metadata.uid}`);
     await abandon("on-a");
     assert(!(await cluster.ready("fresh")).providerId!.startsWith(identity));
     await classIs("True");
@@ -318,6 +363,57 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     await createOn(a, "beside");
     await rotates("fresh");
   });
+
+  await step("a server that is newer than spec.version is noted, and a deletion can be undone", async () => {
+    const older = { ...spec, version: "5.7" };
+    await cluster.edit("beside", older);
+    const { providerId, conditions, observed } = await cluster.ready("beside");
+    assertStringIncludes(conditions!.find(({ type }) => type === "Synced")!.message, observed!.version!);
+    await cluster.delete("beside");
+    assertEquals(await cluster.create("beside", older), providerId);
+  });
+
+  // While `b` is listed and unusable, the servers are probed every few seconds.
+  await step("a stopped pooler makes the resources behind it not ready, until it returns", async () => {
+    await using pooler = new FaultProxy(a.port);
+    const endpoint = `127.0.0.1:${pooler.port}`;
+    await list(b.url, `${a.url}&clientEndpoint=${endpoint}`);
+    await cluster.ready("fresh", (status) => status.endpoint === endpoint);
+    pooler.target = 1;
+    await notReady("fresh", `clientEndpoint ${endpoint}`);
+    await assertAlerts(`server="${addressOf(a)}"`);
+    pooler.target = a.port;
+    await cluster.ready("fresh");
+    await list(b.url, a.url);
+    await cluster.ready("fresh", (status) => status.endpoint === addressOf(a));
+  });
+
+  await step("the next probe notices a failover, and lost passwords are set again", async () => {
+    stop(b);
+    await classIs("False", addressOf(b));
+    await rotates("fresh");
+    await cluster.until("the polls that the stop caused are over", async () => {
+      const [, at] = /_last_list_timestamp_seconds\{.* (.*)/.exec(await metrics())!;
+      return Date.now() / 1_000 - Number(at) > 5;
+    });
+    const secret = await cluster.secret("fresh");
+    await failOver((await cluster.secret("beside")).database!, secret.username!);
+    await cluster.reports("beside", "ExternalMissing");
+    await cluster.until("the Secret works", () => logsIn(secret));
+  });
+
+  await step(
+    "a lost database is critical, also after a restart, and a wrong manifest is a warning",
+    async () => {
+      await list(a.url);
+      await cluster.apply("typo", { ...spec, version: "99" });
+      await cluster.reports("typo", "InvalidSpec");
+      await cluster.restart();
+      await cluster.reconcile("beside");
+      await rotates("fresh");
+      await assertAlerts('name="beside"', 'name="typo"');
+    },
+  );
 }
 
 Deno.test("the operator on several SQL servers", (t) =>

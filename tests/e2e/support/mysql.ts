@@ -106,6 +106,8 @@ export async function startMysql(engine: Engine, extra: readonly string[] = []) 
     caFile: `${dir}/ca.crt`,
     url: (query = "", address = `127.0.0.1:${port}`) =>
       `mysql://edb_operator:${OPERATOR_PASSWORD}@${address}?${query}`,
+    halt: () => stopBackground(dir, engine),
+    start,
     /** Kills the server and starts it again on the same port. */
     async crash() {
       await stopBackground(dir, engine);

@@ -1,7 +1,48 @@
+import { assertEquals } from "@std/assert";
+import { metricNames, readAlerts, RULES_PATH } from "../../support/monitoring/rules.ts";
+import { Scrapes, type Series } from "../../support/monitoring/series.ts";
 import { findBinary } from "./kube.ts";
 import { type Output, run } from "./process.ts";
+
+/** The metrics that the alerts use. */
+export const ALERT_METRICS = new Set((await readAlerts()).flatMap((rule) => metricNames(rule.expr)));
 
 /** Runs Prometheus's promtool from the PATH. Does not throw if a check fails. */
 export async function promtool(args: readonly string[], stdin = ""): Promise<Output> {
   return await run(await findBinary("promtool"), args, { timeoutMs: 300_000, stdin });
+}
+
+/** Asserts which alerts have fired by each minute. Each is given by the labels that `aggregation` keeps. */
+export async function assertFired(
+  series: readonly Series[],
+  aggregation: string,
+  fired: Record<number, string[]>,
+) {
+  const checks = Object.entries(fired).map(([minute, alerts]) => ({
+    expr: `${aggregation} (max_over_time(ALERTS{alertstate="firing"}[1d]))`,
+    eval_time: `${minute}m`,
+    exp_samples: alerts.map((labels) => ({ labels: `{${labels}}`, value: 1 })),
+  }));
+  const tests = [{ interval: "1m", input_series: series, promql_expr_test: checks }];
+  const file = await Deno.makeTempFile({ suffix: ".json" });
+  try {
+    // promtool expects YAML, which is a superset of JSON.
+    await Deno.writeTextFile(
+      file,
+      JSON.stringify({ rule_files: [RULES_PATH], evaluation_interval: "1m", tests }),
+    );
+    const { code, stdout, stderr } = await promtool(["test", "rules", file]);
+    assertEquals(code, 0, stdout + stderr);
+  } finally {
+    await Deno.remove(file);
+  }
+}
+
+/** Returns the series of an operator that reports the same scrape for an hour, and stays in contact with Kubernetes. */
+export function forAnHour(scrape: string): Series[] {
+  const scrapes = new Scrapes(0, ALERT_METRICS);
+  for (let minute = 0; minute <= 60; minute++) {
+    scrapes.add({ a: scrape.replace(/^(\w+_contact_timestamp_seconds) .*/m, `$1 ${minute * 60}`) });
+  }
+  return scrapes.series();
 }

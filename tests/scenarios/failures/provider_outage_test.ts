@@ -4,7 +4,13 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import type { Database, DatabaseProvider, UnreadableDatabase } from "../../../src/providers/provider.ts";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import type {
+  Database,
+  DatabaseProvider,
+  ServerStatus,
+  UnreadableDatabase,
+} from "../../../src/providers/provider.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import {
@@ -225,4 +231,21 @@ Deno.test("an unreachable server is reported, but not logged as a database that 
     bad.set(databaseOf(world, "orders").id, { message: "Server db1 is unavailable", unreachable: true });
     await world.reaches("orders", "Synced", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
     assertEquals(world.logged("DatabaseUnreadable"), []);
+  }));
+
+Deno.test("a deletion suggests abandoning the database only after its server was down for an hour", () =>
+  inWorld({}, async (world) => {
+    const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+    let servers: ServerStatus[] | undefined = undefined;
+    world.start({ provider: { ...inner, info: async (call) => ({ ...await inner.info(call), servers }) } });
+    await provision(world);
+    const problem = { errorClass: "retryable", message: "Server db:5432 is unavailable" } as const;
+    const identity = databaseOf(world, "orders").id;
+    servers = [{ address: "db:5432", endpoint: "db:5432", identity, reachable: false, problem }];
+    await world.run(2 * MINUTE);
+    world.cluster.delete("default", "orders");
+    for (const [minutes, suggested] of [[55, false], [10, true]] as const) {
+      await world.run(minutes * MINUTE);
+      assertEquals(message(world, "orders").includes(ANNOTATION.abandon), suggested);
+    }
   }));

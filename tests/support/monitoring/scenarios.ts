@@ -143,7 +143,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: "polls start failing",
-    fires: ["ExternalDatabasePollStale"],
+    fires: ["ExternalDatabaseUnreachable"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(3);
@@ -154,12 +154,26 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: "no poll ever succeeds",
-    fires: ["ExternalDatabasePollStale"],
-    minutes: 40,
+    fires: ["ExternalDatabaseCreatingLong"],
+    minutes: 60,
     minute: at(0, ({ world }) => {
       world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
+      world.cluster.create("default", "waiting");
     }),
   },
+  ...([[3, "ExternalDatabaseUnreachable"], [0, "ExternalDatabaseClassNotReady"]] as const).map((
+    [count, alert],
+  ) => ({
+    name: `the provider of ${count} databases rejects the credentials`,
+    fires: [alert],
+    minutes: 60,
+    minute: at(1, async ({ world, fleet }) => {
+      await fleet(count);
+      world.cloud.faults.add({
+        fault: { response: API_ERRORS.unauthenticated },
+      });
+    }),
+  })),
   {
     name: "the account is throttled most of the time",
     fires: ["ExternalDatabaseThrottled"],
@@ -185,15 +199,15 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "the provider rejects new databases",
-    fires: ["ExternalDatabaseCreatesFailing"],
+    name: "the provider rejects a new database",
+    fires: ["ExternalDatabaseNeverReady"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(30);
       if (minute !== 5) return;
       const answer = { status: 422, code: "Invalid", message: "No such version" };
       world.cloud.faults.add({ verbs: ["create"], fault: { response: answer } });
-      for (const name of ["new-1", "new-2"]) world.cluster.create("default", name);
+      world.cluster.create("default", "new");
     },
   },
   {
@@ -215,18 +229,21 @@ export const SCENARIOS: readonly Scenario[] = [
       if (minute === 5) world.cloud.edit(world.get("db-1")!.status!.providerId!, { usedGb: 21 });
     },
   },
-  {
-    name: "many databases go missing at once",
+  ...(["Recreate", "Report"] as const).map((onMissing): Scenario => ({
+    name: `many databases with onMissing: ${onMissing} go missing at once`,
     fires: ["ExternalDatabaseMassAbsence"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(10);
+      if (minute === 10) {
+        for (let i = 0; i < 10; i++) world.cluster.edit("default", `db-${i}`, { onMissing });
+      }
       if (minute === 20) { for (const { id } of world.cloud.databases()) world.cloud.remove(id); }
     },
-  },
+  })),
   {
     name: "a missing database is replaced",
-    fires: ["ExternalDatabaseReplaced"],
+    fires: ["ExternalDatabaseNotReady", "ExternalDatabaseReplaced"],
     minutes: 60,
     async minute({ world, fleet }, minute) {
       if (minute === 1) await fleet(10);

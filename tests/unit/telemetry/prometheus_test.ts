@@ -154,6 +154,21 @@ Deno.test("limits label cardinality and tolerates non-finite values", async () =
   assertEquals(text.match(/^externaldatabase_orphans\{/gm)?.length, MAX_LABEL_VALUES + 1);
 });
 
+Deno.test("resources that are not Ready are named up to a limit, which hides no other cause", async () => {
+  const metrics = createMetrics();
+  const actor = (name: string, reason: string, wasReady: boolean) => (
+    { state: "Pending", reason, asleep: false, notReady: { namespace: "shop", name, reason, wasReady } }
+  );
+  const typos = Array.from({ length: 1_000 }, (_, i) => actor(`typo-${i}`, "InvalidSpec", false));
+  metrics.attach(() => ({ ...readings, actors: [...typos, actor("orders", "ExternalMissing", true)] }));
+  const text = await metrics.render();
+  assertEquals(text.match(/^externaldatabase_not_ready\{/gm)?.length, MAX_LABEL_VALUES + 2);
+  includes(text, [
+    'externaldatabase_not_ready{namespace="shop",name="orders",reason="ExternalMissing",was_ready="true"} 1',
+    'externaldatabase_not_ready{namespace="other",name="other",reason="InvalidSpec",was_ready="false"} 936',
+  ]);
+});
+
 Deno.test("two registries in one process are independent", async () => {
   const [one, two] = [createMetrics(), createMetrics()];
   one.attach(() => readings);

@@ -40,17 +40,55 @@ groups:
           description: >-
             The Kubernetes API is unreachable, or the CRD or permissions are missing. Changes to resources are not reconciled.
             Check /readyz for the cause.
-      - alert: ExternalDatabasePollStale
-        expr: >-
-          time() - externaldatabase_last_list_timestamp_seconds
-          > 3 * externaldatabase_list_period_seconds + 60
-        for: 2m
+      # One outage raises one of the next four alerts. A resource whose reason blames its server or class is left to the
+      # alerts about those.
+      - alert: ExternalDatabaseServerDown
+        expr: min without (instance, pod, class) (externaldatabase_server_up) == 0
+        for: 3m
         labels: { severity: critical }
         annotations:
-          summary: Class {{ $labels.database_class }} has had no successful poll for {{ $value | humanizeDuration }}
+          summary: Server {{ $labels.server }} is unusable
           description: >-
-            Drift and missing databases are not detected, and conditions become Unknown. Check the provider, its credentials
-            and the operator's log.
+            The server or its clientEndpoint is down, or the server is read-only or rejects the operator. Its databases are not
+            Ready. `kubectl describe edbclass` shows the cause.
+      - alert: ExternalDatabaseUnreachable
+        # A server that is down explains these resources, unless a class has another problem.
+        expr: >-
+          sum by (job) (externaldatabase_not_ready{was_ready="true",
+          reason=~"ProviderUnavailable|Unauthorized|CredentialsMissing|Throttled|ClassMissing"})
+          unless on (job) (externaldatabase_server_up == 0
+          unless on (job) (externaldatabase_class_ready == 0 unless on (job, class) externaldatabase_server_up == 0))
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: The operator cannot reach {{ $value }} databases that were Ready
+          description: >-
+            Their provider fails, their class or its credentials are unusable, or their server is no longer listed. They may
+            still serve applications. Check `kubectl get edbclass` and `kubectl get edb -A`.
+      - alert: ExternalDatabaseClassNotReady
+        expr: >-
+          max without (instance, pod) (externaldatabase_class_ready) == 0
+          unless on (job, class) externaldatabase_server_up == 0
+          unless on (job) externaldatabase_not_ready{was_ready="true",
+          reason=~"ProviderUnavailable|Unauthorized|CredentialsMissing|Throttled|ClassMissing"}
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Class {{ $labels.class }} is not Ready
+          description: >-
+            No database in use is affected so far, but new ones may not be created. `kubectl describe edbclass` shows the cause.
+      - alert: ExternalDatabaseNotReady
+        expr: >-
+          max without (instance, pod, reason) (externaldatabase_not_ready{was_ready="true",
+          reason!~"ProviderUnavailable|Unauthorized|CredentialsMissing|Throttled|ClassMissing|Paused"}
+          unless (externaldatabase_not_ready{reason=~"ExternalMissing|MassAbsence"} and on (job) externaldatabase_mass_absence > 0))
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          # Prometheus renames the label to exported_namespace if the scrape target has a namespace too.
+          summary: Database {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} is no longer Ready
+          description: >-
+            Its applications probably cannot use it. `kubectl edb status` shows the cause and the fix.
       - alert: ExternalDatabaseThrottled
         expr: rate(externaldatabase_cloud_throttled_seconds_total[10m]) > 0.5
         for: 10m
@@ -73,21 +111,20 @@ groups:
           description: >-
             The operator's rate limiter is delaying updates and deletions. Raise --rate, --concurrency or the class's rateLimit
             if the account allows it.
-      - alert: ExternalDatabaseCreatesFailing
+      - alert: ExternalDatabaseNeverReady
         expr: >-
-          sum without (instance, pod, reason)
-          (externaldatabase_attention{reason=~"CreateFailed|ProvisioningFailed"}) > 0
+          max without (instance, pod, reason) (externaldatabase_not_ready{was_ready="false",
+          reason!~"ProviderUnavailable|Unauthorized|CredentialsMissing|Throttled|Paused|Pending|Creating|CopyQueued|Copying"})
         for: 15m
-        labels: { severity: critical }
+        labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} databases cannot be created"
+          summary: New database {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} cannot become Ready
           description: >-
-            The provider rejected the request or provisioning failed, often because of an unsupported spec or a quota. Find the
-            resources with `kubectl get edb -A` and read their conditions.
+            The usual cause is a mistake in its manifest, or a quota. `kubectl edb status` shows the cause and the fix.
       - alert: ExternalDatabaseNeedsAttention
         expr: >-
-          sum without (instance, pod)
-          (externaldatabase_attention{reason!~"CreateFailed|ProvisioningFailed|MassAbsence|QuotaExceeded"}) > 0
+          sum without (instance, pod) (externaldatabase_attention{reason!~"MassAbsence|QuotaExceeded"}) > 0
+          unless on (job, reason) externaldatabase_not_ready
         for: 30m
         labels: { severity: warning }
         annotations:
@@ -152,7 +189,7 @@ groups:
             The objective is that 95% of resources are Ready within 15 minutes. This rate spends a month's error budget in five
             days. Check provisioning times, throttling and queue times.
       - alert: ExternalDatabaseCreatingLong
-        expr: externaldatabase_oldest_unready_seconds > 2700
+        expr: externaldatabase_oldest_unready_seconds > 2700 unless on (job) externaldatabase_class_ready == 0
         for: 5m
         labels: { severity: warning }
         annotations:

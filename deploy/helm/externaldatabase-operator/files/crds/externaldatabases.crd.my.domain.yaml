@@ -852,6 +852,9 @@ spec:
                       description: Identity of the SQL server that was sent the create request. Set only until providerId is.
                       type: string
                       maxLength: 64
+                    wasReady:
+                      description: True if the resource has ever been Ready.
+                      type: boolean
                     observeOnly:
                       description: True if this resource has only observed the database and has never modified or tagged it.
                       type: boolean
