@@ -6,6 +6,7 @@
 import { printable } from "../classify.ts";
 import { MAX_OTHER_LOGINS } from "../sql/recovery.ts";
 import { ignoreTenantError, isContended } from "./errors.ts";
+import { CHOSEN, IS_CREATED, IS_TENANT } from "./role_names.ts";
 import type { CatalogEntry } from "./rows.ts";
 import type { Session } from "./session.ts";
 import {
@@ -13,9 +14,7 @@ import {
   endBlockers,
   endSessionsOf,
   endTenantSessions,
-  GENERATED,
   grantConnect,
-  IS_TENANT,
   rejoin,
   reopenDatabase,
   revokeAccess,
@@ -61,19 +60,20 @@ export async function endPrepared(
   roles: readonly string[],
 ): Promise<boolean> {
   const { name, owner, row } = found;
-  const prepared = await session.query<{ gid: string; role: string; database: string }>(
-    `SELECT gid, owner::text AS role, database::text FROM pg_prepared_xacts
-    WHERE owner = ANY($2) OR (database = $1 AND owner ~ '${GENERATED}') LIMIT 20`,
+  const prepared = await session.query<Record<"gid" | "role" | "key" | "database", string>>(
+    `SELECT gid, owner::text AS role, coalesce(key, owner) AS key, database::text
+    FROM pg_prepared_xacts LEFT JOIN ${CHOSEN} chosen ON username = owner
+    WHERE owner = ANY($2) OR (database = $1 AND ${IS_CREATED("owner")}) LIMIT 20`,
     [found.exists ? name : null, roles],
     true,
   );
-  for (const { gid, role, database } of prepared) {
+  for (const { gid, role, key, database } of prepared) {
     if (database === name) {
       // If the transaction itself blocks this step, the database may still accept the connection.
       await session.mutate(`${reopenDatabase(name, owner, row.limit)}; ${grantConnect(owner, name, role)}`)
         .catch((error: unknown) => isContended(error) || Promise.reject(error));
     }
-    const target = { database, role, key: roles.includes(role) ? found.key : role };
+    const target = { database, role, key: roles.includes(role) ? found.key : key };
     // If the transaction stays and is in the way, the statement that it blocks reports that.
     await visit(session, found, (inner) => inner.mutateAs(role, rollBackPrepared(gid)), target)
       .catch(ignoreTenantError);
@@ -106,11 +106,11 @@ SELECT array(SELECT DISTINCT CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee
     FROM pg_database, aclexplode(coalesce(datacl, acldefault('d', datdba)))
     WHERE datname = $1 AND grantee <> datdba AND (grantee = 0 OR ${IS_TENANT("grantee")})) AS grantees,
   array(SELECT DISTINCT ARRAY[pg_get_userbyid(roleid), pg_get_userbyid(member)]::text[] FROM crossing
-    WHERE pg_get_userbyid(roleid) ~ '${GENERATED}' AND ${IS_TENANT("crossing.member")}) AS memberships,
+    WHERE ${IS_CREATED("pg_get_userbyid(roleid)")} AND ${IS_TENANT("crossing.member")}) AS memberships,
   array(SELECT pg_get_userbyid(member)::text FROM heirs
-    WHERE NOT member = ${OWN} AND pg_get_userbyid(member) ~ '${GENERATED}') AS members,
+    WHERE NOT member = ${OWN} AND ${IS_CREATED("pg_get_userbyid(member)")}) AS members,
   array(SELECT DISTINCT usename::text FROM pg_stat_activity
-    WHERE usename = ANY($2) OR usename = ANY($3) OR (datname = $1 AND usename ~ '${GENERATED}')) AS sessions`;
+    WHERE usename = ANY($2) OR usename = ANY($3) OR (datname = $1 AND ${IS_CREATED("usename")})) AS sessions`;
 
 /**
  * Disables the database's `roles`, revokes what `PUBLIC` and other tenants were granted, and ends their
@@ -164,7 +164,9 @@ export async function endAccess(
 export async function otherLogins(session: Session, { name, exists }: CatalogEntry): Promise<string[]> {
   const rows = await session.query<{ name: string }>(
     `SELECT rolname::text AS name FROM pg_roles r, pg_database d
-    WHERE datname = $1 AND rolcanlogin AND NOT rolsuper AND rolname <> session_user AND rolname !~ '${GENERATED}'
+    WHERE datname = $1 AND rolcanlogin AND NOT rolsuper AND rolname <> session_user AND NOT ${
+      IS_CREATED("rolname")
+    }
       AND has_database_privilege(r.oid, d.oid, 'CONNECT') ORDER BY 1 LIMIT ${MAX_OTHER_LOGINS}`,
     [exists ? name : null],
   );

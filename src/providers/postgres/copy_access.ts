@@ -12,17 +12,10 @@ import { cannotCopy } from "./copy_fidelity.ts";
 import { ignoreTenantError } from "./errors.ts";
 import { ownRoles } from "./login.ts";
 import { reassign } from "./rights.ts";
+import { IS_TENANT } from "./role_names.ts";
 import type { CatalogEntry } from "./rows.ts";
 import type { Session } from "./session.ts";
-import {
-  asRole,
-  dismissVisitor,
-  dropOwned,
-  identifier,
-  IS_TENANT,
-  literal,
-  revokeAccess,
-} from "./statements.ts";
+import { asRole, dismissVisitor, dropOwned, identifier, literal, revokeAccess } from "./statements.ts";
 import { visit, visitorName } from "./visit.ts";
 
 /** Selects the databases in which something depends on role $1. A privilege on a database counts for $2. */

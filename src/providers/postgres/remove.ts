@@ -16,6 +16,7 @@ import { endAccess, endPrepared, force, otherLogins } from "./access.ts";
 import { HAS_DEPENDENTS, ignoreTenantError, isContended, lockedByAnother, sqlState } from "./errors.ts";
 import { type OwnRole, ownRoles } from "./login.ts";
 import { type DatabaseRecord, recordSchema } from "./record.ts";
+import { IS_CREATED } from "./role_names.ts";
 import { type CatalogEntry, isReplaced, keyOf, NOT_EMPTY } from "./rows.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
@@ -30,7 +31,6 @@ import {
   endSessionsIn,
   endSessionsOf,
   endTenantSessions,
-  GENERATED,
   RECORDS,
   saveRecord,
 } from "./statements.ts";
@@ -39,7 +39,7 @@ import { visit } from "./visit.ts";
 /** Selects a tenant's login that can connect to database $1, such as one from a class with another store. */
 const TENANT_LOGIN =
   `SELECT rolname::text AS name FROM pg_roles r, pg_database d WHERE datname = $1 AND rolcanlogin
-  AND rolname ~ '${GENERATED}' AND has_database_privilege(r.oid, d.oid, 'CONNECT') LIMIT 1`;
+  AND ${IS_CREATED("rolname")} AND has_database_privilege(r.oid, d.oid, 'CONNECT') LIMIT 1`;
 
 /** Locks a database. The lock is recorded last, so a database is `Locked` only once access has ended. */
 export function lock(server: Server, id: DatabaseId, call: Call, request: LockRequest): Promise<Database> {

@@ -13,8 +13,9 @@ import { parseRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "./record.ts";
+import { GENERATED } from "./role_names.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
-import { GENERATED, HALF_DROPPED, identifier, literal, RECORDS, STORE, STORES } from "./statements.ts";
+import { HALF_DROPPED, identifier, literal, RECORDS, STORE, STORES } from "./statements.ts";
 import { NO_RECORDS, type SetupRow, setupSql } from "./store.ts";
 import { formatVersion, versionOf } from "./versions.ts";
 

@@ -8,6 +8,7 @@
  */
 import { formatRecord } from "../sql/record.ts";
 import type { DatabaseRecord } from "./record.ts";
+import { IS_CREATED } from "./role_names.ts";
 import type { Locale } from "./settings.ts";
 
 /** The default name of the operator's own database, and the name of its schema there. */
@@ -16,17 +17,6 @@ export const STORE = "externaldatabase";
 export const STORES = `^${STORE}(_[a-z0-9_]*_[a-z2-7]{20})?$`;
 /** The table of records. */
 export const RECORDS = `${STORE}.records`;
-
-/** A regular expression for the names that the operator generates for roles and databases. */
-export const GENERATED = "^db_[a-z0-9_]*_[a-z2-7]{20}$";
-
-/**
- * Returns SQL that is true if the role with this OID is a tenant's: either the operator created it, or it owns
- * an adopted database and so has such a role as a member.
- */
-export const IS_TENANT = (role: string) =>
-  `(pg_get_userbyid(${role}) ~ '${GENERATED}' OR EXISTS (SELECT 1 FROM pg_auth_members tenant
-    WHERE tenant.roleid = ${role} AND pg_get_userbyid(tenant.member) ~ '${GENERATED}'))`;
 
 /** Quotes an identifier. Throws if it contains a NUL character. */
 export function identifier(name: string): string {
@@ -278,7 +268,7 @@ export function endTenantSessions(
   spared: readonly string[] = [],
 ): string {
   const isTarget = (role: string) =>
-    `${role} = ${among(roles)} OR (datname = ${literal(database)} AND ${role} ~ '${GENERATED}'
+    `${role} = ${among(roles)} OR (datname = ${literal(database)} AND ${IS_CREATED(role)}
       AND NOT ${role} = ${among(spared)})`;
   return terminate(`${sessions(isTarget("usename"))} UNION ALL
     SELECT pid, rolname FROM pg_locks l JOIN pg_database d ON d.oid = l.objid JOIN pg_roles ON ${
@@ -291,7 +281,7 @@ export function endTenantSessions(
 /** For half a second, terminates the tenants' sessions that the session `pid` waits for. */
 export function endBlockers(pid: number): string {
   return terminate(
-    sessions(`pid = ANY(pg_blocking_pids(${Number(pid)})) AND usename ~ '${GENERATED}'`),
+    sessions(`pid = ANY(pg_blocking_pids(${Number(pid)})) AND ${IS_CREATED("usename")}`),
     "false",
   );
 }

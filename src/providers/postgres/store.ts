@@ -13,7 +13,8 @@ import { printable } from "../classify.ts";
 import { askToRun } from "../sql/servers.ts";
 import { sqlState } from "./errors.ts";
 import { databaseName } from "../sql/names.ts";
-import { asRole, GENERATED, identifier, IS_TENANT, literal, RECORDS, STORE, STORES } from "./statements.ts";
+import { IS_CREATED, IS_TENANT } from "./role_names.ts";
+import { asRole, identifier, literal, RECORDS, STORE, STORES } from "./statements.ts";
 import type { Session } from "./session.ts";
 
 /** Stands in for the table of records on a server that has no store. */
@@ -58,7 +59,7 @@ const OWN_STORE = `SELECT * FROM pg_database, LATERAL (SELECT CASE WHEN datname 
     WHEN pg_get_userbyid(datdba) = session_user THEN 2
     WHEN ${CAN_BE_OWNER} AND (current_setting('is_superuser') = 'off' OR datdba IN (${GRANTED})) THEN 3
     WHEN datname = '${STORE}' AND (${CAN_BE_OWNER} OR NOT ${IS_ADMINISTRATOR("datdba")}
-      OR EXISTS (${GRANTED} AND pg_get_userbyid(roleid) ~ '${GENERATED}')) THEN 4 END AS rank) ranked
+      OR EXISTS (${GRANTED} AND ${IS_CREATED("pg_get_userbyid(roleid)")})) THEN 4 END AS rank) ranked
   WHERE datname ~ '${STORES}' AND rank IS NOT NULL ORDER BY rank, datname LIMIT 1`;
 
 const GUEST = (condition: string) =>
