@@ -128,6 +128,14 @@ spec:
                     - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z][a-z0-9_-]{0,62}$"))
                       message: must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -, such as my_orders
                       optionalOldSelf: true
+                username:
+                  description: "Name of the main user's login on a PostgreSQL or MySQL server. It must start with the class's parameters.usernamePrefix (db_ by default), and has at most 32 characters on MySQL. A name that is taken is reported as a Conflict. It is fixed once the login exists, and cannot be combined with rotation.overlap. Default: a generated name."
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                    - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z][a-z0-9_-]{0,62}$"))
+                      message: must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -, such as my_orders
+                      optionalOldSelf: true
                 extensions:
                   description: Extensions to install on a PostgreSQL server, in this order. The class must list them in allowed.extensions. Removing an entry does not drop the extension.
                   maxItems: 32
@@ -362,7 +370,15 @@ spec:
                           - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$"))
                             message: must have at most 30 lowercase letters, digits and hyphens, start with a letter and not end with a hyphen, such as app-user
                             optionalOldSelf: true
-                        description: Unique name of the user in this resource. The username on the server is generated.
+                        description: Unique name of the user in this resource.
+                      username:
+                        description: Name of the user's login on the server, with the same rules as spec.username.
+                        type: string
+                        maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z][a-z0-9_-]{0,62}$"))
+                            message: must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -, such as my_orders
+                            optionalOldSelf: true
                       access:
                         type: string
                         enum:
@@ -457,17 +473,17 @@ spec:
                   x-kubernetes-list-map-keys:
                     - name
                 rotation:
-                  description: Rotates the passwords in the resource's Secrets on a schedule.
+                  description: When and how to rotate the passwords in the resource's Secrets.
                   type: object
                   properties:
                     interval:
+                      description: How often to rotate the password, such as 30d, measured from when the current password appeared in the Secret. At least 1s, and at least the class's allowed.minRotationInterval. If unset, the password is rotated only on request.
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
                           message: must be a duration of at least 1s, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
-                      description: How often to rotate the password, such as 30d, measured from when the current password appeared in the Secret. At least 1s, and at least the class's allowed.minRotationInterval.
                     overlap:
                       description: How long the previous credentials keep working after the Secret gets new ones, such as 1h. If set, each rotation switches the Secret between two database users, and the next rotation waits until the overlap ends. Only for the postgres and mysql providers. If unset, the previous password stops working at once.
                       type: string
@@ -476,8 +492,6 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                           message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
-                  required:
-                    - interval
                 paused:
                   description: If true, the operator makes no changes at the provider, even when this resource is deleted.
                   type: boolean
@@ -989,6 +1003,32 @@ spec:
                 self.spec.users.all(a, (has(a.secretRef) && has(a.secretRef.name) ? a.secretRef.name : self.metadata.name + '-' + a.name) != (has(self.spec.connectionSecretRef) && has(self.spec.connectionSecretRef.name) ? self.spec.connectionSecretRef.name : self.metadata.name + '-' + 'connection') && self.spec.users.all(b, a.name == b.name || (has(a.secretRef) && has(a.secretRef.name) ? a.secretRef.name : self.metadata.name + '-' + a.name) != (has(b.secretRef) && has(b.secretRef.name) ? b.secretRef.name : self.metadata.name + '-' + b.name)))
               message: spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name
               fieldPath: .spec.users
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.users) ||
+                self.spec.users.all(a, !has(a.username) || (!has(self.spec.username) || a.username != self.spec.username) && self.spec.users.exists_one(b, has(b.username) && b.username == a.username))
+              message: spec.users and spec.username must each use a different username
+              fieldPath: .spec.users
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.rotation) ||
+                has(self.spec.rotation.interval) ||
+                has(self.spec.rotation.overlap)
+              message: "spec.rotation must have interval or overlap, such as interval: 30d"
+              fieldPath: .spec.rotation
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.rotation) ||
+                !has(self.spec.rotation.overlap) ||
+                !has(self.spec.username) && (!has(self.spec.users) || self.spec.users.all(a, !has(a.username)))
+              message: spec.rotation.overlap changes the username with each rotation, so it cannot be combined with spec.username or spec.users[].username. Remove one of them
+              fieldPath: .spec.rotation
               optionalOldSelf: true
             - rule: |-
                 oldSelf.hasValue() ||

@@ -9,7 +9,7 @@
  */
 import { specRequired } from "./rules.ts";
 import type { ExternalDatabaseSpec } from "./schema.ts";
-import { defaultSecretName } from "./users.ts";
+import { chosenNames, defaultSecretName } from "./users.ts";
 
 /** A requirement on a whole resource. */
 interface CreationRule {
@@ -87,6 +87,31 @@ export const CREATION_RULES: readonly CreationRule[] = [{
   explain: sharedSecret,
   message:
     "spec.users and spec.connectionSecretRef must each use a different Secret. The default names are the resource's name followed by -USER or -connection. Set another name in secretRef.name",
+}, {
+  field: "users",
+  anyOf: [
+    "!has(self.spec.users)",
+    "self.spec.users.all(a, !has(a.username) || " +
+    "(!has(self.spec.username) || a.username != self.spec.username) && " +
+    "self.spec.users.exists_one(b, has(b.username) && b.username == a.username))",
+  ],
+  holds: (spec) => new Set(chosenNames(spec).map((each) => each.username)).size === chosenNames(spec).length,
+  message: "spec.users and spec.username must each use a different username",
+}, {
+  field: "rotation",
+  anyOf: ["!has(self.spec.rotation)", "has(self.spec.rotation.interval)", "has(self.spec.rotation.overlap)"],
+  holds: ({ rotation }) => !rotation || (rotation.interval ?? rotation.overlap) !== undefined,
+  message: "spec.rotation must have interval or overlap, such as interval: 30d",
+}, {
+  field: "rotation",
+  anyOf: [
+    "!has(self.spec.rotation)",
+    "!has(self.spec.rotation.overlap)",
+    "!has(self.spec.username) && (!has(self.spec.users) || self.spec.users.all(a, !has(a.username)))",
+  ],
+  holds: (spec) => spec.rotation?.overlap === undefined || chosenNames(spec).length === 0,
+  message:
+    "spec.rotation.overlap changes the username with each rotation, so it cannot be combined with spec.username or spec.users[].username. Remove one of them",
 }, {
   field: "connectionSecretRef",
   anyOf: ["!has(self.spec.connectionSecretRef)", `size(${MAIN_SECRET}) <= 253`],

@@ -11,6 +11,7 @@ import { valueAt } from "./validate.ts";
  */
 export const PROVIDER_FIELDS = [
   "databaseName",
+  "username",
   "extensions",
   "users",
   "rotation",

@@ -39,7 +39,9 @@ function secretRefSchema(suffix: string) {
 
 const userSchema = z.object({
   name: text(30, USER_NAME)
-    .describe("Unique name of the user in this resource. The username on the server is generated."),
+    .describe("Unique name of the user in this resource."),
+  username: text(63, DATABASE_NAME).optional()
+    .describe("Name of the user's login on the server, with the same rules as spec.username."),
   access: z.enum(ACCESS_LEVELS).describe(
     "What the user can do, including in tables that are created later. Owner: everything that the main user can. ReadWrite: read and change data, but not the schema. ReadOnly: read data.",
   ),
@@ -70,6 +72,10 @@ export const specSchema = z.object({
   databaseName: text(63, DATABASE_NAME).optional()
     .describe(
       "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name.",
+    ),
+  username: text(63, DATABASE_NAME).optional()
+    .describe(
+      "Name of the main user's login on a PostgreSQL or MySQL server. It must start with the class's parameters.usernamePrefix (db_ by default), and has at most 32 characters on MySQL. A name that is taken is reported as a Conflict. It is fixed once the login exists, and cannot be combined with rotation.overlap. Default: a generated name.",
     ),
   extensions: z.array(z.string().min(1).max(63)).max(32).optional()
     .describe(
@@ -135,13 +141,13 @@ export const specSchema = z.object({
       "Up to eight additional database users, each with its own connection Secret. Removing a user or changing its access disables its logins and ends its sessions, but drops no object. Only for the postgres and mysql providers.",
     ),
   rotation: z.object({
-    interval: intervalSchema.describe(
-      "How often to rotate the password, such as 30d, measured from when the current password appeared in the Secret. At least 1s, and at least the class's allowed.minRotationInterval.",
+    interval: intervalSchema.optional().describe(
+      "How often to rotate the password, such as 30d, measured from when the current password appeared in the Secret. At least 1s, and at least the class's allowed.minRotationInterval. If unset, the password is rotated only on request.",
     ),
     overlap: durationSchema.optional().describe(
       "How long the previous credentials keep working after the Secret gets new ones, such as 1h. If set, each rotation switches the Secret between two database users, and the next rotation waits until the overlap ends. Only for the postgres and mysql providers. If unset, the previous password stops working at once.",
     ),
-  }).optional().describe("Rotates the passwords in the resource's Secrets on a schedule."),
+  }).optional().describe("When and how to rotate the passwords in the resource's Secrets."),
   paused: z.boolean().optional()
     .describe("If true, the operator makes no changes at the provider, even when this resource is deleted."),
 });

@@ -23,6 +23,20 @@ export const USER_NAME = matching(
   "must have at most 30 lowercase letters, digits and hyphens, start with a letter and not end with a hyphen, such as app-user",
 );
 
+/** The fields of a spec that choose the names of logins. */
+export interface Usernames {
+  readonly username?: string | undefined;
+  readonly users?: readonly { readonly name: string; readonly username?: string | undefined }[] | undefined;
+}
+
+/** Returns the names that a spec chooses for logins. `user` is undefined for the main user. */
+export function chosenNames({ username, users = [] }: Usernames): { user?: string; username: string }[] {
+  return [
+    ...username === undefined ? [] : [{ username }],
+    ...users.flatMap(({ name, username }) => username === undefined ? [] : { user: name, username }),
+  ];
+}
+
 /** Returns the name of a user's Secret if the spec chooses none. `user` is undefined for the main user. */
 export function defaultSecretName(resource: string, user = "connection"): string {
   return `${resource}-${user}`;

@@ -16,7 +16,7 @@ export type SslMode = typeof SSL_MODES[number];
  * Identifies a login (a role or account on a SQL server) of one database. Each user has two, and with
  * `spec.rotation.overlap` each rotation switches to the other, so that the old credentials keep working.
  *
- * A login's rights never change. A user whose `access` changes gets different logins, with other usernames.
+ * A login's rights never change. A user whose `access` changes gets different logins.
  */
 export interface Login {
   /** The name in `spec.users`, which matches `USER_NAME`. Absent for the main user, whose access is `Owner`. */

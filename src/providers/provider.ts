@@ -9,6 +9,7 @@
  */
 import type { ProviderField } from "../api/provider_fields.ts";
 import type { Settings } from "../api/settings.ts";
+import type { Usernames } from "../api/users.ts";
 import type { Copier } from "./capabilities/copier.ts";
 import type { Logins } from "./capabilities/logins.ts";
 import type { Recovery } from "./capabilities/recovery.ts";
@@ -88,6 +89,8 @@ export interface CreateRequest {
   readonly clientToken: string;
   /** The name on the SQL server. If it is in use, the create fails as `rejected` with the code `NameTaken`. */
   readonly databaseName?: string | undefined;
+  /** The name of the main user's login, which fails in the same way. */
+  readonly username?: string | undefined;
   /** The extensions to install. */
   readonly extensions?: readonly string[] | undefined;
   /**
@@ -109,7 +112,9 @@ export interface CreateRequest {
 }
 
 /** What {@linkcode ProviderInfo.validate} checks. */
-export type NewSpec = Pick<CreateRequest, "engine" | "version" | "databaseName" | "settings" | "userTags">;
+export type NewSpec =
+  & Pick<CreateRequest, "engine" | "version" | "databaseName" | "settings" | "userTags">
+  & Usernames;
 
 /** Changes to a database. Omitted fields are left unchanged. */
 export interface UpdateRequest {

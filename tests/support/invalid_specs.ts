@@ -14,6 +14,7 @@ const user = (name: string, secretRef?: Fields) => ({
   access: "ReadOnly",
   ...(secretRef && { secretRef }),
 });
+const named = (name: string, username: string) => ({ ...user(name), username });
 const each = (
   field: string,
   values: readonly unknown[],
@@ -53,6 +54,7 @@ export const INVALID_FIELDS: readonly Case[] = [
   ...each("engine", ["post gres", 5]),
   ...each("version", ["14'", 14.2]),
   ...each("databaseName", ["My Orders!", "1st", "a".repeat(64), ""]),
+  ...each("username", ["db_App", "db_a'@'%", "a".repeat(64), ""]),
   ...each("className", ["Gold", "a..b"]),
   ...each("pollInterval", [...NOT_DURATIONS, "0s", "0d", "1d1s", "2d", "99999d", 30]),
   ...each("recoveryWindow", [...NOT_DURATIONS, 7]),
@@ -85,6 +87,11 @@ export const INVALID_COMBINATIONS: readonly Case[] = [
     [user("a", { name: `${RESOURCE}-connection` })],
     [user("connection")],
   ]),
+  ["users", { username: "db_a", users: [named("a", "db_a")] }],
+  ["users", { users: [named("a", "db_a"), user("b"), named("c", "db_a")] }],
+  ["rotation", { rotation: {} }],
+  ["rotation", { rotation: { overlap: "1h" }, username: "db_a" }],
+  ["rotation", { rotation: { overlap: "1h" }, users: [user("a"), named("b", "db_b")] }],
   ["users", { connectionSecretRef: { name: "same" }, users: [user("a", { name: "same" })] }],
   ["users", { connectionSecretRef: { name: `${RESOURCE}-a` }, users: [user("a", { labels: {} })] }],
 ];
@@ -97,6 +104,8 @@ export const VALID_FIELDS: readonly Fields[] = [
     { pollInterval: duration, recoveryWindow: duration, rotation: { interval: duration, overlap: duration } },
   ]),
   { recoveryWindow: "0s", rotation: { interval: "99999d".repeat(5) } },
+  { rotation: { overlap: "1h" }, users: [user("a")] },
+  { rotation: { interval: "1d" }, username: "db_a", users: [user("a"), user("b"), named("c", "db_c")] },
   { databaseName: "my_orders-2", className: "" },
   { tags: { ...entries(14), "app.kubernetes.io/name": "", "Cost Center": "é 1" } },
   { restoreFrom: { database: { name: "a.b", namespace: "a" }, time: "2028-02-29T09:30:00.5+01:00" } },

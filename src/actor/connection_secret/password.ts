@@ -7,6 +7,7 @@
  * @module
  */
 import type { Priority } from "../../account/rate_limiter.ts";
+import { chosenNames } from "../../api/users.ts";
 import { type Database, type EnabledLogin, isSameLogin } from "../../providers/provider.ts";
 import { type Context, forSecret } from "../../statechart/context.ts";
 import { isManaged } from "../../statechart/model/spec.ts";
@@ -115,7 +116,9 @@ export function setPassword(run: OperationRun): Promise<void> {
         "Cannot set the password because the connection Secret is for an additional database user, which the provider does not support. Delete the Secret so that the operator recreates it",
       );
     }
-    const updated = await mutation.setPassword(id, { password, ...(login && { login }) });
+    const { username } = chosenNames(ctx.object.spec).find(({ user }) => user === secret.user) ?? {};
+    const request = { password, ...(login && { login }), ...(username && !alternate && { username }) };
+    const updated = await mutation.setPassword(id, request);
     if (ctx.secret.suspect && !rotates) {
       const refusal = await refusalOf(run, stored, priority);
       if (refusal !== undefined) {

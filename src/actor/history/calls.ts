@@ -68,6 +68,7 @@ const REQUEST_FIELDS = [
   "version",
   "sizeGb",
   "databaseName",
+  "username",
   "extensions",
   "deletionProtection",
 ] as const;

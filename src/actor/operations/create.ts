@@ -189,13 +189,14 @@ export function createRequestOf(
 ) {
   const policies = policiesTag(object, recoverable);
   const spec = desiredSpec(object);
-  const { engine, version, sizeGb, databaseName, extensions, tags: userTags, restoreFrom } = spec;
+  const { engine, version, sizeGb, databaseName, username, extensions, tags: userTags, restoreFrom } = spec;
   return {
     name: object.metadata.name,
     engine: canonicalEngine(engine),
     version,
     sizeGb,
     ...(databaseName === undefined ? {} : { databaseName }),
+    ...(username === undefined ? {} : { username }),
     ...(extensions === undefined ? {} : { extensions }),
     ...requestSettings(spec),
     ...(userTags && { userTags }),

@@ -8,6 +8,7 @@
  * @module
  */
 import { isSameEngine } from "../../api/engines.ts";
+import { chosenNames } from "../../api/users.ts";
 import type { Database } from "../../providers/provider.ts";
 import { repointTarget } from "../../statechart/model/ownership.ts";
 import { quotedId } from "../../statechart/queries/observation.ts";
@@ -56,6 +57,12 @@ export function repoint(run: OperationRun): Promise<void> {
 async function advance(mutation: Mutation, target: string): Promise<void> {
   const { run } = mutation;
   const { env, stores, ctx: { object }, signal } = run;
+  if (object.status?.internal?.repointingTo === undefined && chosenNames(object.spec).length > 0) {
+    throw new OperationError(
+      "rejected",
+      "Cannot switch to another database, because the current one keeps the usernames that the spec chooses. Undo the change of spec.providerId, or remove those usernames",
+    );
+  }
   const adoption = await prepareAdoption(mutation, target);
   if (!isSameEngine(adoption.database.engine, object.spec.engine)) {
     throw new OperationError(

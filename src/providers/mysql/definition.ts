@@ -6,17 +6,15 @@
 import * as z from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { createLazyProvider } from "../lazy.ts";
-import { connectionLimit, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
+import { connectionLimit, namePrefix, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
 import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 const parameters = z.strictObject({
   ...urlOptions.shape,
   ...charsetSchema.shape,
   connectionLimit,
-  prefix: z.string().regex(
-    /^([a-z][a-z0-9_]{0,15})?$/,
-    "must start with a lowercase letter and have at most 16 lowercase letters, digits and _",
-  ).optional(),
+  prefix: namePrefix,
+  usernamePrefix: namePrefix,
   template: z.never("is not supported by the mysql provider, because MySQL has no templates. Remove it")
     .optional(),
 });

@@ -9,13 +9,15 @@
 import { tryParseJson } from "../../util/json.ts";
 import { isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
-import { grantPattern, isOperatorUser, SCHEMA, usersOf, usersSchema } from "./record.ts";
+import { grantPattern, SCHEMA, usersOf, usersSchema } from "./record.ts";
 import { account, identifier, literal, type Session } from "./session.ts";
+import { withTenancy } from "./usernames.ts";
 
 /** The privileges of one user or role on one object. */
 export interface Grant {
   /** The empty name is the anonymous user, whose database privileges apply to every user. */
   readonly user: string;
+  readonly host?: string;
   /** The user or role as SQL. */
   readonly grantee: string;
   /** The database's name, or a pattern as for LIKE. A global privilege has `%`. */
@@ -46,19 +48,19 @@ const PUBLIC_GRANT = new RegExp(
  * Revokes the grants on a database from `PUBLIC` and from every user that the operator created. Returns the
  * known grants that remain. A pattern such as `db%` remains, because it also covers other databases.
  */
-export async function revokeFromTenants(session: Session, server: Revoker, name: string): Promise<Grant[]> {
+export async function revokeFromTenants(session: Session, server: Revoker, name: string) {
   const { engine, grantable } = server;
   const visible = await userGrants(session, name);
   if (visible === undefined) await revokeUnseen(session, server, name);
   const remaining = [];
-  for (const grant of [...await publicGrants(session, engine), ...visible ?? []]) {
-    if (!covers(grant, name)) continue;
+  const known = [...await publicGrants(session, engine), ...visible ?? []];
+  for (const grant of await withTenancy(session, known.filter((grant) => covers(grant, name)))) {
     const privileges = grant.object.endsWith(".*")
       ? grantable
       : grant.object.startsWith("`") && grantable !== "ALL"
       ? TABLE_PRIVILEGES
       : "ALL";
-    const revoked = (isOperatorUser(grant.user) || reachesEveryone(grant)) &&
+    const revoked = (grant.isTenant || reachesEveryone(grant)) &&
       grant.database.replace(/\\(.)/g, "$1") === name &&
       await session.mutate(`REVOKE ${privileges} ON ${grant.object} FROM ${grant.grantee}`, "cannotRevoke");
     if (!revoked) remaining.push(grant);
@@ -125,6 +127,7 @@ async function userGrants(session: Session, name: string): Promise<Grant[] | und
   ).catch((error) => isError(error, "forbidden") ? undefined : Promise.reject(error));
   return rows?.map(({ user, host, db, kind, item }) => ({
     user,
+    host,
     grantee: account(user, host),
     database: db ?? "%",
     object: `${kind} ${db === null ? "*" : identifier(db)}.${item === "" ? "*" : identifier(item)}`.trim(),

@@ -22,8 +22,8 @@ import type {
   PurgeRequest,
   Tagged,
 } from "../provider.ts";
-import { MAIN_LOGIN, patched } from "../provider.ts";
-import { formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
+import { MAIN_LOGIN, patched, ProviderError } from "../provider.ts";
+import { enabledIn, formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
 import { type DatabaseId, formatId, nameTaken } from "../sql/names.ts";
 import { formatRecord } from "../sql/record.ts";
 import {
@@ -47,13 +47,13 @@ import {
 } from "../sql/requests.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
-import { type Grant, openGrant, revokeFromTenants } from "./grants.ts";
+import { openGrant, revokeFromTenants } from "./grants.ts";
 import {
   type DatabaseRecord,
   isCreated,
-  isOperatorUser,
   lockName,
   MARKER_COLLATION,
+  type Names,
   newUser,
   SCHEMA,
   userOf,
@@ -62,6 +62,7 @@ import {
 import { type Entry, lostRecord, type Server } from "./server.ts";
 import { briefly, identifier, literal, type Session } from "./session.ts";
 import { charsetOf, charsetSchema } from "./settings.ts";
+import { withNames } from "./usernames.ts";
 import { Users } from "./users.ts";
 
 /** The operations on one database within one provider call. */
@@ -124,7 +125,7 @@ export class Lifecycle {
           "was created with the same token and different parameters",
         );
       }
-      return locked ? await this.#resume(found, request.password) : found.database;
+      return locked ? await this.#resume(found, request) : found.database;
     }
     if (!locked) throw this.#busy();
     if (!server.satisfies(request.version)) {
@@ -137,8 +138,7 @@ export class Lifecycle {
     );
     // Grants outlive a dropped database, and a chosen name may have been used before.
     const stale = this.id.derived === undefined ? [] : await this.#revokeFromTenants();
-    const tenant = stale.find(({ user }) => isOperatorUser(user));
-    if (tenant !== undefined) {
+    if (stale.some(({ isTenant }) => isTenant)) {
       throw nameTaken(
         this.id.name,
         "is covered by a grant to another tenant, which only an administrator can revoke",
@@ -146,6 +146,8 @@ export class Lifecycle {
     }
     const open = await openGrant(session, server.info!.engine, this.id.name);
     if (open !== undefined) throw this.#error("rejected", "OpenGrant", `would not be private. ${open}`);
+    const { username } = request;
+    if (username !== undefined) await this.#users.checkName({ username });
     const record: DatabaseRecord = {
       name: request.name,
       sizeGb: request.sizeGb,
@@ -158,13 +160,17 @@ export class Lifecycle {
       connectionLimit: server.options.connectionLimit,
       server: this.id.server,
       ...(this.id.derived === undefined ? {} : { derived: this.id.derived, marked: true }),
+      // A repair does not know the chosen name, and so leaves the login to the next password change.
+      logins: username === undefined ? undefined : [],
       ownsData: false,
     };
     await this.#save(record);
     try {
-      await this.#provision(record, false);
+      await this.#provision(record, false, username);
     } catch (error) {
-      if (!isStatementError(error)) throw error;
+      if (!isStatementError(error) && !(error instanceof ProviderError && error.code === "NameTaken")) {
+        throw error;
+      }
       // If someone else just created a database with this name, keep that database and remove only the
       // operator's metadata row.
       const taken = isError(error, "duplicate");
@@ -179,10 +185,11 @@ export class Lifecycle {
 
   /** Changes a database's tags, size quota, users or lock. Tagging an unmanaged database adopts it. */
   async modify(request: ModifyRequest): Promise<Tagged> {
-    const { version, sizeGb, tags = {}, password, login = MAIN_LOGIN, disable, unlock } = request;
+    const { version, sizeGb, tags = {}, password, login = MAIN_LOGIN, username, disable, unlock } = request;
     const locked = await this.#acquire();
-    const { database, record: stored, now } = await this.#read();
+    const { database, record: saved, now } = await this.#read();
     if (!locked) throw this.#busy();
+    const stored = saved && await withNames(this.session, saved);
     const lock = lockAfter(this.id.name, stored?.lock, request, now);
     checkChange(database, request);
     if (version !== undefined && !this.server.satisfies(version)) {
@@ -194,7 +201,7 @@ export class Lifecycle {
     if ((password ?? disable) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
       const adopted = stored.request === undefined;
-      if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored, login);
+      if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored, login, username);
       // Disable users before saving the metadata, and enable them only afterward. That way, the metadata
       // lists every user that can log in, even after a crash.
       if (disable !== undefined) before = await this.#users.disable(stored, disable);
@@ -226,9 +233,14 @@ export class Lifecycle {
       await this.#users.limit(record = { ...record, connectionLimit });
     }
     if (password !== undefined) {
+      const isNew = numberOf(record, login) === undefined;
       record = await withLogin(record, login, (slot) => this.#users.clear(record, slot));
+      if (isNew) record = await withNames(this.session, record);
+      if (username !== undefined) {
+        record = await this.#users.name(record, numberOf(record, login)!, { ...login, username }, isNew);
+      }
     }
-    if (JSON.stringify(record) !== JSON.stringify(stored)) await this.#save(record);
+    if (JSON.stringify(record) !== JSON.stringify(saved)) await this.#save(record);
     if (record.revoked === true && lock === undefined) {
       await this.#users.restore(record);
       await this.#save({ ...record, revoked: undefined });
@@ -247,7 +259,11 @@ export class Lifecycle {
     if (entry.record === undefined) throw this.#unmanaged();
     checkOwner(this.id.name, entry.record.tags, request);
     await this.#refuseForeignData(entry);
-    const record = { probePassword: randomUUID(), ...entry.record, revoked: true };
+    const record = {
+      probePassword: randomUUID(),
+      ...await withNames(this.session, entry.record),
+      revoked: true,
+    };
     if (record.passwordHash !== undefined) record.passwordHash = this.#users.hash();
     await this.#users.disconnect(record);
     await this.#save(record);
@@ -278,7 +294,7 @@ export class Lifecycle {
     checkOwner(name, entry.database.tags, request);
     if (exists) {
       checkDue(name, record!.lock, now);
-      await this.#refuseChangesSinceLock(record!);
+      await this.#refuseChangesSinceLock(await withNames(this.session, record!));
     }
     await this.#drop(entry);
   }
@@ -300,15 +316,19 @@ export class Lifecycle {
     return { ...database, state: "Failed", providerState: "DatabaseNotEmpty", mayHoldData: true };
   }
 
-  async #resume(entry: Entry, password?: string): Promise<Database> {
+  async #resume(entry: Entry, { password, username }: Partial<CreateRequest> = {}): Promise<Database> {
     const database = await this.#inspect(entry);
     if (database.state !== "Provisioning") return database;
     const hash = password !== undefined && { passwordHash: this.#users.hash(password) };
-    await this.#provision({ ...entry.record!, ...hash }, entry.exists);
+    await this.#provision(
+      { ...await withNames(this.session, entry.record!), ...hash },
+      entry.exists,
+      username,
+    );
     return await this.#result();
   }
 
-  async #provision(record: DatabaseRecord, exists: boolean): Promise<void> {
+  async #provision(record: DatabaseRecord, exists: boolean, username?: string): Promise<void> {
     const { encoding = "utf8mb4", collation } = record.charset ?? {};
     const name = identifier(this.id.name);
     const options = `CHARACTER SET ${literal(encoding)}${collation ? ` COLLATE ${literal(collation)}` : ""}`;
@@ -318,18 +338,23 @@ export class Lifecycle {
       await this.#save(record = { ...record, marked: false });
       await this.session.mutate(`ALTER DATABASE ${name} ${options}`);
     }
-    await this.#users.enable(record, 0, record.passwordHash ?? this.#users.hash());
+    if (username !== undefined) record = { ...await this.#users.name(record, 0, { username }), logins: [0] };
+    if (enabledIn(record).includes(0)) {
+      await this.#users.enable(record, 0, record.passwordHash ?? this.#users.hash());
+    }
     await this.#save({ ...record, passwordHash: undefined, ownsData: true });
   }
 
   /** Returns a record for a database that has none. If one was lost, its users count as former users. */
   async #blankRecord(sizeGb = 0): Promise<DatabaseRecord> {
     const { server, name, derived } = this.id;
+    const exists = async (names: Names, n: number) =>
+      await this.#users.exists(userOf(await withNames(this.session, names), n));
     const formerUsers = [];
     let user;
-    while (await this.#users.exists(user = newUser(this.id, formerUsers.length))) formerUsers.push(user);
+    while (await exists({ user: user = newUser(this.id, formerUsers.length) }, 0)) formerUsers.push(user);
     let slots = 0;
-    while (slots < SLOTS && await this.#users.exists(userOf({ user, formerUsers }, 2 * slots + 2))) slots++;
+    while (slots < SLOTS && await exists({ user, formerUsers }, 2 * slots + 2)) slots++;
     const fixed = {
       ...formerSlots({}, slots),
       tags: {},
@@ -337,7 +362,8 @@ export class Lifecycle {
       logins: [],
       ownsData: true,
     };
-    return { name, sizeGb, user, formerUsers, ...fixed, ...(isCreated(this.id) ? { server, derived } : {}) };
+    const names = await withNames(this.session, { user, formerUsers });
+    return { name, sizeGb, ...names, ...fixed, ...(isCreated(this.id) ? { server, derived } : {}) };
   }
 
   /** Throws if there is a sign that someone wants the locked database. */
@@ -365,14 +391,14 @@ export class Lifecycle {
     return row?.time ?? "";
   }
 
-  #revokeFromTenants(): Promise<Grant[]> {
+  #revokeFromTenants() {
     return revokeFromTenants(this.session, this.server.info!, this.id.name);
   }
 
   /** Ends all tenants' access, and returns the other logins that are known to keep theirs. */
   async #endAccess(record: DatabaseRecord, exists = true): Promise<string[]> {
     const grants = exists ? await this.#revokeFromTenants() : [];
-    await this.#users.shutOut(record, isOperatorUser);
+    await this.#users.shutOut(record, (isTenant) => isTenant);
     const others = new Set([...grants.map(({ user }) => user), ...await this.#users.otherSessions()]);
     return [...others.difference(new Set(usersOf(record)))].slice(0, MAX_OTHER_LOGINS);
   }
@@ -382,11 +408,12 @@ export class Lifecycle {
    * operator did not create. Anyone with the connection Secret could gain that user's privileges by replacing
    * a table or function that the code uses.
    */
-  async #refuseOtherDefiners(record: DatabaseRecord, login: Login): Promise<void> {
-    const { user } = record;
+  async #refuseOtherDefiners(record: DatabaseRecord, login: Login, username?: string): Promise<void> {
     if ((await this.#users.storedCode("NOT IN", usersOf(record))).length === 0) return;
     // The error below asks the administrator to make this user the DEFINER. Create the user now, without
     // privileges, because MySQL refuses to create a user that is already named as a DEFINER.
+    const isChosen = login.user === undefined && username !== undefined;
+    const user = userOf(isChosen ? await this.#users.name(record, 0, { username }) : record, 0);
     await this.#users.reserve(user);
     const text =
       "has views, routines, triggers or events that run as another user, whose privileges applications could gain. " +
@@ -396,8 +423,9 @@ export class Lifecycle {
 
   /** Drops the database if it exists, and then removes its users and its record. */
   async #drop(entry: Entry): Promise<void> {
-    const { record, exists, dropped } = entry;
-    if (record === undefined) throw this.#unmanaged();
+    const { exists, dropped } = entry;
+    if (entry.record === undefined) throw this.#unmanaged();
+    const record = await withNames(this.session, entry.record);
     await this.#refuseForeignData(entry);
     await this.#users.disconnect(record);
     if (record.deleting !== true && !dropped) await this.#save({ ...record, deleting: true });

@@ -11,12 +11,14 @@ import { type Operation, type SqlProvider, sqlProvider } from "../sql/provider.t
 import { checkSize, type ModifyRequest } from "../sql/requests.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
+import { checkUsername } from "../sql/usernames.ts";
 import { asProviderError, failure, loginRefusal } from "./errors.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
 import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
 import { PER_DATABASE } from "./settings.ts";
+import { MAX_USERNAME } from "./usernames.ts";
 
 /** Options for {@linkcode createMysqlProvider}. */
 export interface MysqlProviderOptions extends ServerListOptions, Omit<ServerOptions, "timeoutMs"> {
@@ -53,6 +55,7 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
     settings: PER_DATABASE,
     isManageable,
     checkName,
+    checkUsername: (chosen) => checkUsername(chosen, options, MAX_USERNAME),
     page: (server, ...rest) => server.page(...rest),
     async create(request, call) {
       const server = await serverFor(call, request);

@@ -36,12 +36,14 @@ export const recordSchema = z.looseObject({
   tags: z.record(z.string(), z.string()),
   createdAt: z.iso.datetime(),
   /**
-   * The MySQL user that applications connect as. The name is a hash, so if a retry finds that this user
+   * The generated name of the main user. It is a hash, so if a retry finds that this user
    * already exists, it can assume that the operator created it.
    */
   user: userSchema,
   /** The `user` of each earlier tenant. Such users stay locked, because stored code may name them as DEFINER. */
   formerUsers: z.array(userSchema).optional(),
+  /** The chosen names that stand in for generated ones. It copies the marks of `usernames.ts` for reads. */
+  usernames: z.record(z.string(), z.string()).optional(),
   /**
    * The hash of the initial password. It is stored only until creation finishes, so that a retry can use it.
    */
@@ -95,7 +97,13 @@ export const recordSchema = z.looseObject({
 export type DatabaseRecord = z.output<typeof recordSchema>;
 
 /** The fields of a record from which {@linkcode usersOf} derives the user names. */
-export const usersSchema = recordSchema.pick({ user: true, formerUsers: true, logins: true, users: true });
+export const usersSchema = recordSchema.pick({
+  user: true,
+  formerUsers: true,
+  usernames: true,
+  logins: true,
+  users: true,
+});
 
 /**
  * Returns a user name of 32 characters, which is MySQL's limit. It depends only on the database's id and on
@@ -105,11 +113,17 @@ export function newUser({ server, name, derived }: DatabaseId, formerTenants = 0
   return `edb_${hash("sha256", JSON.stringify([server, name, derived, formerTenants])).slice(0, 28)}`;
 }
 
-/** Returns the name of the login with the number `n`. Only the main user's names change with the tenant. */
-export function userOf(
-  { user, formerUsers = [] }: Pick<DatabaseRecord, "user" | "formerUsers">,
-  n: number,
-): string {
+/** The fields of a record that name its logins. */
+export type Names = Pick<DatabaseRecord, "user" | "formerUsers" | "usernames">;
+
+/** Returns the name of the login with the number `n`. */
+export function userOf(record: Names, n: number): string {
+  const generated = generatedUser(record, n);
+  return record.usernames?.[generated] ?? generated;
+}
+
+/** Returns the name that login `n` has unless one was chosen. Only the main user's change with the tenant. */
+export function generatedUser({ user, formerUsers = [] }: Names, n: number): string {
   if (n < 2) return n === 0 ? user : user.replace("edb", "alt");
   return (formerUsers[0] ?? user).replace("edb", `u${String(n).padStart(2, "0")}`);
 }
@@ -122,13 +136,9 @@ export function loginsOf(record: z.output<typeof usersSchema>): string[] {
 
 /** Returns every user that the operator may have created for a database. */
 export function usersOf(record: z.output<typeof usersSchema>): string[] {
-  const former = (record.formerUsers ?? []).flatMap((user) => allLogins().map((n) => userOf({ user }, n)));
+  const { formerUsers = [], usernames } = record;
+  const former = formerUsers.flatMap((user) => allLogins().map((n) => userOf({ user, usernames }, n)));
   return [...loginsOf(record), ...former];
-}
-
-/** Returns true if the name has the form that the operator gives to the users of any database. */
-export function isOperatorUser(name: string): boolean {
-  return /^(edb|alt|u\d\d)_[0-9a-f]{28}$/.test(name);
 }
 
 /** Returns true if the id shows that the operator created the database, whether or not it has a record. */

@@ -19,6 +19,7 @@ import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
 import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { requiresTls } from "../sql/tls.ts";
+import type { UsernameParameters } from "../sql/usernames.ts";
 import { checkServer, parseVersion } from "./checks.ts";
 import { errorNumber, failure, isError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
@@ -74,7 +75,7 @@ export interface Entry {
 }
 
 /** Options for {@linkcode Server}. */
-export interface ServerOptions extends PoolOptions, Charset {
+export interface ServerOptions extends PoolOptions, Charset, UsernameParameters {
   readonly clock: Clock;
   /** The prefix of every new database's name, from the class's parameters. @default "db_" */
   readonly prefix?: string | undefined;
@@ -312,7 +313,7 @@ export class Server extends SqlServer<ServerInfo> {
           access: {
             type: "mysql",
             database: name,
-            username: record.user,
+            username: userOf(record, 0),
             logins: describeLogins(record, (n) => userOf(record, n)),
             ...this.clientTls,
           },

@@ -7,14 +7,16 @@
  * @module
  */
 import { printable } from "../classify.ts";
-import { allLogins, loginsIn, noticeOf, userAt, withoutLogins } from "../sql/logins.ts";
+import { allLogins, loginsIn, noticeOf, SLOTS, userAt, withoutLogins } from "../sql/logins.ts";
+import { checkUsername, type ChosenName, requireRemoved, usernameTaken } from "../sql/usernames.ts";
 import { isError } from "./errors.ts";
 import { REQUIRE_PROCESS } from "./grants.ts";
 import { hashPassword, PLUGINS } from "./passwords.ts";
 import { kill, revokeAll } from "./privileges.ts";
-import { type DatabaseRecord, grantPattern, isOperatorUser, loginsOf, userOf, usersOf } from "./record.ts";
+import { type DatabaseRecord, generatedUser, grantPattern, loginsOf, userOf, usersOf } from "./record.ts";
 import type { Server } from "./server.ts";
 import { account, identifier, literal, type Session } from "./session.ts";
+import { markAccount, MAX_USERNAME, requireUnused, withNames, withTenancy } from "./usernames.ts";
 import type { DisableRequest } from "../provider.ts";
 
 /** An `Owner` gets everything that the operator can grant. */
@@ -36,6 +38,9 @@ const STORED_CODE = {
 const FORMER_PRIVILEGES = "SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER, SHOW VIEW, " +
   "CREATE, ALTER, DROP, INDEX, CREATE TEMPORARY TABLES, LOCK TABLES";
 
+/** Selects other users' sessions on the database, given whether the operator created the user. */
+type Others = (isTenant: boolean) => boolean;
+
 /** The operations on the users of one database within one provider call. */
 export class Users {
   constructor(
@@ -52,6 +57,60 @@ export class Users {
   /** Creates a user without privileges or a known password, unless it exists. */
   async reserve(user: string): Promise<void> {
     await this.session.mutate(`CREATE USER ${this.#definition(user, this.hash())}`, "user");
+  }
+
+  /** Throws unless a new user can have this name, and holds the name until the call ends. */
+  async checkName(chosen: ChosenName): Promise<void> {
+    checkUsername(chosen, this.server.options, MAX_USERNAME);
+    await requireUnused(this.session, chosen);
+    // Code that outlived its DEFINER would run with the new user's privileges.
+    const orphans = await this.storedCode("IN", [chosen.username], undefined, "IS NOT NULL");
+    if (orphans.length > 0) throw usernameTaken(chosen);
+  }
+
+  /**
+   * Gives login `n` a locked user with the chosen name and no privileges. Returns the record to store.
+   *
+   * @param isNew Whether the slot was just assigned. Otherwise, a login that exists keeps its name.
+   */
+  async name(record: DatabaseRecord, n: number, chosen: ChosenName, isNew = false): Promise<DatabaseRecord> {
+    const [{ username }, generated] = [chosen, generatedUser(record, n)];
+    if (userOf(record, n) !== generated || (!isNew && await this.exists(generated))) return record;
+    const mark = markAccount([generated, username]);
+    const [holder] = Object.entries(record.usernames ?? {}).find(([, name]) => name === username) ?? [];
+    if (holder === undefined) {
+      await this.checkName(chosen);
+      const accounts = [account(username), mark].map((each) => this.#identified(each, this.hash()));
+      if (!await this.session.mutate(`CREATE USER ${accounts} ACCOUNT LOCK`, "user")) {
+        await this.session.mutate(`DROP USER ${mark}`, "user"); // MariaDB creates as many as it can.
+        throw usernameTaken(chosen);
+      }
+    } else {
+      await this.#release(record, n, chosen);
+      await this.reserve(holder); // See `clear`.
+      await this.session.mutate(`RENAME USER ${markAccount([holder, username])} TO ${mark}`);
+    }
+    return await withNames(this.session, record);
+  }
+
+  /** Takes all access from a removed user or a former tenant's, so that it can become login `n`. */
+  async #release(record: DatabaseRecord, n: number, chosen: ChosenName): Promise<void> {
+    const { username } = chosen;
+    const previous = allLogins(SLOTS).find((each) => userOf(record, each) === username);
+    if (previous !== undefined) requireRemoved(record, previous, chosen);
+    // A routine or event could set the new password, and any code would break with fewer privileges.
+    const kinds = userAt(record, n).access === "Owner" ? ["routine", "event"] : undefined;
+    const [code] = await this.storedCode("IN", [username], kinds);
+    if (code !== undefined) {
+      throw usernameTaken(
+        chosen,
+        `stays with an earlier user until another Owner drops or recreates its ${code}`,
+      );
+    }
+    if (await this.#lock(username, this.hash())) {
+      await revokeAll(this.session, account(username), this.#object);
+    }
+    await this.#endSessions([username], () => false);
   }
 
   /**
@@ -103,27 +162,35 @@ export class Users {
   async clear(record: DatabaseRecord, slot: number): Promise<boolean> {
     // The slots of a lost record are counted by their first logins, so leave no gap.
     if (slot > 1) await this.reserve(userOf(record, 2 * slot - 2));
+    const names = loginsIn(slot).map((n) => userOf(record, n));
     const users = [];
-    for (const user of loginsIn(slot).map((n) => userOf(record, n))) {
+    for (const user of names) {
       if (await this.#lock(user, this.hash())) users.push(user);
     }
-    if (users.length === 0) return true;
-    if ((await this.storedCode("IN", users)).length > 0) return false;
-    await this.#endSessions(users, () => false);
+    if (users.length > 0) {
+      if ((await this.storedCode("IN", users)).length > 0) return false;
+      await this.#endSessions(users, () => false);
+    }
     for (const user of users) await revokeAll(this.session, account(user), this.#object);
+    const marks = Object.entries(record.usernames ?? {}).filter(([, name]) => names.includes(name));
+    for (const mark of marks) {
+      await this.reserve(mark[0]);
+      if (!await this.#dropChosen(mark)) return false;
+    }
     return true;
   }
 
-  /** Describes an object in the database whose DEFINER is, or is not, one of `users`, if there is one. */
+  /** Describes an object whose DEFINER is, or is not, one of `users`, if there is one. `where` tests its database. */
   async storedCode(
     test: "IN" | "NOT IN",
     users: readonly string[],
     kinds = Object.keys(STORED_CODE),
+    where = `= ${literal(this.database)}`,
   ): Promise<string[]> {
     const definers = users.map((user) => literal(`${user}@%`));
     for (const [kind, source] of Object.entries(STORED_CODE).filter(([kind]) => kinds.includes(kind))) {
       const [row] = await this.session.query<{ name: string }>(
-        `SELECT ${source} = ${literal(this.database)} AND definer ${test} (${definers}) LIMIT 1`,
+        `SELECT ${source} ${where} AND definer ${test} (${definers}) LIMIT 1`,
       );
       if (row !== undefined) return [`${kind} ${printable(row.name)}`];
     }
@@ -134,7 +201,7 @@ export class Users {
    * Locks all users, replaces their passwords, revokes their privileges, and ends their sessions and running
    * events. Also ends the sessions on the database of each other user that `others` accepts.
    */
-  async shutOut(record: DatabaseRecord, others: (user: string) => boolean = () => false): Promise<void> {
+  async shutOut(record: DatabaseRecord, others: Others = () => false): Promise<void> {
     const hash = this.hash(record.probePassword);
     const existing = [];
     for (const user of usersOf(record)) {
@@ -168,7 +235,15 @@ export class Users {
   /** Drops the users, which must be shut out. */
   async drop(record: DatabaseRecord): Promise<void> {
     // MySQL refuses to drop a DEFINER. Such a user stays, locked and without privileges.
-    for (const user of usersOf(record)) await this.session.mutate(`DROP USER ${account(user)}`, "user");
+    for (const mark of Object.entries(record.usernames ?? {})) await this.#dropChosen(mark);
+    for (const user of usersOf({ ...record, usernames: undefined })) {
+      await this.session.mutate(`DROP USER ${account(user)}`, "user");
+    }
+  }
+
+  /** Drops a user that has a chosen name, and its mark. Returns false if both stay, because it is a DEFINER. */
+  #dropChosen(mark: [string, string]): Promise<boolean> {
+    return this.session.mutate(`DROP USER IF EXISTS ${account(mark[1])}, ${markAccount(mark)}`, "user");
   }
 
   /** Returns a user that someone unlocked or gave another password after {@linkcode shutOut}, if any. */
@@ -187,7 +262,7 @@ export class Users {
 
   /** Returns the users that the operator did not create and that have a session on the database. */
   async otherSessions(): Promise<string[]> {
-    return (await this.#sessions([])).map(({ user }) => user).filter((user) => !isOperatorUser(user));
+    return (await this.#sessions([])).filter(({ isTenant }) => !isTenant).map(({ user }) => user);
   }
 
   /** Returns whether any client has a session on the database, or one of its users has one at all. */
@@ -196,22 +271,25 @@ export class Users {
   }
 
   /** Returns false if there was no session to end. */
-  async #endSessions(users: readonly string[], others: (user: string) => boolean): Promise<boolean> {
-    const sessions = (await this.#sessions(users)).filter(({ user }) => users.includes(user) || others(user));
-    for (const { id, user } of sessions) {
-      await kill(this.session, id, isOperatorUser(user) ? "noSession" : "cannotKill");
+  async #endSessions(users: readonly string[], others: Others): Promise<boolean> {
+    const sessions = (await this.#sessions(users)).filter(({ user, isTenant }) =>
+      users.includes(user) || others(isTenant)
+    );
+    for (const { id, isTenant } of sessions) {
+      await kill(this.session, id, isTenant ? "noSession" : "cannotKill");
     }
     return sessions.length > 0;
   }
 
   /** Returns the sessions of these users, and those whose default database is this one. */
-  async #sessions(users: readonly string[]): Promise<{ id: number; user: string }[]> {
+  async #sessions(users: readonly string[]) {
     await this.session.query(REQUIRE_PROCESS);
     const ofUsers = users.length === 0 ? "" : `OR user IN (${users.map(literal)})`;
-    return await this.session.query(
+    const rows = await this.session.query<{ id: number; user: string }>(
       `SELECT id AS id, user AS user FROM information_schema.processlist
       WHERE user <> 'system user' AND (CAST(db AS BINARY) = ${literal(this.database)} ${ofUsers})`,
     );
+    return await withTenancy(this.session, rows);
   }
 
   /** Locks a user and replaces its passwords. Returns false if the user does not exist. */
@@ -236,8 +314,10 @@ export class Users {
   }
 
   #definition(user: string, hash: string, tls = false): string {
-    const { info } = this.server;
-    const require = `REQUIRE ${tls ? "SSL" : "NONE"}`;
-    return `${account(user)} IDENTIFIED WITH ${PLUGINS[info!.engine]} AS ${literal(hash)} ${require}`;
+    return `${this.#identified(account(user), hash)} REQUIRE ${tls ? "SSL" : "NONE"}`;
+  }
+
+  #identified(account: string, hash: string): string {
+    return `${account} IDENTIFIED WITH ${PLUGINS[this.server.info!.engine]} AS ${literal(hash)}`;
   }
 }

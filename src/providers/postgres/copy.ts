@@ -39,8 +39,9 @@ import {
   disableLogin,
   dismissVisitor,
   HALF_DROPPED,
-  identifier,
   limitConnections,
+  markLogin,
+  retireRole,
   saveRecord,
 } from "./statements.ts";
 import { versionOf } from "./versions.ts";
@@ -179,7 +180,7 @@ async function discard(
     .filter((role) => role === owner || role === copyLoginName(key, copy));
   const retire = used.flatMap((role) => {
     const retired = copyLoginName(key, randomUUID());
-    return [`ALTER ROLE ${identifier(role)} RENAME TO ${identifier(retired)}`, dismissVisitor(retired)];
+    return [retireRole(role, retired), dismissVisitor(retired)];
   });
   await force(
     session,
@@ -187,6 +188,7 @@ async function discard(
     [
       ...retire,
       createRole(owner, versionOf(row.version).major),
+      ...(owner === key ? [] : [markLogin(owner, key, 0)]),
       disableLogin(owner),
       ...limitConnections(owner, record.connectionLimit),
       saveRecord(found, {

@@ -10,7 +10,7 @@ import { printable } from "../classify.ts";
 import { endAccess, endPrepared, force } from "./access.ts";
 import { cannotCopy } from "./copy_fidelity.ts";
 import { ignoreTenantError } from "./errors.ts";
-import { ownRoles } from "./login.ts";
+import { ownRoles, roleExists } from "./login.ts";
 import { reassign } from "./rights.ts";
 import { IS_TENANT } from "./role_names.ts";
 import type { CatalogEntry } from "./rows.ts";
@@ -32,7 +32,7 @@ export async function dropLogin(
   found: CatalogEntry | undefined,
   login: string,
 ): Promise<void> {
-  if ((await session.query("SELECT 1 FROM pg_roles WHERE rolname = $1", [login])).length === 0) return;
+  if (!await roleExists(session, login)) return;
   if (found !== undefined) {
     // In a source, the sessions, grants and prepared transactions of others must stay as they are.
     const isTarget = found.record?.copy !== undefined;

@@ -2,7 +2,7 @@
  * Creates a database in steps: create the owner role, create the database, allow connections, check the owner's
  * privileges, install extensions. The database's record is committed together with the role, and tracks the progress.
  *
- * The role name is derived from the request's idempotency token, so a repeated create finds the earlier
+ * The role's generated name is derived from the request's idempotency token, so a repeated create finds the earlier
  * attempt and resumes it. A database counts as the result of that attempt only if the role owns it. A
  * matching name is not enough, because someone else may have created a database with the name in
  * `spec.databaseName`.
@@ -13,8 +13,9 @@ import { TAG } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
 import { type CreateRequest, type Database, isUnfinished, ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
+import { checkUsername } from "../sql/usernames.ts";
 import { force } from "./access.ts";
-import { classifySqlState, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
+import { classifySqlState, ifNameTaken, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
 import { installExtensions, requireTrusted } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
 import { checkSize, requestDigest } from "../sql/requests.ts";
@@ -36,6 +37,7 @@ import {
   dropRole,
   endTenantSessions,
   limitConnections,
+  markLogin,
   reopenDatabase,
   revokeAccess,
   saveRecord,
@@ -53,17 +55,19 @@ export async function create(
   servers: ServerSet<Server>,
   request: CreateRequest,
   call: Call,
-  { template }: PostgresParameters,
+  parameters: PostgresParameters,
 ): Promise<Database> {
-  check(request, template);
+  check(request, parameters.template);
+  const named = request.username === undefined ? undefined : { username: request.username };
+  if (named !== undefined) checkUsername(named, parameters);
   const { tags, clientToken, password, databaseName: chosen } = request;
   const hashing = password === undefined ? undefined : scramVerifier(password);
   const [server, verifier] = await Promise.all([servers.choose(call, request), hashing]);
   const identity = server.info!.identity;
-  const owner = databaseName({ namespace: tags[TAG.namespace], name: request.name, clientToken });
-  const name = chosen ?? owner;
+  const key = databaseName({ namespace: tags[TAG.namespace], name: request.name, clientToken });
+  const name = chosen ?? key;
   return await server.run(call, async (session) => {
-    const read = () => server.read(call, session, { server: identity, name, derived: owner });
+    const read = () => server.read(call, session, { server: identity, name, derived: key });
     const locked = await session.lock(name);
     const current = await read();
     // Without a record, a database of this name that another role owns is not from an earlier attempt.
@@ -80,14 +84,16 @@ export async function create(
     if (found === undefined && chosen !== undefined) await freeName(session, chosen, tags);
     const first = found?.record ?? await firstRecord(session, server, request);
     const record = { ...first, verifier: verifier ?? first.verifier };
+    const owner = found?.owner ?? request.username ?? key;
     if (found === undefined) {
       const role = createRole(owner, server.info!.version.major, verifier);
-      const save = saveRecord({ key: owner, name, owner }, record);
-      await session.mutate(
-        [role, allowLogin(owner, false), save, ...limitConnections(owner, record.connectionLimit)].join("; "),
-      );
+      const mark = named === undefined ? [] : [markLogin(owner, key, 0)];
+      const save = saveRecord({ key, name, owner }, record);
+      const limit = limitConnections(owner, record.connectionLimit);
+      await session.mutate([role, ...mark, allowLogin(owner, false), save, ...limit].join("; "))
+        .catch(ifNameTaken(named));
     }
-    const progress = { key: owner, name, owner, exists: found?.exists === true, record };
+    const progress = { key, name, owner, exists: found?.exists === true, record };
     try {
       // When resuming an interrupted create, set the password again. The first attempt may have used another.
       if (found !== undefined && verifier !== undefined) {

@@ -8,6 +8,7 @@ import { lostResponseClass, printable } from "../classify.ts";
 import { ProviderError, type ProviderErrorClass } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
+import { type ChosenName, usernameTaken } from "../sql/usernames.ts";
 
 /** Returns the SQLSTATE of a server error, or `undefined` for any other error. */
 export function sqlState(error: unknown): string | undefined {
@@ -106,6 +107,13 @@ export function absent(id: DatabaseId): ProviderError {
   return new ProviderError("absent", `The server has no database "${printable(id.name)}"`, {
     code: "NotFound",
   });
+}
+
+/** Returns an error handler for SQL that creates a role, which reports a duplicate of the `chosen` name as taken. */
+export function ifNameTaken(chosen: ChosenName | undefined): (error: unknown) => never {
+  return (error) => {
+    throw chosen && classifySqlState(sqlState(error) ?? "") === "exists" ? usernameTaken(chosen) : error;
+  };
 }
 
 const TENANT_DATABASE = "TenantDatabase";

@@ -25,11 +25,19 @@ import {
   withoutLogins,
 } from "../sql/logins.ts";
 import { databaseName, loginName } from "../sql/names.ts";
+import {
+  checkUsername,
+  type ChosenName,
+  requireRemoved,
+  type UsernameParameters,
+  usernameTaken,
+} from "../sql/usernames.ts";
 import { endAccess, force } from "./access.ts";
-import { HAS_DEPENDENTS, sqlState } from "./errors.ts";
+import { HAS_DEPENDENTS, ifNameTaken, sqlState } from "./errors.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { excessOf, grantExisting, grantLater, ownersRoutine, reassign, revokeLater } from "./rights.ts";
-import { type CatalogEntry, isCreated, usernameOf } from "./rows.ts";
+import { CHOSEN, IS_CREATED } from "./role_names.ts";
+import { type CatalogEntry, type CatalogRow, generatedName, isCreated, usernameOf } from "./rows.ts";
 import type { Session } from "./session.ts";
 import {
   actAsOwner,
@@ -41,10 +49,14 @@ import {
   grantConnect,
   grantRole,
   limitConnections,
+  markLogin,
+  rejoin,
+  retireRole,
   revokeRole,
   saveRecord,
   setPassword,
 } from "./statements.ts";
+import { applySettings, settingsOf } from "./tenant_settings.ts";
 import { versionOf } from "./versions.ts";
 import { visit, visitorName } from "./visit.ts";
 
@@ -67,6 +79,8 @@ export interface OwnRole {
   readonly canLogIn: boolean;
   /** The roles that this role is a member of. */
   readonly memberships: readonly string[];
+  /** Those of them that the operator did not create. */
+  readonly unmanaged: readonly string[];
   /** The databases that this role owns. */
   readonly owns: readonly string[];
   /** Whether it owns objects inside a database. */
@@ -92,18 +106,25 @@ export function ownRoles(session: Session, key: string): Promise<OwnRole[]> {
   return session.query<OwnRole>(
     `SELECT rolname::text AS name, rolcanlogin AS "canLogIn",
       array(SELECT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid) AS memberships,
+      array(SELECT pg_get_userbyid(roleid)::text FROM pg_auth_members
+        WHERE member = r.oid AND NOT ${IS_CREATED("pg_get_userbyid(roleid)")}) AS unmanaged,
       array(SELECT datname::text FROM pg_database WHERE datdba = r.oid) AS owns,
       EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = r.oid
         AND deptype = 'o' AND dbid <> 0 AND classid <> 'pg_default_acl'::regclass) AS "hasObjects"
-    FROM pg_roles r WHERE CASE WHEN rolname = ANY($1) OR starts_with(rolname, $2) THEN pg_has_role(oid, 'MEMBER')
+    FROM pg_roles r WHERE CASE WHEN rolname = ANY($1) OR starts_with(rolname, $2)
+      OR rolname IN (SELECT username FROM ${CHOSEN} chosen WHERE key = $3) THEN pg_has_role(oid, 'MEMBER')
       OR current_setting('server_version_num')::int < 150000
         AND (rolcanlogin OR oid IN (SELECT datdba FROM pg_database UNION ALL SELECT usesysid FROM pg_stat_activity)) END
     ORDER BY 1`,
-    [[
-      ...allLogins(SLOTS).map((n) => usernameOf(key, n)),
-      ...Object.values(GROUPS).map((label) => loginName(key, label)),
-      visitorName(key),
-    ], copyPrefix(key)],
+    [
+      [
+        ...allLogins(SLOTS).map((n) => generatedName(key, n)),
+        ...Object.values(GROUPS).map((label) => loginName(key, label)),
+        visitorName(key),
+      ],
+      copyPrefix(key),
+      key,
+    ],
     true,
   );
 }
@@ -121,6 +142,9 @@ export async function requireConfined(
   );
 }
 
+/** A login, and the name to give it if it is new. */
+type NamedLogin = Login & { readonly username: string | undefined };
+
 /**
  * Creates a login and grants it its rights. Fails if someone else created a role with its name.
  *
@@ -130,8 +154,9 @@ export async function prepareLogin(
   session: Session,
   found: CatalogEntry,
   before: DatabaseRecord,
-  login: Login,
+  login: NamedLogin,
   verifier: string,
+  parameters: UsernameParameters,
 ): Promise<[DatabaseRecord, string[]]> {
   const { key, name, owner, row } = found;
   const { access } = login;
@@ -139,8 +164,18 @@ export async function prepareLogin(
   if (!isCreated(key) && !ownerLogins(found, await ownRoles(session, key)).some((role) => role.canLogIn)) {
     await requireConfined(session, found, requestingField(login));
   }
-  const record = await withLogin(before, login, (slot) => dropSlot(session, key, slot));
-  const user = usernameOf(key, numberOf(record, login)!);
+  const record = await withLogin(before, login, (slot) => dropSlot(session, found, slot));
+  const n = numberOf(record, login)!;
+  if (record.users !== before.users) found = withNames(found, { [n]: undefined, [n ^ 1]: undefined });
+  const { username } = login;
+  const isNamed = username !== undefined && !await roleExists(session, usernameOf(found.row, n));
+  const chosen = isNamed ? { ...login, username } : undefined;
+  if (chosen !== undefined) {
+    found = withNames(await releaseName(session, found, record, chosen, parameters), {
+      [n]: chosen.username,
+    });
+  }
+  const user = usernameOf(found.row, n);
   const admit = [setPassword(user, verifier), ...limitConnections(user, record.connectionLimit)];
   if (user === owner) {
     if (record.logins !== undefined) await reclaim(session, found);
@@ -151,7 +186,8 @@ export async function prepareLogin(
   // Refuse a role with unexpected memberships, which would give it access to other data. Such a role may be
   // left over from an earlier database with the same name. On PostgreSQL 14, other tenants can grant their roles.
   const [foreign] = strayMemberships(found, record, roles).filter(([role, member]) =>
-    [user, group].includes(member) && (!isCreated(role) || roles.some(({ name }) => name === role))
+    [user, group].includes(member) &&
+    roles.some(({ name, unmanaged }) => name === role || unmanaged.includes(role))
   );
   if (foreign !== undefined) {
     throw unsafe(
@@ -161,13 +197,15 @@ export async function prepareLogin(
   await session.mutate([
     ...[user, group].filter((each) => each !== owner && !roles.some((role) => role.name === each))
       .flatMap((each) => [createRole(each, versionOf(row.version).major), disableLogin(each)]),
+    ...(chosen === undefined ? [] : [markLogin(user, key, n)]),
     ...(access === "Owner"
       ? [actAsOwner(user, owner, name)]
       : [grantRole(group, user), grantConnect(owner, name, group)]),
+    ...await inheritSettings(session, found, before, n),
     ...(access === "ReadOnly" ? [defaultToReadOnly(user)] : []),
     // Keep the slot, so that a retry does not take another.
     ...(record.users === before.users ? [] : [saveRecord(found, { ...record, logins: before.logins })]),
-  ].join("; "));
+  ].join("; ")).catch(ifNameTaken(chosen));
   await reclaim(session, found);
   if (record.users === undefined) return [record, admit];
 
@@ -176,7 +214,7 @@ export async function prepareLogin(
   const groups = ACCESS_LEVELS.map((each) => [groupOf(found, each), each] as const)
     .filter(([group]) => group === owner || existing.some((role) => role.name === group));
   const removed = allLogins(record.users.length).filter((n) => n > 1 && userAt(record, n).user === undefined)
-    .map((n) => usernameOf(key, n));
+    .map((n) => usernameOf(found.row, n));
   const grants = [owner, ...others].flatMap((creator) =>
     groups.filter(([group]) => group !== creator).flatMap(([group, level]) =>
       removed.includes(creator) ? revokeLater(creator, group) : grantLater(creator, group, level)
@@ -197,9 +235,56 @@ export async function prepareLogin(
   return [record, admit];
 }
 
+/** Returns the entry with these names for its logins. `undefined` stands for the generated name. */
+function withNames(found: CatalogEntry, usernames: CatalogRow["usernames"]): CatalogEntry {
+  return { ...found, row: { ...found.row, usernames: { ...found.row.usernames, ...usernames } } };
+}
+
+/** Returns whether the server has a role with this name, whoever created it. */
+export async function roleExists(session: Session, name: string): Promise<boolean> {
+  return (await session.query("SELECT 1 FROM pg_roles WHERE rolname = $1", [name])).length > 0;
+}
+
+/** Checks a new name, and takes it from a removed user of this database that has it. Returns the updated entry. */
+async function releaseName(
+  session: Session,
+  found: CatalogEntry,
+  record: DatabaseRecord,
+  chosen: ChosenName,
+  parameters: UsernameParameters,
+): Promise<CatalogEntry> {
+  const { username } = chosen;
+  const holder = allLogins(SLOTS).find((n) => found.row.usernames?.[n] === username);
+  if (holder === undefined) {
+    checkUsername(chosen, parameters);
+    if (await roleExists(session, username)) throw usernameTaken(chosen);
+    return found;
+  }
+  requireRemoved(record, holder, chosen);
+  await force(session, [username], retireRole(username, generatedName(found.key, holder)));
+  return withNames(found, { [holder]: undefined });
+}
+
+/**
+ * Returns the statements that give login `n` its user's settings, if a rotation is switching to it. The settings of
+ * an `Owner` are on the owner role, which is what `CURRENT_USER` means in all of its logins.
+ */
+async function inheritSettings(session: Session, found: CatalogEntry, record: DatabaseRecord, n: number) {
+  if (enabledIn(record).includes(n) || !enabledIn(record).includes(n ^ 1)) return [];
+  const role = usernameOf(found.row, n);
+  const source = userAt(record, n).access === "Owner" ? found.owner : usernameOf(found.row, n ^ 1);
+  const statements = [rejoin([role])];
+  for (const database of [undefined, found.name]) {
+    const wanted = await settingsOf(session, { role: source, database });
+    const present = await settingsOf(session, { role, database });
+    statements.push(applySettings(role, { role, database }, wanted, present));
+  }
+  return statements;
+}
+
 /** Gives every login, enabled or not, this connection limit or none, and commits it with the record. */
 export async function limitLogins(session: Session, found: CatalogEntry, connectionLimit?: number) {
-  const logins = allLogins(SLOTS).map((n) => usernameOf(found.key, n));
+  const logins = allLogins(SLOTS).map((n) => usernameOf(found.row, n));
   const names = (await ownRoles(session, found.key)).map(({ name }) => name).filter((name) =>
     logins.includes(name)
   );
@@ -221,7 +306,7 @@ export async function disableLogins(
   const { next, disabled, owners } = withoutLogins(record, request);
   const existing = (await ownRoles(session, found.key)).map(({ name }) => name);
   const namesOf = (numbers: number[]) =>
-    numbers.map((n) => usernameOf(found.key, n)).filter((name) => existing.includes(name));
+    numbers.map((n) => usernameOf(found.row, n)).filter((name) => existing.includes(name));
   const names = namesOf(disabled);
   if (names.length === 0) return next;
   if (request.endSessions !== true) {
@@ -270,7 +355,7 @@ export async function disableLogins(
     const seen = [...left.map((role) => `role "${role}" still has access`), ...await ownersRoutine(inner)];
     for (const n of enabledIn(next)) {
       const { access } = userAt(next, n);
-      if (access !== "Owner") seen.push(...await excessOf(inner, usernameOf(found.key, n), access));
+      if (access !== "Owner") seen.push(...await excessOf(inner, usernameOf(found.row, n), access));
     }
     return exists
       ? seen
@@ -300,7 +385,7 @@ function strayMemberships(
   const expected = new Map(
     allLogins(record.users?.length).map((
       n,
-    ) => [usernameOf(found.key, n), groupOf(found, userAt(record, n).access)]),
+    ) => [usernameOf(found.row, n), groupOf(found, userAt(record, n).access)]),
   );
   for (const { name } of roles) if (name.startsWith(copyPrefix(found.key))) expected.set(name, found.owner);
   return roles.filter(({ name }) => name !== found.owner).flatMap(({ name, memberships }) =>
@@ -321,9 +406,9 @@ async function reclaim(session: Session, found: CatalogEntry): Promise<void> {
 }
 
 /** Drops the roles of a slot. Returns false if they own an object or have a privilege. */
-async function dropSlot(session: Session, key: string, slot: number): Promise<boolean> {
+async function dropSlot(session: Session, { key, row }: CatalogEntry, slot: number): Promise<boolean> {
   const existing = (await ownRoles(session, key)).map(({ name }) => name);
-  const names = loginsIn(slot).map((n) => usernameOf(key, n)).filter((name) => existing.includes(name));
+  const names = loginsIn(slot).map((n) => usernameOf(row, n)).filter((name) => existing.includes(name));
   if (names.length === 0) return true;
   await force(session, names, names.map(disableLogin).join("; "));
   return await force(session, names, [endSessionsOf(names), ...names.map(dropRole)].join("; "))

@@ -65,7 +65,10 @@ export async function modify(
       record = { ...record, connectionLimit };
     }
     let admit: string[] = [];
-    if (verifier !== undefined) [record, admit] = await prepareLogin(session, found, record, login, verifier);
+    if (verifier !== undefined) {
+      const wanted = { ...login, username: request.username };
+      [record, admit] = await prepareLogin(session, found, record, wanted, verifier, server.parameters);
+    }
     const changed = JSON.stringify(record) !== JSON.stringify(found.record);
     const statements = [
       ...(changed ? [saveRecord(found, { ...record, address: server.label })] : []),
@@ -95,19 +98,19 @@ async function handOver(
   }
   const roles = await ownRoles(session, key);
   const names = roles.map((role) => role.name);
-  const created = allLogins(SLOTS).filter((n) => names.includes(usernameOf(key, n)));
+  const created = allLogins(SLOTS).filter((n) => names.includes(usernameOf(found.row, n)));
   const slots = Math.max(next.users?.length ?? 0, ...created.map((n) => n >> 1));
   const taken = { ...next, ...formerSlots(next, slots), instance: found.row.instance ?? undefined };
   if (record === undefined) {
     await session.query(asRole(owner, "SELECT")); // Fails unless an administrator granted the owner role.
-    if (found.conflict === undefined) return taken;
+    if (found.conflict === undefined) return { ...taken, logins: [] };
     // The name proves that the lost record belonged to the same resource, whose main user keeps its passwords.
     if (isDerivedFrom(key, clientTokenOf(next.tags))) {
       const enabled = roles.filter((role) => role.canLogIn).map((role) => role.name);
-      const unknown = created.filter((n) => n > 1).map((n) => usernameOf(key, n));
+      const unknown = created.filter((n) => n > 1).map((n) => usernameOf(found.row, n));
       const kept = names.filter((name) => !unknown.includes(name));
       if (unknown.length > 0) await endAccess(session, { ...found, exists: false }, unknown, [], kept);
-      return { ...taken, logins: allLogins().filter((n) => enabled.includes(usernameOf(key, n))) };
+      return { ...taken, logins: allLogins().filter((n) => enabled.includes(usernameOf(found.row, n))) };
     }
   }
   const first = record === undefined ? [] : [saveRecord(found, { ...record, logins: [] })];

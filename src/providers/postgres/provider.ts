@@ -10,6 +10,7 @@ import { type SqlProvider, sqlProvider } from "../sql/provider.ts";
 import { unreadableRecord } from "../sql/record.ts";
 import { ServerSet } from "../sql/servers.ts";
 import type { ServerListOptions } from "../sql/server_list.ts";
+import { checkUsername } from "../sql/usernames.ts";
 import { createCopier, withProgress } from "./copy.ts";
 import { checkName, create, repair } from "./create.ts";
 import { asProviderError, loginRefusal } from "./errors.ts";
@@ -49,6 +50,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
     settings: PER_DATABASE,
     page: readPage,
     checkName: (name) => checkName(name, options.template),
+    checkUsername: (chosen) => checkUsername(chosen, options),
     create: (request, call) => create(servers, request, call, options),
     get: (server, id, call) =>
       server.run(

@@ -6,9 +6,10 @@
  *
  * @module
  */
+import { randomUUID } from "node:crypto";
 import { type Database, type LockRequest, ProviderError, type PurgeRequest } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
-import { type DatabaseId, formatId } from "../sql/names.ts";
+import { type DatabaseId, formatId, loginName } from "../sql/names.ts";
 import { parseRecord } from "../sql/record.ts";
 import { checkDue, checkOwner, inUse, newLock, replacedByHand, unlockedByHand } from "../sql/recovery.ts";
 import { releasesName } from "../sql/requests.ts";
@@ -17,7 +18,7 @@ import { HAS_DEPENDENTS, ignoreTenantError, isContended, lockedByAnother, sqlSta
 import { type OwnRole, ownRoles } from "./login.ts";
 import { type DatabaseRecord, recordSchema } from "./record.ts";
 import { IS_CREATED } from "./role_names.ts";
-import { type CatalogEntry, isReplaced, keyOf, NOT_EMPTY } from "./rows.ts";
+import { type CatalogEntry, isCreated, isReplaced, keyOf, NOT_EMPTY } from "./rows.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
 import {
@@ -32,6 +33,7 @@ import {
   endSessionsOf,
   endTenantSessions,
   RECORDS,
+  retireRole,
   saveRecord,
 } from "./statements.ts";
 import { visit } from "./visit.ts";
@@ -165,7 +167,7 @@ JOIN pg_database d ON d.oid = dbid WHERE rolname = ANY($1) AND datname IN ('post
 
 /**
  * Drops a database's roles and its record. A role that something else depends on, such as another tenant's
- * grant, stays on the server without a login.
+ * grant, stays on the server without a login and without its chosen name.
  */
 async function dropRoles(
   session: Session,
@@ -188,7 +190,10 @@ async function dropRoles(
         .catch(ignoreTenantError); // The role then stays, which must not block the deletion.
     }
   }
-  for (const name of names) await tryToDrop([dropRole(name)]);
+  for (const name of names) {
+    if (await tryToDrop([dropRole(name)]) || isCreated(name)) continue;
+    await tryToDrop([retireRole(name, loginName(randomUUID(), "old"))]);
+  }
   await session.mutate(deleteRecord(key));
 }
 

@@ -13,7 +13,7 @@ import { parseRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "./record.ts";
-import { GENERATED } from "./role_names.ts";
+import { CHOSEN, GENERATED } from "./role_names.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
 import { HALF_DROPPED, identifier, literal, RECORDS, STORE, STORES } from "./statements.ts";
 import { NO_RECORDS, type SetupRow, setupSql } from "./store.ts";
@@ -38,6 +38,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly record: string | null;
   /** The role that should own the database, according to the record. */
   readonly recorded_owner: string | null;
+  /** The chosen names of the database's logins, by their number. */
+  readonly usernames?: Readonly<Record<number, string | undefined>> | null;
   /** Whether the role that should own the database exists. */
   readonly has_role: boolean;
   /** Whether the record with another key names this database. */
@@ -81,9 +83,14 @@ export const serverInfoSql = (identity: string | undefined, template: string | u
 
 const STORE_OID = `(SELECT oid FROM pg_database WHERE datname = current_database())`;
 
-/** The columns for the record `r` and the database `d`, which `n` names. */
-const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner,
-  EXISTS (SELECT 1 FROM pg_roles WHERE rolname = coalesce(r.owner, n.key)::name) AS has_role,
+/** Joins the database `d` and the chosen names `c` of its logins to `n`. */
+const JOINS = `LEFT JOIN pg_database d ON d.datname = n.name::name
+LEFT JOIN (SELECT key, json_object_agg(n, username) AS usernames FROM ${CHOSEN} chosen GROUP BY key) c ON c.key = n.key`;
+
+/** The columns for the record `r` and for {@linkcode JOINS}. */
+const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames,
+  EXISTS (SELECT 1 FROM pg_roles WHERE rolname = CASE WHEN n.key ~ '${GENERATED}'
+    THEN coalesce(c.usernames ->> '0', n.key) ELSE coalesce(r.owner, n.key) END::name) AS has_role,
   pg_get_userbyid(d.datdba)::text AS owner, ${STORE_OID} || '/' || d.oid AS instance,
   has_database_privilege('public', d.oid, 'CONNECT') AS public, d.datacl IS NULL AS pristine,
   d.datistemplate AS template, d.datallowconn AS connectable, d.datconnlimit AS limit,
@@ -126,10 +133,10 @@ export const oneSql = (info: string, measured: boolean, inStore: boolean) =>
   `WITH f AS (${info}), records AS NOT MATERIALIZED (SELECT * FROM ${inStore ? RECORDS : NO_RECORDS} r)
 SELECT f.*, ${DETAILS}, ${sizeOf(measured)},
   EXISTS (SELECT 1 FROM records WHERE database = n.name AND key <> n.key) AS claimed,
-  EXISTS (SELECT 1 FROM pg_roles WHERE rolname = $3 AND rolcanlogin) AS has_login
+  EXISTS (SELECT 1 FROM pg_roles WHERE rolname = coalesce(c.usernames ->> '0', $3)::name AND rolcanlogin) AS has_login
 FROM f LEFT JOIN records r ON r.key = $1::text
 CROSS JOIN LATERAL (SELECT $1::text AS key, coalesce(r.database, $2::text) AS name) n
-LEFT JOIN pg_database d ON d.datname = n.name::name`;
+${JOINS}`;
 
 /**
  * Returns the query for a page of records. $1 is the previous page's last key, $2 is the page size, and $3
@@ -143,10 +150,10 @@ export const pageSql = (info: string, measured: boolean, inStore: boolean) =>
 )
 SELECT f.*, ${DETAILS}, ${sizeOf(measured)}
 FROM f LEFT JOIN page r ON true CROSS JOIN LATERAL (SELECT r.key, r.database AS name) n
-LEFT JOIN pg_database d ON d.datname = n.name::name ORDER BY r.key`;
+${JOINS} ORDER BY r.key`;
 
 /**
- * Returns the key of a database's record: the name of its owner role if the operator created the database,
+ * Returns the key of a database's record: the generated name of its owner role if the operator created it,
  * and otherwise the database's own name. Unlike OIDs, names survive `pg_dumpall` and `pg_upgrade`.
  */
 export function keyOf({ name, derived }: DatabaseId): string {
@@ -159,7 +166,12 @@ export function isCreated(key: string): boolean {
 }
 
 /** Returns the role name of the login with the number `n`. */
-export function usernameOf(key: string, n: number): string {
+export function usernameOf({ key, usernames }: Pick<CatalogRow, "key" | "usernames">, n: number): string {
+  return usernames?.[n] ?? generatedName(key, n);
+}
+
+/** Returns the name that login `n` has unless one was chosen. */
+export function generatedName(key: string, n: number): string {
   if (n === 0) return isCreated(key) ? key : loginName(key);
   return loginName(key, n === 1 ? "alt" : `u${n}`);
 }
@@ -215,7 +227,8 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
     if (row.owner === null || row.claimed === true || new RegExp(STORES).test(name)) return undefined;
     if (!created && (row.template === true || key !== name)) return undefined; // Templates cannot be adopted.
   }
-  const owner = row.recorded_owner ?? (created ? key : row.owner!);
+  // A chosen name in a record from a backup may since have passed to another tenant.
+  const owner = created ? usernameOf(row, 0) : row.recorded_owner ?? row.owner!;
   const exists = row.owner === owner;
   const replaced = isReplaced(row, stored);
   // Only its name ties an adopted database to its record, so a new database of that name must be adopted again.
@@ -265,8 +278,8 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
           type: "postgresql",
           database: name,
           owner,
-          username: usernameOf(key, 0),
-          logins: describeLogins(record ?? {}, (n) => usernameOf(key, n)),
+          username: usernameOf(row, 0),
+          logins: describeLogins(record ?? {}, (n) => usernameOf(row, n)),
           ...origin.tls,
         },
       }),

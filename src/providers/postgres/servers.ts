@@ -27,6 +27,7 @@ import { type Findings, SqlServer, type SqlServerInfo } from "../sql/servers.ts"
 import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
 import { requiresTls } from "../sql/tls.ts";
 import { PlaintextCheck } from "./plaintext.ts";
+import type { UsernameParameters } from "../sql/usernames.ts";
 import { PublicSchema } from "./public_schema.ts";
 import type { ServerPool, Session } from "./session.ts";
 import type { Locale } from "./settings.ts";
@@ -45,7 +46,7 @@ const ACCEPTS_PLAINTEXT = "Connection Secrets require TLS, but the server also a
   "Ask an administrator to change host to hostssl in pg_hba.conf.";
 
 /** The class parameters of the provider. */
-export interface PostgresParameters extends Locale {
+export interface PostgresParameters extends Locale, UsernameParameters {
   /** The database that new databases are cloned from. @default "template0" */
   readonly template?: string | undefined;
   /** Maximum number of concurrent connections of each database user. */

@@ -8,7 +8,7 @@
  */
 import { formatRecord } from "../sql/record.ts";
 import type { DatabaseRecord } from "./record.ts";
-import { IS_CREATED } from "./role_names.ts";
+import { IS_CREATED, loginComment } from "./role_names.ts";
 import type { Locale } from "./settings.ts";
 
 /** The default name of the operator's own database, and the name of its schema there. */
@@ -47,6 +47,19 @@ export function createRole(name: string, major: number, verifier?: string): stri
   const options = major >= 16 ? "INHERIT FALSE, SET TRUE" : "ADMIN OPTION";
   const login = verifier === undefined ? "LOGIN" : `LOGIN PASSWORD ${literal(verifier)}`;
   return `CREATE ROLE ${role} ${login}; GRANT ${role} TO CURRENT_USER WITH ${options}`;
+}
+
+/** Marks a new role that has a chosen name as login `n` of the database whose record has this key. */
+export function markLogin(name: string, key: string, n: number): string {
+  return `COMMENT ON ROLE ${identifier(name)} IS ${literal(loginComment(key, n))}`;
+}
+
+/** Disables a role and gives it a generated name, which frees its previous name. */
+export function retireRole(name: string, generated: string): string {
+  const role = `ROLE ${identifier(name)}`;
+  return `${disableLogin(name)}; COMMENT ON ${role} IS NULL; ALTER ${role} RENAME TO ${
+    identifier(generated)
+  }`;
 }
 
 /** Lets `visitor` log in with the privileges of `roles` until the given time. It may exist already. */

@@ -27,6 +27,10 @@ WHERE setrole = CASE WHEN $1::text IS NULL THEN 0 ELSE (SELECT oid FROM pg_roles
 /** The settings whose value is a list of identifiers. `SET` would quote the whole list as one. */
 const LISTS = ["search_path", "temp_tablespaces"];
 
+/** The errors, mostly whole classes, with which a server refuses a setting. */
+const REFUSED = "syntax_error_or_access_rule_violation OR data_exception OR invalid_transaction_state OR " +
+  "feature_not_supported OR cant_change_runtime_param";
+
 /** Reads the settings that may be carried over. It reads a shared catalog, so any session can ask. */
 export async function settingsOf(session: Session, { role, database }: Scope): Promise<TenantSettings> {
   const rows = await session.query<Record<"name" | "value", string>>(SETTINGS, [role, database]);
@@ -52,7 +56,7 @@ export function applySettings(
   ];
   const blocks = changes.map((change) =>
     `BEGIN ALTER ${target.filter(Boolean).join(" IN ")} ${change};
-    EXCEPTION WHEN insufficient_privilege OR invalid_parameter_value OR undefined_object THEN NULL; END;`
+    EXCEPTION WHEN ${REFUSED} THEN NULL; END;`
   );
   return asRole(tenant, `DO ${literal(`BEGIN ${blocks.join(" ")} END`)}`);
 }

@@ -12,6 +12,12 @@ import { IDENTITY, isEndpoint, type ServerListOptions } from "./server_list.ts";
 export const connectionLimit = z.string().regex(/^[1-9]\d{0,5}$/, "must be a number from 1 to 999999")
   .transform(Number).optional();
 
+/** A class parameter with which names must start. */
+export const namePrefix = z.string().regex(
+  /^([a-z][a-z0-9_]{0,15})?$/,
+  "must start with a lowercase letter and have at most 16 lowercase letters, digits and _",
+).optional();
+
 /** The options of a server's URL, which are class parameters if the Secret has `host` instead of `servers`. */
 export const urlOptions = z.object({
   identity: z.string().regex(IDENTITY, "must have 15 to 20 digits"),

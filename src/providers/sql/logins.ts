@@ -2,7 +2,7 @@
  * Tracks the logins of a database in its record, for the PostgreSQL and MySQL providers.
  *
  * Each user has a slot, and slot `s` has the logins numbered `2s` and `2s + 1`. The main user has slot 0. A
- * username depends only on the database and that number, so all logins can be found without the record.
+ * generated name depends only on the database and that number, so all logins can be found without the record.
  *
  * A removed user's logins stay on the server, because objects can depend on them. Slots are assigned in turn
  * and reused only once nothing depends on their logins. That bounds the record, and a new user inherits nothing.

@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { chosenNames } from "../../api/users.ts";
 import { type CallVerb, printable } from "../classify.ts";
 import type * as api from "../provider.ts";
 import { type CallOptions, type Database, ProviderError } from "../provider.ts";
@@ -15,6 +16,7 @@ import { listPage, type PageReader } from "./list.ts";
 import { type DatabaseId, parseId } from "./names.ts";
 import type { ModifyRequest } from "./requests.ts";
 import type { ServerSet, SqlServer } from "./servers.ts";
+import type { ChosenName } from "./usernames.ts";
 
 /** A call on one database, which is given the database's server. */
 export type Operation<S, T, R = void> = (server: S, id: DatabaseId, call: Call, request: R) => Promise<T>;
@@ -27,6 +29,8 @@ export interface SqlEngine<S extends SqlServer> extends Pick<api.ProviderInfo, "
   readonly page: PageReader<S>;
   /** Throws `rejected` if no server can have a database with this `spec.databaseName`. */
   readonly checkName: (name: string) => void;
+  /** Likewise for a username. */
+  readonly checkUsername: (chosen: ChosenName) => void;
   readonly create: (request: api.CreateRequest, call: Call) => Promise<Database>;
   readonly get: Operation<S, Database>;
   readonly modify: Operation<S, api.Tagged, ModifyRequest>;
@@ -58,17 +62,21 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
         throw new ProviderError("absent", `The ID "${printable(text, 253)}" ${why}`, { code: "NotFound" });
       });
   const modify = method("modify", engine.modify);
+  const checkNames = (spec: api.NewSpec) => {
+    if (spec.databaseName !== undefined) engine.checkName(spec.databaseName);
+    for (const chosen of chosenNames(spec)) engine.checkUsername(chosen);
+  };
   const provider: SqlProvider = {
     name,
     info: (options) =>
       servers.perform("info", options, async (call) => ({
-        ...await servers.account(call, name, engine.checkName),
+        ...await servers.account(call, name, checkNames),
         clientTokens: true,
         readLagSeconds: 0,
         effectBoundSeconds: Math.ceil(servers.options.timeoutMs / 1_000) + IDLE_SECONDS,
         passwords: "always",
         defaultOnMissing: "Report",
-        fields: ["databaseName", "users", "rotation.overlap", "recoveryWindow", ...fields ?? []],
+        fields: ["databaseName", "username", "users", "rotation.overlap", "recoveryWindow", ...fields ?? []],
         settings,
       })),
     get: (id, options) => method("get", engine.get)(id, undefined, options),

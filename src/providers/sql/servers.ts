@@ -294,7 +294,7 @@ export class ServerSet<S extends SqlServer> {
   async account(
     call: Call,
     provider: string,
-    checkName?: (name: string) => void,
+    checkNames?: (spec: NewSpec) => void,
   ): Promise<
     Pick<
       ProviderInfo,
@@ -315,7 +315,7 @@ export class ServerSet<S extends SqlServer> {
     const releases = listed.flatMap(({ info }) => info?.release ?? []);
     const outage = problemOf(listed.filter(({ spare }) => !spare));
     const validate = (spec: NewSpec, className: string) => {
-      if (spec.databaseName !== undefined) checkName?.(spec.databaseName);
+      checkNames?.(spec);
       // An unusable server may come back with any version.
       if (!releases.some((each) => fits(each, spec))) {
         throw outage ?? noServer(`Class ${className}`, releases, spec);

@@ -238,7 +238,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   ImmutableFieldChanged: {
     actionBy: "user",
     means:
-      "A field that is fixed at creation, such as `engine`, `databaseName` or `restoreFrom`, differs from the spec.",
+      "A field that is fixed at creation, such as `engine`, `databaseName`, `username` or `restoreFrom`, differs from the spec.",
     operator: "Applies no changes except to deletion protection.",
     user: "Revert the field, or create a separate resource.",
   },
@@ -262,7 +262,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Conflict: {
     actionBy: "user",
     means:
-      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, `spec.databaseName` is taken, or the credentials are for the wrong provider account. This reason also appears if the spec and status name different databases or classes.",
+      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, a chosen database name or username is taken, or the credentials are for the wrong provider account. This reason also appears if the spec and status name different databases or classes.",
     operator: "Changes nothing and rechecks periodically.",
     user:
       "Follow the condition's message. To adopt, observe or restore a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",

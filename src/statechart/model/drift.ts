@@ -130,6 +130,21 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
         immutable: true,
       },
   },
+  username: {
+    observed: ({ access }) => access?.logins?.find(({ user }) => user === undefined)?.username,
+    compare: ({ username, users }, { access }) => {
+      const wanted = [{ name: undefined, access: "Owner", username }, ...users ?? []];
+      for (const { user, access: level, username: actual } of access?.logins ?? []) {
+        const chosen = wanted.find((each) => each.name === user && each.access === level)?.username ?? actual;
+        if (chosen === actual) continue;
+        return {
+          irreparable: `cannot change username from ${quote(actual)} to ${quote(chosen)}`,
+          immutable: true,
+        };
+      }
+      return undefined;
+    },
+  },
   // Installed extensions that the spec does not list are not drift, because dropping one could drop data.
   extensions: {
     observed: (database) => database.configuration?.extensions,

@@ -5,6 +5,7 @@ import { LONG } from "../../support/long.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import { REPAIR_TESTS } from "../providers/repairs.ts";
 import { SPEC_TESTS } from "../providers/specs.ts";
+import { MYSQL_USERNAME_TESTS, USERNAME_OPERATOR_TESTS, USERNAME_TESTS } from "../providers/usernames.ts";
 import { ENGINES } from "../support/mysql.ts";
 import { MYSQL_REFUSAL_TESTS } from "./refusals.ts";
 import { subjectOn } from "./subject.ts";
@@ -54,5 +55,15 @@ for (const engine of LONG ? ENGINES : ["mariadb"] as const) {
     ...NEWER_FORMAT_TESTS,
     ...REPAIR_TESTS,
     ...SPEC_TESTS,
+    ...USERNAME_OPERATOR_TESTS,
   });
+}
+
+for (const engine of ENGINES) {
+  for (const [name, test] of Object.entries({ ...USERNAME_TESTS, ...MYSQL_USERNAME_TESTS })) {
+    Deno.test(`${engine}: ${name}`, async () => {
+      await using subject = await subjectOn(engine);
+      await test(subject);
+    });
+  }
 }

@@ -27,10 +27,12 @@ export async function objectsOn(server: MysqlServer): Promise<string[]> {
   const databases = await server.sql(
     "SELECT schema_name AS n FROM information_schema.schemata WHERE schema_name LIKE 'db%'",
   );
-  const users = await server.sql("SELECT user AS n FROM mysql.user WHERE LENGTH(user) = 32");
+  const users = await server.sql(
+    "SELECT user AS n, host AS h FROM mysql.user WHERE LENGTH(user) = 32 OR LOWER(user) LIKE 'db%'",
+  );
   return [
     ...databases.map(({ n }) => `DATABASE \`${n!.replaceAll("`", "``")}\``),
-    ...users.map(({ n }) => `USER ${n}`),
+    ...users.map(({ n, h }) => `USER ${n}${h === "%" ? "" : `@'${h}'`}`),
   ];
 }
 

@@ -9,6 +9,7 @@ import { CALL, listAll } from "../../support/provider_calls.ts";
 import { NEWER_FORMAT_TESTS } from "../providers/newer_format.ts";
 import { EXPOSURE_TESTS, REPAIR_TESTS } from "../providers/repairs.ts";
 import { SPEC_TESTS } from "../providers/specs.ts";
+import { USERNAME_OPERATOR_TESTS, USERNAME_TESTS } from "../providers/usernames.ts";
 import type { PostgresMajor } from "../support/postgres.ts";
 import { leftovers, logsIn, OPERATOR, providerOn, sharedServer } from "./support.ts";
 import { POSTGRES_REFUSAL_TESTS } from "./refusals.ts";
@@ -73,5 +74,7 @@ sqlContract("PostgreSQL 18", () => subjectOn(18), {
   ...NEWER_FORMAT_TESTS,
   ...REPAIR_TESTS,
   ...SPEC_TESTS,
+  ...USERNAME_OPERATOR_TESTS,
+  ...USERNAME_TESTS,
   ...EXPOSURE_TESTS,
 });

@@ -342,7 +342,7 @@ withSource("a hostile source gains nothing", async (server, provider, source) =>
 withSource(
   "a source that gets into an attempt keeps no way into the copy",
   async (server, provider, source) => {
-    await using copy = await newCopy(server, provider, source);
+    await using copy = await newCopy(server, provider, source, { username: "db_target" });
     const { user: owner, database } = copy.login;
     const attack = (code: string) =>
       `CREATE OR REPLACE FUNCTION attack() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN

@@ -2,8 +2,10 @@
 // @ts-types="@types/pg"
 import pg from "pg";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
+import type { Login } from "../../../src/providers/provider.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
-import { ALTERNATE, MAIN, MIGRATOR, other, READER, removal, WRITER } from "../../support/logins.ts";
+import { ALTERNATE, enable, MAIN, MIGRATOR, other, READER, removal, WRITER } from "../../support/logins.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
 import { managesUsers } from "../providers/operator_users.ts";
 import {
@@ -18,6 +20,7 @@ import {
 import { assertDenied, runDocumented, USER_TESTS } from "../providers/users.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql, STORE } from "./support.ts";
+import { newTenant, outcome } from "./tenants.ts";
 
 function test(
   name: string,
@@ -204,3 +207,71 @@ test("the documented dump keeps triggers and routines after a rotation", async (
   }
   await assertDeletes(f, database);
 }, [14]);
+
+test(
+  "a rotation with overlap keeps a user's settings, except a role, a library or an administrator's",
+  async (f, server) => {
+    const created = await f.create();
+    const { id, databaseName: database } = created;
+    const rotate = async (from: Login, to: Login) => {
+      const user = await enable(f.provider, id, to, "secret");
+      await f.provider.logins!.disable!(id, { logins: [from] }, CALL);
+      return { user, password: "secret", database: database! };
+    };
+    const SHOW =
+      `SELECT current_schemas(false)::text || current_setting('work_mem') || current_setting('log_statement')
+    || current_setting('local_preload_libraries') AS settings`;
+    for (const login of [MAIN, WRITER]) {
+      const first = await rotate(other(login), login);
+      await sql(server, `CREATE SCHEMA IF NOT EXISTS "A,'b"; GRANT USAGE ON SCHEMA "A,'b" TO PUBLIC`, {
+        database,
+      });
+      await sql(server, `ALTER ROLE ${first.user} SET log_statement = ddl`);
+      await sql(
+        server,
+        `ALTER ROLE CURRENT_USER SET search_path = "A,'b", public; ALTER ROLE CURRENT_USER SET role = ${first.user};
+      ALTER ROLE CURRENT_USER IN DATABASE ${database} SET work_mem = '9MB';
+      ALTER ROLE CURRENT_USER SET local_preload_libraries = missing`,
+        first,
+      );
+      const second = await rotate(login, other(login));
+      assertEquals(await sql(server, SHOW, second), [{ settings: `{"A,'b",public}9MBnone` }]);
+      assertEquals(
+        await sql(
+          server,
+          `SELECT FROM pg_roles WHERE rolname = '${second.user}' AND rolconfig::text ~ 'role'`,
+        ),
+        [],
+      );
+
+      await sql(server, `ALTER ROLE ${first.user} RESET local_preload_libraries`);
+      await sql(server, "ALTER ROLE CURRENT_USER RESET search_path", second);
+      assertEquals(await sql(server, SHOW, await rotate(other(login), login)), [{
+        settings: "{public}9MBddl",
+      }]);
+      assertEquals(await sql(server, SHOW, await rotate(login, other(login))), [{
+        settings: "{public}9MBnone",
+      }]);
+    }
+    await assertDeletes(f, created);
+  },
+  [14, 18],
+);
+
+test(
+  "a chosen login cannot shed its mark, and another tenant's grant does not keep its name",
+  async (f, server) => {
+    const [named, other] = [
+      await newTenant(server, f.provider as PostgresProvider, { username: "db_app" }),
+      await f.create(),
+    ];
+    assertEquals(await outcome(server, named.login, "COMMENT ON ROLE db_app IS NULL"), "42501");
+    await sql(server, "CREATE TABLE t (); GRANT SELECT ON t TO db_app", { database: other.databaseName });
+    await f.provider.delete(named.id, CALL);
+    const next = await f.provider.create(requestFor(server, { username: "db_app" }), CALL);
+    await f.provider.delete(other.id, CALL);
+    await sql(server, `DROP ${(await f.leftovers()).find((object) => object.startsWith("role db_old_"))}`);
+    await assertDeletes(f, next);
+  },
+  [14, 18],
+);

@@ -24,10 +24,10 @@ interface Action {
   run(tenant: Tenant, pick: Pick): Promise<unknown>;
 }
 
-/** Requests a rotation. The interval outlasts the run, so that only requests start rotations. */
+/** Requests a rotation. A resource with chosen usernames cannot have an overlap. */
 async function rotate(tenant: Tenant, overlap?: string): Promise<void> {
   await tenant.retire();
-  tenant.spec.rotation = overlap && { interval: "30d", overlap };
+  tenant.spec.rotation = overlap && !tenant.spec.username ? { overlap } : undefined;
   await tenant.apply();
   await tenant.ns.annotate(NAME, ANNOTATION.rotatePassword, crypto.randomUUID());
 }
@@ -39,6 +39,7 @@ export const ACTIONS = {
     weight: 1,
     run(tenant, pick) {
       tenant.spec.databaseName = pick([undefined, `db_${tenant.ns.name}`]);
+      tenant.spec.username = pick([undefined, `db_${tenant.ns.name}`]);
       return tenant.apply();
     },
   },
@@ -69,6 +70,7 @@ export const ACTIONS = {
     from: ["live"],
     weight: 1,
     async run(tenant) {
+      if (tenant.spec.username) return await rotate(tenant);
       // An overlap that outlasts the run would extend an earlier one, so a rotation without one comes first.
       await rotate(tenant);
       const before = await tenant.published();

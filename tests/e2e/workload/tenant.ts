@@ -55,7 +55,7 @@ export class Tenant {
   /** Applies the resource as the model describes it. */
   async apply(): Promise<void> {
     const { engine, version } = this.server;
-    const users = [...this.users].map(([name, access]) => ({ name, access }));
+    const users = [...this.users].map(([name, access]) => ({ name, access, username: this.#chosen(name) }));
     // Only the first resource of a database names its class. The others must find it.
     const className = this.#hasDatabase ? undefined : engine;
     await this.ns.apply(NAME, { className, engine, version, users, ...this.spec });
@@ -164,6 +164,12 @@ export class Tenant {
     return retry(this.signal, attempt);
   }
 
+  /** Returns a user's chosen name. Either all users have one, or none. */
+  #chosen(user: string): string | undefined {
+    const { username } = this.spec;
+    return username && (user === MAIN ? username : `${username}_${user}`);
+  }
+
   async #published(): Promise<Map<string, Credentials>> {
     if (this.state === "live") {
       const resource = (await this.ns.get(NAME))!;
@@ -175,7 +181,8 @@ export class Tenant {
     }
     const secrets = await this.secrets();
     assertEquals([...secrets.keys()].sort(), [...this.access.keys()].sort(), "Secrets");
-    for (const [user, { password }] of secrets) {
+    for (const [user, { username, password }] of secrets) {
+      assertEquals(username, this.#chosen(user) ?? username, `username of ${user}`);
       assert(!this.#retired.has(password), `the Secret of ${user} has a retired password`);
     }
     return secrets;

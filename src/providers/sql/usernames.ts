@@ -1,0 +1,69 @@
+/**
+ * The rules for `spec.username` and `users[].username` that PostgreSQL and MySQL share.
+ *
+ * A chosen name stands in for a login's generated name, and the server itself says for which: see
+ * `postgres/role_names.ts` and `mysql/usernames.ts`.
+ *
+ * @module
+ */
+import { DATABASE_NAME } from "../../api/formats.ts";
+import { printable } from "../classify.ts";
+import { type Login, ProviderError } from "../provider.ts";
+import { type LoginRecord, userAt } from "./logins.ts";
+import { DEFAULT_PREFIX, MAX_NAME_BYTES } from "./names.ts";
+
+/** Names that the operator generates, and those that mean something to a server, a pooler or a cloud service. */
+const RESERVED = new RegExp(`^(${
+  [
+    ".*_[a-z2-7]{20}|.*_[0-9a-f]{28}|edb_.*|externaldatabase",
+    "public|none|all|user|(current|session|system)_(user|role)|replication|event_scheduler",
+    "root|admin|postgres|mysql|mariadb|debian-sys-maint|pgbouncer|pg_.*",
+    "rds(_.*|[a-z]*admin)|aws_.*|azure(_.*|su)|(cloudsql|alloydb).*",
+  ].join("|")
+})$`);
+
+/** The class parameter that limits chosen names. */
+export interface UsernameParameters {
+  /** The start of every chosen username. @default "db_" */
+  readonly usernamePrefix?: string | undefined;
+}
+
+/** A user's chosen name. `user` is undefined for the main user. */
+export type ChosenName = Pick<Login, "user"> & { readonly username: string };
+
+/** Throws `rejected` unless a new login may have this name. A name that a login already has is never checked. */
+export function checkUsername(
+  chosen: ChosenName,
+  { usernamePrefix = DEFAULT_PREFIX }: UsernameParameters,
+  maxLength = MAX_NAME_BYTES,
+): void {
+  const { username } = chosen;
+  const refuse = (why: string) => refusal(chosen, `${why}. Choose another name`, "InvalidParameter");
+  if (!DATABASE_NAME.holds(username)) throw refuse(DATABASE_NAME.message);
+  if (username.length > maxLength) throw refuse(`must have at most ${maxLength} characters`);
+  if (!username.startsWith(usernamePrefix)) {
+    throw refuse(`must start with the class's usernamePrefix "${usernamePrefix}"`);
+  }
+  if (RESERVED.test(username)) throw usernameTaken(chosen, "is reserved");
+}
+
+/** Throws unless login `n` of the same database, which has the name, belongs to a removed user. */
+export function requireRemoved(record: LoginRecord, n: number, chosen: ChosenName): void {
+  if (n < 2) throw usernameTaken(chosen, "belongs to the database's main user");
+  const { user } = userAt(record, n);
+  if (user === undefined) return;
+  // One edit can remove a user and give its name to another, and either step can come first.
+  const text = `The name "${chosen.username}" still belongs to the previous login of user "${user}"`;
+  throw new ProviderError("busy", text, { code: "InvalidState" });
+}
+
+/** Returns the error for a name that is in use. The message does not reveal who uses it. */
+export function usernameTaken(chosen: ChosenName, why = "is taken on the server"): ProviderError {
+  return refusal(chosen, `${why}. Choose another name`, "NameTaken");
+}
+
+/** Returns a `rejected` error whose message starts with the field and its value. */
+export function refusal({ user, username }: ChosenName, text: string, code: string): ProviderError {
+  const field = user === undefined ? "spec.username" : "spec.users[].username";
+  return new ProviderError("rejected", `${field} "${printable(username, 63)}" ${text}`, { code });
+}
