@@ -20,8 +20,8 @@ export type PasswordRequest = {
   /** Only for a database that reports `access.logins`. @default MAIN_LOGIN */
   readonly login?: Login | undefined;
   /**
-   * The name to give the login if it does not exist yet. A removed user of the same database gives it up. If it is
-   * otherwise in use, the call fails as `rejected` with the code `NameTaken`.
+   * The name to give a user's first login if it does not exist yet. A removed user of the same database gives it up.
+   * If it is otherwise in use, the call fails as `rejected` with the code `NameTaken`.
    */
   readonly username?: string | undefined;
 };

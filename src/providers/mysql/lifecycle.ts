@@ -259,11 +259,8 @@ export class Lifecycle {
     if (entry.record === undefined) throw this.#unmanaged();
     checkOwner(this.id.name, entry.record.tags, request);
     await this.#refuseForeignData(entry);
-    const record = {
-      probePassword: randomUUID(),
-      ...await withNames(this.session, entry.record),
-      revoked: true,
-    };
+    const named = await withNames(this.session, entry.record);
+    const record = { probePassword: randomUUID(), ...named, revoked: true };
     if (record.passwordHash !== undefined) record.passwordHash = this.#users.hash();
     await this.#users.disconnect(record);
     await this.#save(record);
@@ -320,11 +317,8 @@ export class Lifecycle {
     const database = await this.#inspect(entry);
     if (database.state !== "Provisioning") return database;
     const hash = password !== undefined && { passwordHash: this.#users.hash(password) };
-    await this.#provision(
-      { ...await withNames(this.session, entry.record!), ...hash },
-      entry.exists,
-      username,
-    );
+    const record = await withNames(this.session, entry.record!);
+    await this.#provision({ ...record, ...hash }, entry.exists, username);
     return await this.#result();
   }
 

@@ -162,22 +162,18 @@ export class Users {
   async clear(record: DatabaseRecord, slot: number): Promise<boolean> {
     // The slots of a lost record are counted by their first logins, so leave no gap.
     if (slot > 1) await this.reserve(userOf(record, 2 * slot - 2));
-    const names = loginsIn(slot).map((n) => userOf(record, n));
-    const users = [];
-    for (const user of names) {
+    const users: string[] = [];
+    for (const user of loginsIn(slot).map((n) => userOf(record, n))) {
       if (await this.#lock(user, this.hash())) users.push(user);
     }
-    if (users.length > 0) {
-      if ((await this.storedCode("IN", users)).length > 0) return false;
-      await this.#endSessions(users, () => false);
-    }
+    const mark = Object.entries(record.usernames ?? {}).find(([, name]) => name === userOf(record, 2 * slot));
+    if (users.length === 0 && mark === undefined) return true;
+    if (users.length > 0 && (await this.storedCode("IN", users)).length > 0) return false;
+    await this.#endSessions(users, () => false);
     for (const user of users) await revokeAll(this.session, account(user), this.#object);
-    const marks = Object.entries(record.usernames ?? {}).filter(([, name]) => names.includes(name));
-    for (const mark of marks) {
-      await this.reserve(mark[0]);
-      if (!await this.#dropChosen(mark)) return false;
-    }
-    return true;
+    if (mark === undefined) return true;
+    await this.reserve(mark[0]);
+    return await this.#dropChosen(mark);
   }
 
   /** Describes an object whose DEFINER is, or is not, one of `users`, if there is one. `where` tests its database. */

@@ -11,7 +11,7 @@
  */
 import { type Access, ACCESS_LEVELS } from "../../api/users.ts";
 import { printable } from "../classify.ts";
-import { type DisableRequest, type Login, ProviderError } from "../provider.ts";
+import { type DisableRequest, MAIN_LOGIN, type PasswordRequest, ProviderError } from "../provider.ts";
 import {
   allLogins,
   enabledIn,
@@ -103,6 +103,11 @@ export function copyLoginName(key: string, uid: string): string {
  * On PostgreSQL 14, a tenant can end that membership, so every role that it can use counts.
  */
 export function ownRoles(session: Session, key: string): Promise<OwnRole[]> {
+  const generated = [
+    ...allLogins(SLOTS).map((n) => generatedName(key, n)),
+    ...Object.values(GROUPS).map((label) => loginName(key, label)),
+    visitorName(key),
+  ];
   return session.query<OwnRole>(
     `SELECT rolname::text AS name, rolcanlogin AS "canLogIn",
       array(SELECT pg_get_userbyid(roleid)::text FROM pg_auth_members WHERE member = r.oid) AS memberships,
@@ -116,15 +121,7 @@ export function ownRoles(session: Session, key: string): Promise<OwnRole[]> {
       OR current_setting('server_version_num')::int < 150000
         AND (rolcanlogin OR oid IN (SELECT datdba FROM pg_database UNION ALL SELECT usesysid FROM pg_stat_activity)) END
     ORDER BY 1`,
-    [
-      [
-        ...allLogins(SLOTS).map((n) => generatedName(key, n)),
-        ...Object.values(GROUPS).map((label) => loginName(key, label)),
-        visitorName(key),
-      ],
-      copyPrefix(key),
-      key,
-    ],
+    [generated, copyPrefix(key), key],
     true,
   );
 }
@@ -142,9 +139,6 @@ export async function requireConfined(
   );
 }
 
-/** A login, and the name to give it if it is new. */
-type NamedLogin = Login & { readonly username: string | undefined };
-
 /**
  * Creates a login and grants it its rights. Fails if someone else created a role with its name.
  *
@@ -154,7 +148,7 @@ export async function prepareLogin(
   session: Session,
   found: CatalogEntry,
   before: DatabaseRecord,
-  login: NamedLogin,
+  { login = MAIN_LOGIN, username }: Pick<PasswordRequest, "login" | "username">,
   verifier: string,
   parameters: UsernameParameters,
 ): Promise<[DatabaseRecord, string[]]> {
@@ -167,13 +161,11 @@ export async function prepareLogin(
   const record = await withLogin(before, login, (slot) => dropSlot(session, found, slot));
   const n = numberOf(record, login)!;
   if (record.users !== before.users) found = withNames(found, { [n]: undefined, [n ^ 1]: undefined });
-  const { username } = login;
   const isNamed = username !== undefined && !await roleExists(session, usernameOf(found.row, n));
-  const chosen = isNamed ? { ...login, username } : undefined;
+  const chosen = isNamed ? { user: login.user, username } : undefined;
   if (chosen !== undefined) {
-    found = withNames(await releaseName(session, found, record, chosen, parameters), {
-      [n]: chosen.username,
-    });
+    const released = await releaseName(session, found, record, chosen, parameters);
+    found = withNames(released, { [n]: username });
   }
   const user = usernameOf(found.row, n);
   const admit = [setPassword(user, verifier), ...limitConnections(user, record.connectionLimit)];

@@ -6,7 +6,7 @@
  */
 import { clientTokenOf } from "../../api/constants.ts";
 import { printable } from "../classify.ts";
-import { isUnfinished, MAIN_LOGIN, patched, ProviderError, type Tagged } from "../provider.ts";
+import { isUnfinished, patched, ProviderError, type Tagged } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { allLogins, formerSlots, SLOTS } from "../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../sql/names.ts";
@@ -34,7 +34,7 @@ export async function modify(
   call: Call,
   request: ModifyRequest,
 ): Promise<Tagged> {
-  const { password, login = MAIN_LOGIN } = request;
+  const { password } = request;
   if (password !== undefined && !isUsablePassword(password)) {
     throw new ProviderError("rejected", UNUSABLE_PASSWORD, { code: "InvalidParameter" });
   }
@@ -66,8 +66,7 @@ export async function modify(
     }
     let admit: string[] = [];
     if (verifier !== undefined) {
-      const wanted = { ...login, username: request.username };
-      [record, admit] = await prepareLogin(session, found, record, wanted, verifier, server.parameters);
+      [record, admit] = await prepareLogin(session, found, record, request, verifier, server.parameters);
     }
     const changed = JSON.stringify(record) !== JSON.stringify(found.record);
     const statements = [

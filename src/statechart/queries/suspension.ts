@@ -101,18 +101,9 @@ function impossibleCreate(ctx: Context): ConditionValue | undefined {
   const { object, view } = ctx;
   const predecessors = predecessorsOf(ctx);
   if (object.spec.providerId !== undefined || predecessors?.length) return undefined;
-  const { engine, version, databaseName, username, users, parameters: settings, tags: userTags } =
-    desiredSpec(object);
+  const { engine, parameters: settings, tags: userTags, ...rest } = desiredSpec(object);
   try {
-    const spec = {
-      engine: canonicalEngine(engine),
-      version,
-      databaseName,
-      username,
-      users,
-      settings,
-      userTags,
-    };
+    const spec = { ...rest, engine: canonicalEngine(engine), settings, userTags };
     return void view.provider?.validate?.(spec, view.class.name);
   } catch (error) {
     if (!(error instanceof ProviderError)) throw error;
