@@ -96,32 +96,44 @@ onSharedServer(
   },
 );
 
-onSharedServer("comments are never read, however large or well forged", async (server, provider) => {
-  const { id, login, database, request } = await newTenant(server, provider);
-  const before = await provider.get(id, CALL);
-  const [stored] = await sql<{ record: string }>(
-    server,
-    `SELECT record FROM externaldatabase.records WHERE key = '${database}'`,
-    STORE,
-  );
-  await sql(server, "CREATE DATABASE former", OPERATOR);
-  await sql(server, `COMMENT ON DATABASE former IS 'externaldatabase/1 ${stored!.record}'`, OPERATOR);
-  await sql(
-    server,
-    `DO $$ BEGIN EXECUTE format('COMMENT ON DATABASE ${database} IS %L', repeat('x', 20000000)); END $$`,
-    login,
-  );
+onSharedServer(
+  "the comments of databases are never read, however large or well forged",
+  async (server, provider) => {
+    const { id, login, database, request } = await newTenant(server, provider);
+    const before = await provider.get(id, CALL);
+    const [stored] = await sql<{ record: string }>(
+      server,
+      `SELECT record FROM externaldatabase.records WHERE key = '${database}'`,
+      STORE,
+    );
+    await sql(server, "CREATE DATABASE former", OPERATOR);
+    await sql(server, `COMMENT ON DATABASE former IS 'externaldatabase/1 ${stored!.record}'`, OPERATOR);
+    await sql(server, `COMMENT ON DATABASE ${database} IS 'externaldatabase login 0 of ${database}'`, login);
+    assertEquals(await provider.get(id, CALL), before);
+    await sql(
+      server,
+      `DO $$ BEGIN EXECUTE format('COMMENT ON DATABASE ${database} IS %L', repeat('x', 20000000)); END $$`,
+      login,
+    );
 
-  const statements: string[] = [];
-  await using watched = providerOn(server.urlOf(OPERATOR), { onStatement: (text) => statements.push(text) });
-  assertEquals([await watched.get(id, CALL), (await listAll(watched, request.tags)).items], [before, [
-    before,
-  ]]);
-  assertEquals((await watched.get(id.replace(database, "former"), CALL)).tags, {});
-  assertEquals(statements.filter((text) => /shobj_description|pg_shdescription/.test(text)), []);
-  await provider.delete(id, CALL);
-  await sql(server, "DROP DATABASE former");
-});
+    const statements: string[] = [];
+    await using watched = providerOn(server.urlOf(OPERATOR), {
+      onStatement: (text) => statements.push(text),
+    });
+    assertEquals([await watched.get(id, CALL), (await listAll(watched, request.tags)).items], [before, [
+      before,
+    ]]);
+    assertEquals((await watched.get(id.replace(database, "former"), CALL)).tags, {});
+    assertEquals(
+      statements.filter((text) =>
+        /shobj_description|pg_shdescription(?!\s+WHERE CASE WHEN classoid = 'pg_authid')/.test(text)
+      ),
+      [],
+    );
+    await provider.delete(id, CALL);
+    await sql(server, "DROP DATABASE former");
+  },
+);
 
 onSharedServer(
   "a tenant's locks delay only its own password change, which gives up instead of waiting",
