@@ -81,6 +81,7 @@ const REQUEST_FIELDS = [
   "version",
   "sizeGb",
   "databaseName",
+  "username",
   "extensions",
   "deletionProtection",
 ] as const;

@@ -10,19 +10,12 @@ import { printable } from "../classify.ts";
 import { endAccess, endPrepared, force } from "./access.ts";
 import { cannotCopy } from "./copy_fidelity.ts";
 import { ignoreTenantError } from "./errors.ts";
-import { ownRoles } from "./login.ts";
+import { ownRoles, roleExists } from "./login.ts";
 import { reassign } from "./rights.ts";
+import { IS_TENANT } from "./role_names.ts";
 import type { CatalogEntry } from "./rows.ts";
 import type { Session } from "./session.ts";
-import {
-  asRole,
-  dismissVisitor,
-  dropOwned,
-  identifier,
-  IS_TENANT,
-  literal,
-  revokeAccess,
-} from "./statements.ts";
+import { asRole, dismissVisitor, dropOwned, identifier, literal, revokeAccess } from "./statements.ts";
 import { visit, visitorName } from "./visit.ts";
 
 /** Selects the databases in which something depends on role $1. A privilege on a database counts for $2. */
@@ -39,7 +32,7 @@ export async function dropLogin(
   found: CatalogEntry | undefined,
   login: string,
 ): Promise<void> {
-  if ((await session.query("SELECT 1 FROM pg_roles WHERE rolname = $1", [login])).length === 0) return;
+  if (!await roleExists(session, login)) return;
   if (found !== undefined) {
     // In a source, the sessions, grants and prepared transactions of others must stay as they are.
     const isTarget = found.record?.copy !== undefined;

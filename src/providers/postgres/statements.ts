@@ -8,6 +8,7 @@
  */
 import { formatRecord } from "../sql/record.ts";
 import type { DatabaseRecord } from "./record.ts";
+import { IS_CREATED, loginComment } from "./role_names.ts";
 import type { Locale } from "./settings.ts";
 
 /** The default name of the operator's own database, and the name of its schema there. */
@@ -16,17 +17,6 @@ export const STORE = "externaldatabase";
 export const STORES = `^${STORE}(_[a-z0-9_]*_[a-z2-7]{20})?$`;
 /** The table of records. */
 export const RECORDS = `${STORE}.records`;
-
-/** A regular expression for the names that the operator generates for roles and databases. */
-export const GENERATED = "^db_[a-z0-9_]*_[a-z2-7]{20}$";
-
-/**
- * Returns SQL that is true if the role with this OID is a tenant's: either the operator created it, or it owns
- * an adopted database and so has such a role as a member.
- */
-export const IS_TENANT = (role: string) =>
-  `(pg_get_userbyid(${role}) ~ '${GENERATED}' OR EXISTS (SELECT 1 FROM pg_auth_members tenant
-    WHERE tenant.roleid = ${role} AND pg_get_userbyid(tenant.member) ~ '${GENERATED}'))`;
 
 /** Quotes an identifier. Throws if it contains a NUL character. */
 export function identifier(name: string): string {
@@ -57,6 +47,19 @@ export function createRole(name: string, major: number, verifier?: string): stri
   const options = major >= 16 ? "INHERIT FALSE, SET TRUE" : "ADMIN OPTION";
   const login = verifier === undefined ? "LOGIN" : `LOGIN PASSWORD ${literal(verifier)}`;
   return `CREATE ROLE ${role} ${login}; GRANT ${role} TO CURRENT_USER WITH ${options}`;
+}
+
+/** Marks a new role that has a chosen name as login `n` of the database whose record has this key. */
+export function markLogin(name: string, key: string, n: number): string {
+  return `COMMENT ON ROLE ${identifier(name)} IS ${literal(loginComment(key, n))}`;
+}
+
+/** Disables a role and gives it a generated name, which frees its previous name. */
+export function retireRole(name: string, generated: string): string {
+  const role = `ROLE ${identifier(name)}`;
+  return `${disableLogin(name)}; COMMENT ON ${role} IS NULL; ALTER ${role} RENAME TO ${
+    identifier(generated)
+  }`;
 }
 
 /** Lets `visitor` log in with the privileges of `roles` until the given time. It may exist already. */
@@ -278,7 +281,7 @@ export function endTenantSessions(
   spared: readonly string[] = [],
 ): string {
   const isTarget = (role: string) =>
-    `${role} = ${among(roles)} OR (datname = ${literal(database)} AND ${role} ~ '${GENERATED}'
+    `${role} = ${among(roles)} OR (datname = ${literal(database)} AND ${IS_CREATED(role)}
       AND NOT ${role} = ${among(spared)})`;
   return terminate(`${sessions(isTarget("usename"))} UNION ALL
     SELECT pid, rolname FROM pg_locks l JOIN pg_database d ON d.oid = l.objid JOIN pg_roles ON ${
@@ -291,7 +294,7 @@ export function endTenantSessions(
 /** For half a second, terminates the tenants' sessions that the session `pid` waits for. */
 export function endBlockers(pid: number): string {
   return terminate(
-    sessions(`pid = ANY(pg_blocking_pids(${Number(pid)})) AND usename ~ '${GENERATED}'`),
+    sessions(`pid = ANY(pg_blocking_pids(${Number(pid)})) AND ${IS_CREATED("usename")}`),
     "false",
   );
 }
