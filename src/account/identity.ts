@@ -100,7 +100,7 @@ export class AccountIdentity {
     this.#servers = servers;
     for (const server of servers?.filter(needsAttention) ?? []) {
       if (before?.some((known) => equal(known, server))) continue;
-      const error = server.problem?.message ?? server.closed;
+      const error = server.problem?.message ?? server.closed ?? server.fault?.message;
       log.log("warn", "A server needs attention", { code: "ServerUnusable", server: server.address, error });
       this.requestRefresh();
     }

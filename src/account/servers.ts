@@ -31,14 +31,14 @@ export function closeReplacements(
     const former = formerAt.get(server.endpoint);
     if (former === undefined || server.problem !== undefined) return server;
     const closed = `Server ${server.address} now has the identity ${server.identity}, but resources record ` +
-      `${former}, so nothing is created there. If the data was carried over, an administrator must add ` +
-      `identity=${former} to the server's URL. If not, delete those resources and set their annotation ` +
+      `${former}, so nothing is created there. If the data was carried over, or only the operator's records ` +
+      `are lost, an administrator must add identity=${former} to the server's URL. If not, delete those resources and set their annotation ` +
       `${ANNOTATION.abandon} to their UID`;
     return { ...server, closed };
   });
 }
 
 /** Returns whether a server must be probed often, to notice soon that it was fixed. */
-export function needsAttention({ problem, closed }: ServerStatus): boolean {
-  return problem !== undefined || closed !== undefined;
+export function needsAttention({ problem, closed, fault }: ServerStatus): boolean {
+  return (problem ?? closed ?? fault) !== undefined;
 }

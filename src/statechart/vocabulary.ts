@@ -15,6 +15,7 @@ export const OPERATIONS = [
   "lookup",
   "adopt",
   "recover",
+  "rebuildRecord",
   "repoint",
   "create",
   "recordId",

@@ -87,12 +87,10 @@ export async function authorizeAccess(
 
   const tagged = await taggedResource(env, database, signal);
   // A resource with this ID in `status.providerId` still owns the database, even if someone removed or
-  // changed the database's tags.
-  const recorders = isRetained(database)
-    ? []
-    : (await env.recordedBy(id, signal)).filter((r) =>
-      r.metadata.uid !== tags[TAG.uid] || isFromAnotherCluster(env, database)
-    );
+  // changed the database's tags, or restored them from a backup.
+  const recorders = (await env.recordedBy(id, signal)).filter((r) =>
+    r.metadata.uid !== tags[TAG.uid] || (isFromAnotherCluster(env, database) && !isRetained(database))
+  );
   const owners = tagged !== undefined && mayOwn(tagged, database) ? [tagged, ...recorders] : recorders;
   if (owners.some((owner) => owner.metadata.uid !== uid)) throw accessRefused(id);
   if (byGrant) return { byGrant };

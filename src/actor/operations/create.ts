@@ -11,7 +11,7 @@ import { requestSettings } from "../../statechart/model/drift.ts";
 import type { Placement } from "../../providers/provider.ts";
 import type { Context } from "../../statechart/context.ts";
 import { mayCreate } from "../../statechart/guards/creation.ts";
-import { policiesTag } from "../../statechart/model/policies.ts";
+import { ifExistsOf, policiesTag } from "../../statechart/model/policies.ts";
 import { clientToken, incarnationOf } from "../../statechart/model/resource.ts";
 import { desiredSpec } from "../../statechart/model/spec.ts";
 import { isAccountConfirmed, isOtherAccount } from "../../statechart/queries/account.ts";
@@ -63,6 +63,7 @@ export async function create(run: OperationRun): Promise<void> {
         }, {
           refusal: (server) => refusalOf(stores.context().view, server),
           record,
+          mayBeUndo: ifExistsOf(object) !== "Create" && incarnationOf(object) === 1,
         }).catch((error: unknown) => {
           if (log.sent("create") !== earlier) rememberAccount(run);
           throw error;

@@ -82,7 +82,7 @@ export function lock(run: OperationRun): Promise<void> {
         quote(database.id)
       } is locked, but logins that the operator did not create keep their access: ${
         others.map(quote).join(", ")
-      }. The purge waits while one of them has a session.`,
+      }. The purge waits while one of them can write or has a session.`,
     });
   });
 }

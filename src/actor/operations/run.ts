@@ -21,6 +21,7 @@ import { deleteDatabase, discard, lock, purge, recordIntent } from "./delete.ts"
 import { addFinalizer, removeFinalizer } from "./finalizer.ts";
 import { modify, repair } from "./modify.ts";
 import { confirm, lookup, observe } from "./reads.ts";
+import { rebuildRecord } from "./rebuild.ts";
 import { repoint } from "./repoint.ts";
 import { retain } from "./retain.ts";
 
@@ -41,6 +42,7 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   modify,
   observe,
   purge,
+  rebuildRecord,
   recordId,
   recordIntent,
   recover: adopt,

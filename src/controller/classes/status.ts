@@ -92,6 +92,8 @@ function ready(
   const [faulty] = servers.filter(({ problem, spare, reachable }) => problem && !(spare && reachable));
   const notes = normalize([...new Set([faulty, ...servers])].flatMap((s) => noteOn(s) ?? []).join(". "));
   if (faulty?.problem) return condition("False", readFailureReason(faulty.problem), notes);
+  const [fault] = servers.flatMap(({ fault }) => fault ?? []);
+  if (fault !== undefined) return condition("False", fault.reason, notes);
   if (servers.some(({ closed }) => closed !== undefined)) return condition("False", "ServerClosed", notes);
   if (error !== undefined) {
     return condition("False", readFailureReason(error), sentence(normalize(error.message)));
@@ -111,7 +113,8 @@ function progress(ready: Condition): Condition[] {
 }
 
 function noteOn(server: ServerView | undefined): string | undefined {
-  return server?.problem?.message ?? server?.closed;
+  const notes = [server?.fault?.message, server?.closed].filter(Boolean).join(". ");
+  return server?.problem?.message ?? (notes || undefined);
 }
 
 /** Returns `status.servers`. What this process has not learned yet keeps its value from `before`. */

@@ -52,7 +52,8 @@ export interface Recovery {
    * and succeeds even if those are gone too.
    *
    * Fails as `busy` if the database exists and is not locked or not due. Fails as `rejected`, with the cause
-   * and the fix, if someone unlocked or replaced the database by hand, or if another login has a session.
+   * and the fix, if someone unlocked or replaced the database by hand, or if another login has a session or
+   * can write to it.
    */
   purge(id: string, request: PurgeRequest, options: CallOptions): Promise<void>;
 }

@@ -20,6 +20,12 @@ export interface ServerStatus {
   readonly problem?: { readonly errorClass: ProviderErrorClass; readonly message: string } | undefined;
   /** Why the server takes no new databases, although its databases are usable. Names the server and the fix. */
   readonly closed?: string | undefined;
+  /** What an administrator must repair. The class is not Ready, but the provider decides on each create. */
+  readonly fault?:
+    | { readonly reason: "RecordsLost" | "UnsafeTemplate"; readonly message: string }
+    | undefined;
+  /** Whether a resource may tag the database that it records, if that has lost its tags. */
+  readonly rebuildsRecords?: boolean | undefined;
   /** Whether the server holds no databases of its own, like a standby whose primary is listed. */
   readonly spare?: boolean | undefined;
 }
@@ -31,6 +37,8 @@ export function serverOf(id: string): string {
 
 /** Lets the caller of a create take part in choosing its SQL server. */
 export interface Placement {
+  /** If true, the create fails while a database whose record is lost may be that of an earlier resource. */
+  readonly mayBeUndo?: boolean;
   /** Returns why the server with this identity must not get the database, if it must not. */
   refusal(server: string): string | undefined;
   /** Awaited before anything is sent to the chosen server. If it rejects, the error is rethrown. */

@@ -6,13 +6,14 @@
 import * as z from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { createLazyProvider } from "../lazy.ts";
-import { connectionLimit, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
+import { connectionLimit, rebuildRecords, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
 import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 const parameters = z.strictObject({
   ...urlOptions.shape,
   ...charsetSchema.shape,
   connectionLimit,
+  rebuildRecords,
   prefix: z.string().regex(
     /^([a-z][a-z0-9_]{0,15})?$/,
     "must start with a lowercase letter and have at most 16 lowercase letters, digits and _",

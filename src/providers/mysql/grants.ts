@@ -7,6 +7,7 @@
  * @module
  */
 import { tryParseJson } from "../../util/json.ts";
+import type { Writer } from "../sql/recovery.ts";
 import { isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
 import { grantPattern, isOperatorUser, SCHEMA, usersOf, usersSchema } from "./record.ts";
@@ -22,6 +23,8 @@ export interface Grant {
   readonly database: string;
   /** What follows `ON` in a REVOKE statement. */
   readonly object: string;
+  /** Whether it can change the data of a database or table. False for a global privilege. */
+  readonly writes: boolean;
 }
 
 /** Fails without the PROCESS privilege, whereas the process list silently omits other users' sessions. */
@@ -38,8 +41,9 @@ const MAX_ROWS = 10_000;
 /** Logins wait while a REVOKE runs, so one statement names only this many users. */
 const USERS_PER_REVOKE = 100;
 const QUOTED = "`(?:[^`]|``)+`";
+const WRITES = ["insert", "update", "delete", "create", "drop", "alter"];
 const PUBLIC_GRANT = new RegExp(
-  `^GRANT (?!USAGE ).*? ON ((?:PROCEDURE |FUNCTION )?(\\*|${QUOTED})\\.(?:\\*|${QUOTED})) TO PUBLIC`,
+  `^GRANT (?!USAGE )(.*?) ON ((?:PROCEDURE |FUNCTION )?(\\*|${QUOTED})\\.(?:\\*|${QUOTED})) TO PUBLIC`,
 );
 
 /**
@@ -66,6 +70,41 @@ export async function revokeFromTenants(session: Session, server: Revoker, name:
   return remaining;
 }
 
+/**
+ * Returns the known users and roles, other than `own`, that can write to a database. A grant that also covers every
+ * new database with this `prefix` is server-wide, and does not count.
+ */
+export async function writersOf(
+  session: Session,
+  engine: Engine,
+  name: string,
+  prefix: string,
+  own: readonly string[],
+): Promise<Writer[]> {
+  return (await knownGrants(session, engine, name))
+    .filter((grant) => grant.writes && !own.includes(grant.user) && !covers(grant, exampleName(prefix)))
+    .map(({ user, object, grantee }) => ({ login: user, fix: `REVOKE ALL ON ${object} FROM ${grantee}` }));
+}
+
+/** Returns whether the operator can see other users' grants. */
+export async function seesGrants(session: Session): Promise<boolean> {
+  return await userGrants(session, SCHEMA) !== undefined;
+}
+
+/** Returns whether the server is known to have users that an operator created. */
+export async function hasOperatorUsers(session: Session): Promise<boolean> {
+  const rows = await session.query<{ user: string }>(`SELECT user AS user FROM mysql.user LIMIT ${MAX_ROWS}`)
+    .catch((error) => isError(error, "forbidden") ? [] : Promise.reject(error));
+  return rows.some(({ user }) => isOperatorUser(user));
+}
+
+const exampleName = (prefix: string) => `${prefix}default_example_aaaaaaaaaaaaaaaaaaaa`;
+
+async function knownGrants(session: Session, engine: Engine, name: string): Promise<Grant[]> {
+  const grants = [...await publicGrants(session, engine), ...await userGrants(session, name) ?? []];
+  return grants.filter((grant) => covers(grant, name));
+}
+
 /** Returns the problem and its fix if the server cannot keep tenants apart. */
 export async function setupProblem(
   session: Session,
@@ -73,13 +112,12 @@ export async function setupProblem(
   prefix: string,
 ): Promise<string | undefined> {
   return await openGrant(session, engine, SCHEMA) ??
-    await openGrant(session, engine, `${prefix}default_example_aaaaaaaaaaaaaaaaaaaa`);
+    await openGrant(session, engine, exampleName(prefix));
 }
 
 /** Returns the problem and its fix if a known grant opens the database with this name to everyone. */
 export async function openGrant(session: Session, engine: Engine, name: string): Promise<string | undefined> {
-  const grants = [...await publicGrants(session, engine), ...await userGrants(session, name) ?? []];
-  const open = grants.find((grant) => reachesEveryone(grant) && covers(grant, name));
+  const open = (await knownGrants(session, engine, name)).find(reachesEveryone);
   return open && `Every tenant has privileges on ${open.object}. ` +
       `Ask an administrator to run: REVOKE ALL ON ${open.object} FROM ${open.grantee}`;
 }
@@ -101,31 +139,54 @@ async function publicGrants(session: Session, engine: Engine): Promise<Grant[]> 
   const rows = await session.query<Record<string, string>>("SHOW GRANTS FOR PUBLIC")
     .catch((error) => isStatementError(error) ? [] : Promise.reject(error));
   return rows.flatMap((row) => {
-    const [, object, quoted] = PUBLIC_GRANT.exec(Object.values(row)[0]!) ?? [];
+    const [, privileges, object, quoted] = PUBLIC_GRANT.exec(Object.values(row)[0]!) ?? [];
     if (object === undefined) return [];
     const database = quoted === "*" ? "%" : quoted!.slice(1, -1).replaceAll("``", "`");
-    return { user: "PUBLIC", grantee: "PUBLIC", database, object };
+    const writes = quoted !== "*" && new RegExp(`all priv|${WRITES.join("|")}`, "i").test(privileges!);
+    return { user: "PUBLIC", grantee: "PUBLIC", database, object, writes };
   });
 }
 
 /** Returns the grants on a database, or `undefined` if they are hidden. Omits the operator, its roles and superusers. */
 async function userGrants(session: Session, name: string): Promise<Grant[] | undefined> {
   const sources = [
-    ["db", "''", "''", `db WHERE ${literal(name)} LIKE db`],
-    ["db", "''", "table_name", `tables_priv WHERE db = ${literal(name)}`],
-    ["db", "routine_type", "routine_name", `procs_priv WHERE db = ${literal(name)}`],
-    ["NULL", "''", "''", "user WHERE select_priv = 'Y' AND super_priv = 'N' AND user NOT LIKE 'mysql.%'"],
-  ].map(([db, kind, item, source]) =>
-    `SELECT user AS user, host AS host, ${db} AS db, CAST(${kind} AS CHAR) AS kind, CAST(${item} AS CHAR) AS item
+    [
+      "db",
+      "''",
+      "''",
+      `'Y' IN (${WRITES.map((each) => `${each}_priv`)})`,
+      `db WHERE ${literal(name)} LIKE db`,
+    ],
+    [
+      "db",
+      "''",
+      "table_name",
+      `LOWER(CONCAT(table_priv, column_priv)) REGEXP '${WRITES.join("|")}'`,
+      `tables_priv WHERE db = ${literal(name)}`,
+    ],
+    ["db", "routine_type", "routine_name", "0", `procs_priv WHERE db = ${literal(name)}`],
+    [
+      "NULL",
+      "''",
+      "''",
+      "0",
+      "user WHERE select_priv = 'Y' AND super_priv = 'N' AND user NOT LIKE 'mysql.%'",
+    ],
+  ].map(([db, kind, item, writes, source]) =>
+    `SELECT user AS user, host AS host, ${db} AS db, CAST(${kind} AS CHAR) AS kind, CAST(${item} AS CHAR) AS item,
+      ${writes} AS writes
     FROM mysql.${source} AND user NOT IN ('PUBLIC', SUBSTRING_INDEX(USER(), '@', 1))
     /*!80000 AND LOCATE(CONCAT('\`', user, '\`@'), CONVERT(CURRENT_ROLE() USING ascii)) = 0 */`
   );
-  const rows = await session.query<Record<"user" | "host" | "kind" | "item", string> & { db: string | null }>(
+  const rows = await session.query<
+    Record<"user" | "host" | "kind" | "item", string> & { db: string | null; writes: number | string }
+  >(
     `${sources.join(" UNION ALL ")} LIMIT ${MAX_ROWS}`,
   ).catch((error) => isError(error, "forbidden") ? undefined : Promise.reject(error));
-  return rows?.map(({ user, host, db, kind, item }) => ({
+  return rows?.map(({ user, host, db, kind, item, writes }) => ({
     user,
-    grantee: account(user, host),
+    grantee: host === "" && user !== "" ? literal(user) : account(user, host), // A MariaDB role has no host.
+    writes: Number(writes) === 1,
     database: db ?? "%",
     object: `${kind} ${db === null ? "*" : identifier(db)}.${item === "" ? "*" : identifier(item)}`.trim(),
   }));

@@ -12,6 +12,7 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
+import { TAG } from "../../api/constants.ts";
 import { messageOf } from "../../util/text.ts";
 import type {
   CreateRequest,
@@ -24,10 +25,11 @@ import type {
 } from "../provider.ts";
 import { MAIN_LOGIN, patched } from "../provider.ts";
 import { formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
-import { type DatabaseId, formatId, nameTaken } from "../sql/names.ts";
+import { type DatabaseId, DEFAULT_PREFIX, formatId, nameTaken } from "../sql/names.ts";
 import { formatRecord } from "../sql/record.ts";
 import {
   checkDue,
+  checkNoWriters,
   checkOwner,
   inUse,
   lockAfter,
@@ -47,7 +49,7 @@ import {
 } from "../sql/requests.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
-import { type Grant, openGrant, revokeFromTenants } from "./grants.ts";
+import { type Grant, openGrant, revokeFromTenants, writersOf } from "./grants.ts";
 import {
   type DatabaseRecord,
   isCreated,
@@ -190,6 +192,10 @@ export class Lifecycle {
       throw this.#error("rejected", "VersionOfServer", text);
     }
     if (request.handover?.unlessInUse && await this.#users.hasSessions(stored)) throw hasClients();
+    const newOwner = (tags[TAG.uid] ?? database.tags[TAG.uid]) !== database.tags[TAG.uid];
+    if (stored !== undefined && (newOwner || (password ?? unlock) !== undefined)) {
+      await this.#refuseOutdated(stored, newOwner);
+    }
     let before = stored;
     if ((password ?? disable) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
@@ -247,6 +253,7 @@ export class Lifecycle {
     if (entry.record === undefined) throw this.#unmanaged();
     checkOwner(this.id.name, entry.record.tags, request);
     await this.#refuseForeignData(entry);
+    await this.#refuseOutdated(entry.record);
     const record = { probePassword: randomUUID(), ...entry.record, revoked: true };
     if (record.passwordHash !== undefined) record.passwordHash = this.#users.hash();
     await this.#users.disconnect(record);
@@ -340,9 +347,25 @@ export class Lifecycle {
     return { name, sizeGb, user, formerUsers, ...fixed, ...(isCreated(this.id) ? { server, derived } : {}) };
   }
 
+  /**
+   * Throws if the users show that the record is older than the database: a later tenant's user exists or, for a
+   * `newOwner`, the first user is gone, so that a chosen name may have passed to another database.
+   */
+  async #refuseOutdated({ user, formerUsers = [], derived, request }: DatabaseRecord, newOwner = false) {
+    const reused = newOwner && derived !== undefined && request !== undefined &&
+      !await this.#users.exists(formerUsers[0] ?? user);
+    if (!reused && !await this.#users.exists(newUser(this.id, formerUsers.length + 1))) return;
+    const text =
+      "has other users than its record lists, so the record may come from an older backup. Ask an " +
+      `administrator to restore a later one, or to delete the row from ${SCHEMA}.records and rebuild it`;
+    throw this.#error("rejected", "RecordOutdated", text);
+  }
+
   /** Throws if there is a sign that someone wants the locked database. */
   async #refuseChangesSinceLock(record: DatabaseRecord): Promise<void> {
     const { name } = this.id;
+    const { info, options: { prefix = DEFAULT_PREFIX } } = this.server;
+    checkNoWriters(name, await writersOf(this.session, info!.engine, name, prefix, usersOf(record)));
     const [other] = await this.#users.otherSessions();
     if (other !== undefined) throw inUse(name, other);
     if (record.newestTable !== undefined) {
@@ -399,6 +422,7 @@ export class Lifecycle {
     const { record, exists, dropped } = entry;
     if (record === undefined) throw this.#unmanaged();
     await this.#refuseForeignData(entry);
+    if (exists) await this.#refuseOutdated(record);
     await this.#users.disconnect(record);
     if (record.deleting !== true && !dropped) await this.#save({ ...record, deleting: true });
     // End the sessions, because an open transaction would block the drop.

@@ -6,7 +6,7 @@
  */
 import { askToRun, type Findings } from "../sql/servers.ts";
 import { type ERRORS, isError } from "./errors.ts";
-import { covers, TABLE_PRIVILEGES } from "./grants.ts";
+import { covers, seesGrants, TABLE_PRIVILEGES } from "./grants.ts";
 import type { Engine } from "./passwords.ts";
 import { grantPattern, SCHEMA } from "./record.ts";
 import { identifier, type Session } from "./session.ts";
@@ -69,10 +69,17 @@ export async function checkPrivileges(
     setupProblem: fixes.length > 0
       ? `The operator lacks privileges. ${askToRun(fixes.join("; "))}`
       : undefined,
-    warnings: canKill ? [] : [
+    warnings: [
+      !canKill &&
       "The operator cannot end sessions, so a deletion waits until the database's clients disconnect. " +
-      askToRun(grant([admin], "*.*")[0]!),
-    ],
+        askToRun(grant([admin], "*.*")[0]!),
+      !await seesGrants(session) &&
+      "The operator cannot see other users' grants, so only their open sessions hold off a purge. " +
+        askToRun([
+          ...["db", "tables_priv", "procs_priv"].flatMap((table) => grant(["SELECT"], `mysql.${table}`)),
+          ...grant(["SELECT (User, Host, Select_priv, Super_priv)"], "mysql.user"),
+        ].join("; ")),
+    ].filter((warning) => warning !== false),
     grantable: engine === "mysql" || missing.length > 0 || onNew.includes("ALL PRIVILEGES")
       ? "ALL"
       : [...OWNER, ...OPTIONAL.filter((name) => onNew.includes(name))].join(", "),

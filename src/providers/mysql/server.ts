@@ -12,7 +12,8 @@ import { type Database, type Problem, ProviderError, type UnreadableDatabase } f
 import type { Call } from "../sql/call.ts";
 import type { ServerPage } from "../sql/list.ts";
 import { configurationOf, describeLogins } from "../sql/logins.ts";
-import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
+import type { LostRecords } from "../sql/lost_records.ts";
+import { type DatabaseId, DEFAULT_PREFIX, formatId, isDerivedFrom } from "../sql/names.ts";
 import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
 import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
@@ -21,11 +22,13 @@ import { immutableSettings } from "../sql/settings.ts";
 import { requiresTls } from "../sql/tls.ts";
 import { checkServer, parseVersion } from "./checks.ts";
 import { errorNumber, failure, isError } from "./errors.ts";
+import { hasOperatorUsers } from "./grants.ts";
 import type { Engine } from "./passwords.ts";
 import {
   type DatabaseRecord,
   hasTag,
   isCreated,
+  isManageable,
   lockName,
   MARKER_COLLATION,
   recordSchema,
@@ -96,6 +99,8 @@ export class Server extends SqlServer<ServerInfo> {
   readonly pool: ServerPool;
   readonly #sizes = new LRUCache<string, number>({ max: 20_000 });
   #measureAfter = Number.NEGATIVE_INFINITY;
+  /** Whether this process has seen the operator's schema disappear. */
+  #lostSchema = false;
   #findings: Awaited<ReturnType<typeof checkServer>> = { warnings: [], grantable: "ALL" };
 
   constructor(address: ServerAddress, peers: () => readonly SqlServer[], readonly options: ServerOptions) {
@@ -110,6 +115,28 @@ export class Server extends SqlServer<ServerInfo> {
         const explained = isError(error, "forbidden") && setupProblem !== undefined;
         throw explained ? new ProviderError("retryable", setupProblem, { code: "SetupProblem" }) : error;
       });
+    });
+  }
+
+  protected override readLost(call: Call): Promise<LostRecords> {
+    const [{ identity: server }, { prefix = DEFAULT_PREFIX }] = [this.info!, this.options];
+    return this.pool.run(call, async (session) => {
+      await this.#describe(session);
+      const rows = await session.query<{ name: string; damaged: number; others: number }>(
+        `SELECT schema_name AS name, name IS NOT NULL AS damaged, EXISTS (SELECT 1 FROM ${SCHEMA}.records) AS others
+        FROM information_schema.schemata LEFT JOIN ${SCHEMA}.records
+          ON name = CONVERT(schema_name USING utf8mb4) COLLATE utf8mb4_bin
+        WHERE (JSON_VALID(record) AND LOCATE('"tags":{', record) > 0) IS NOT TRUE ORDER BY 1`,
+      );
+      const all = rows[0]?.others === 0;
+      // A chosen name looks like that of a manually created database, so it counts only after a proven total loss.
+      const chosen = all && (this.#lostSchema || await hasOperatorUsers(session));
+      const lost = rows.filter(({ name, damaged }) =>
+        damaged === 1 ||
+        (name.startsWith(prefix) && isManageable(name) && (chosen || isCreated({ server, name })))
+      );
+      this.#lostSchema &&= all && lost.length > 0;
+      return { databases: lost.map(({ name }) => ({ server, name })), all };
     });
   }
 
@@ -201,6 +228,7 @@ export class Server extends SqlServer<ServerInfo> {
       this.refuseStandby(session.call, this.address.identity ?? identity, row.version);
     }
     if (identity === undefined) {
+      this.#lostSchema ||= this.info !== undefined;
       // Create the operator's schema on first use. This needs no leadership check: if several operators do it
       // at once, the first INSERT sets the server's ID and the others ignore their duplicate errors.
       for (const statement of schemaStatements()) {
@@ -332,13 +360,15 @@ export function lostRecord(name: string): Problem {
     `Database ${
       printable(name)
     } exists, but the operator's record of it is missing from ${SCHEMA}.records. ` +
-    "Ask an administrator to restore that row from a backup, or to allow the database to be adopted.";
+    "Ask an administrator to restore that row from a backup, or to set the class parameter rebuildRecords.";
   return { kind: "Conflict", message };
 }
 
+/** Returns the server's identity, or `undefined` if any part of the operator's schema is missing. */
 async function storedIdentity(session: Session): Promise<string | undefined> {
-  const rows = await session.query<{ identity: string }>(`SELECT identity FROM ${SCHEMA}.server WHERE id = 1`)
-    .catch((error) => isError(error, "missing") ? [] : Promise.reject(error));
+  const rows = await session.query<{ identity: string }>(
+    `SELECT identity FROM ${SCHEMA}.server LEFT JOIN ${SCHEMA}.records ON false WHERE id = 1`,
+  ).catch((error) => isError(error, "missing") ? [] : Promise.reject(error));
   return rows[0]?.identity;
 }
 

@@ -10,6 +10,7 @@ import { isStatementError } from "./errors.ts";
 import type { Session } from "./session.ts";
 import { type Locale, localeOf } from "./settings.ts";
 import { identifier } from "./statements.ts";
+import { triggerProblem } from "./template.ts";
 import { versionOf } from "./versions.ts";
 
 /**
@@ -27,6 +28,7 @@ interface Row extends Locale {
   readonly identifiable: boolean;
   /** Null if the template does not exist. */
   readonly copyable: boolean | null;
+  readonly inspectable: boolean | null;
   readonly refuses_hashes: boolean | null;
 }
 
@@ -35,6 +37,7 @@ const FACTS = `SELECT quote_ident(rolname) AS role, current_setting('server_vers
     CASE WHEN NOT (rolsuper OR rolcreaterole) THEN 'CREATEROLE' END) AS lacks,
   has_function_privilege('pg_control_system()', 'EXECUTE') AS identifiable,
   datistemplate OR pg_has_role(datdba, 'USAGE') AS copyable,
+  datallowconn AND has_database_privilege(pg_database.oid, 'CONNECT') AS inspectable,
   pg_encoding_to_char(encoding)::text AS encoding, datctype::text AS locale, datcollate::text AS collation,
   NOT current_setting('credcheck.encrypted_password_allowed', true)::boolean AS refuses_hashes
 FROM pg_roles LEFT JOIN pg_database ON datname = $1 WHERE rolname = session_user`;
@@ -56,6 +59,9 @@ export async function checkServer(
   const problems = [
     row.lacks && `The operator's role lacks ${row.lacks}. ${askToRun(`ALTER ROLE ${row.role} ${row.lacks}`)}`,
     templateCopyProblem(row, template, localeOf(parameters)),
+    // If the server refuses the connection, the check of each clone remains.
+    row.inspectable && await session.alongside((inner) => triggerProblem(inner, template), template)
+      .catch((error: unknown) => isStatementError(error) ? undefined : Promise.reject(error)),
     await localeProblem(session, parameters),
     row.refuses_hashes && "credcheck refuses hashed passwords. " +
       askToRun("ALTER SYSTEM SET credcheck.encrypted_password_allowed = on; SELECT pg_reload_conf()"),

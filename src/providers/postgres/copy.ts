@@ -43,6 +43,7 @@ import {
   limitConnections,
   saveRecord,
 } from "./statements.ts";
+import { raiseStamp, STEP } from "./stamp.ts";
 import { versionOf } from "./versions.ts";
 import { visit } from "./visit.ts";
 
@@ -211,7 +212,10 @@ async function complete({ session, read }: Step, copy: string, attempt: number):
   await resetAccess(session, found = await read());
   await revokeGrants(session, found);
   const extensions = await installExtensions(session, found, []);
-  await session.mutate(saveRecord(found, { ...record!, copy: undefined, extensions }));
+  const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
+  await session.mutate(
+    [...stamping, saveRecord(found, { ...record!, copy: undefined, extensions, stamp })].join("; "),
+  );
   return (await read()).database;
 }
 

@@ -42,7 +42,7 @@ export async function dropLogin(
   if ((await session.query("SELECT 1 FROM pg_roles WHERE rolname = $1", [login])).length === 0) return;
   if (found !== undefined) {
     // In a source, the sessions, grants and prepared transactions of others must stay as they are.
-    const isTarget = found.record?.copy !== undefined;
+    const isTarget = found.database.copy !== undefined;
     const scope = { ...found, exists: found.exists && isTarget };
     const roles = isTarget ? [login, found.owner] : [login];
     await endAccess(session, scope, roles, []);

@@ -40,7 +40,7 @@ import {
   revokeAccess,
   saveRecord,
   setPassword,
-  STORE,
+  STORES,
 } from "./statements.ts";
 import { formatVersion, satisfies, versionOf } from "./versions.ts";
 
@@ -58,9 +58,10 @@ export async function create(
   check(request, template);
   const { tags, clientToken, password, databaseName: chosen } = request;
   const hashing = password === undefined ? undefined : scramVerifier(password);
-  const [server, verifier] = await Promise.all([servers.choose(call, request), hashing]);
-  const identity = server.info!.identity;
   const owner = databaseName({ namespace: tags[TAG.namespace], name: request.name, clientToken });
+  const [server, verifier] = await Promise.all([servers.choose(call, request), hashing]);
+  await servers.refuseEmptyUndo(call, owner);
+  const identity = server.info!.identity;
   const name = chosen ?? owner;
   return await server.run(call, async (session) => {
     const read = () => server.read(call, session, { server: identity, name, derived: owner });
@@ -88,13 +89,14 @@ export async function create(
       );
     }
     const progress = { key: owner, name, owner, exists: found?.exists === true, record };
+    let unsafe: string | undefined;
     try {
       // When resuming an interrupted create, set the password again. The first attempt may have used another.
       if (found !== undefined && verifier !== undefined) {
         const login = [setPassword(owner, verifier), allowLogin(owner, !record.unchecked && !record.copy)];
         await session.mutate([...login, saveRecord(found, record)].join("; "));
       }
-      await completeSteps(server, session, progress, read);
+      unsafe = await completeSteps(server, session, progress, read);
     } catch (error) {
       if (!isStatementError(error)) throw error;
       await rollBack(call, session, read, error);
@@ -106,17 +108,24 @@ export async function create(
         code: "Vanished",
       });
     }
-    return created.database;
+    if (found !== undefined || unsafe === undefined) return created.database;
+    // This call made the clone, and nobody could log in. The retry clones the template again.
+    await undoCreate(call, session, created);
+    throw new ProviderError("retryable", unsafe, { code: "UnsafeTemplate" });
   });
 }
 
-/** Runs the steps that follow the creation of the owner role, skipping those that are already done. */
+/**
+ * Runs the steps that follow the creation of the owner role, skipping those that are already done.
+ *
+ * @returns Why the template is unsafe, if that stopped the steps.
+ */
 export async function completeSteps(
   server: Server,
   session: Session,
   entry: Pick<CatalogEntry, "key" | "name" | "owner" | "exists"> & { readonly record: DatabaseRecord },
   read: () => Promise<CatalogEntry | undefined>,
-): Promise<void> {
+): Promise<string | undefined> {
   const { name, owner, exists } = entry;
   let { record } = entry;
   if (!record.ready) {
@@ -130,10 +139,13 @@ export async function completeSteps(
     await session.mutate([...open, saveRecord(entry, record = { ...record, ready: true })].join("; "));
   }
   if (record.unchecked) {
-    const obstacle = await server.publicSchema.open(session, name, owner, record.template);
+    let unsafe: string | undefined;
+    const obstacle = await server.publicSchema.open(session, name, owner, record.template, async (inner) => {
+      return unsafe = await server.template.inspect(inner, record.template);
+    });
     if (obstacle !== undefined) {
       if (obstacle !== record.obstacle) await session.mutate(saveRecord(entry, { ...record, obstacle }));
-      return;
+      return unsafe;
     }
     record = { ...record, unchecked: undefined, obstacle: undefined };
     await session.mutate(`${allowLogin(owner, record.copy === undefined)}; ${saveRecord(entry, record)}`);
@@ -152,6 +164,7 @@ export async function completeSteps(
       return refused ? undefined : Promise.reject(error);
     });
   await session.mutate(saveRecord(entry, { ...rest, ready: true, extensions }));
+  return undefined;
 }
 
 /** SQLSTATEs for an encoding that does not fit the locale. */
@@ -205,9 +218,7 @@ async function rollBack(
   try {
     const found = await read();
     if (found?.record?.ready !== false || (found.exists && found.row.connectable === true)) throw failure;
-    if (found.exists) await session.mutateAs(found.owner, dropDatabase(found.name));
-    await session.mutate(`${dropRole(found.owner)}; ${deleteRecord(found.key)}`);
-    call.markRolledBack();
+    await undoCreate(call, session, found);
   } catch (cause) {
     const state = sqlState(failure) ?? "";
     const what = failure instanceof Error ? failure.message : "refused";
@@ -217,6 +228,12 @@ async function rollBack(
       { code: state, cause },
     );
   }
+}
+
+async function undoCreate(call: Call, session: Session, found: CatalogEntry): Promise<void> {
+  if (found.exists) await session.mutateAs(found.owner, dropDatabase(found.name));
+  await session.mutate(`${dropRole(found.owner)}; ${deleteRecord(found.key)}`);
+  call.markRolledBack();
 }
 
 /** Throws an `exists` error unless the existing database was created with this request's parameters. */
@@ -297,6 +314,6 @@ function check(request: CreateRequest, template: string | undefined): void {
 
 /** Throws `rejected` for a `spec.databaseName` that is invalid or reserved. */
 export function checkName(name: string, template: string | undefined): void {
-  const reserved = SYSTEM_NAME.test(name) || name === template || name === STORE;
+  const reserved = SYSTEM_NAME.test(name) || name === template || new RegExp(STORES).test(name);
   checkChosenName("postgres", name, reserved ? "it is a system name" : undefined);
 }

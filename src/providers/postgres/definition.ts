@@ -6,13 +6,19 @@
 import * as z from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { createLazyProvider } from "../lazy.ts";
-import { connectionLimit, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
+import { connectionLimit, rebuildRecords, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
 import { localeSchema, PER_DATABASE } from "./settings.ts";
+import { STORES } from "./statements.ts";
 
 const parameters = z.strictObject({
   ...urlOptions.shape,
   ...localeSchema.shape,
   connectionLimit,
+  rebuildRecords,
+  recordDatabase: z.string().regex(
+    new RegExp(STORES),
+    "must be externaldatabase_ followed by up to 46 lowercase letters, digits and _",
+  ).optional(),
   template: z.string().regex(/^[ -~]{1,63}$/, "must have 1 to 63 printable ASCII characters").optional(),
   copyImage: z.string().regex(/^[a-z0-9]([\w.:/@-]|\{major\}){0,254}$/, "must be an image reference")
     .optional(),

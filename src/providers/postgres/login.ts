@@ -280,7 +280,7 @@ export async function disableLogins(
 }
 
 /** Returns the role whose members have this access. */
-function groupOf({ key, owner }: CatalogEntry, access: Access): string {
+export function groupOf({ key, owner }: CatalogEntry, access: Access): string {
   return access === "Owner" ? owner : loginName(key, GROUPS[access]);
 }
 

@@ -21,6 +21,7 @@ import { type CatalogEntry, isCreated, usernameOf } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
+import { hasMissed, raiseStamp, STEP } from "./stamp.ts";
 import { asRole, saveRecord } from "./statements.ts";
 import { satisfies, versionOf } from "./versions.ts";
 
@@ -51,7 +52,7 @@ export async function modify(
     }
     const newTenant = changesHands(found.database.tags, record.tags, request);
     if (found.record === undefined || request.unlock !== undefined || newTenant) {
-      record = await handOver(session, found, record);
+      record = await handOver(session, found, record, newTenant);
     }
     const others = newTenant && { otherLogins: await otherLogins(session, found) };
     if (request.extensions !== undefined) {
@@ -82,9 +83,10 @@ async function handOver(
   session: Session,
   found: CatalogEntry,
   next: DatabaseRecord,
+  newTenant: boolean,
 ): Promise<DatabaseRecord> {
   const { key, owner, record } = found;
-  if (!found.exists) {
+  if (!found.exists || hasMissed(found, STEP.newOwner)) {
     throw new ProviderError(
       "rejected",
       found.conflict ?? "the database does not exist",
@@ -97,7 +99,8 @@ async function handOver(
   const names = roles.map((role) => role.name);
   const created = allLogins(SLOTS).filter((n) => names.includes(usernameOf(key, n)));
   const slots = Math.max(next.users?.length ?? 0, ...created.map((n) => n >> 1));
-  const taken = { ...next, ...formerSlots(next, slots), instance: found.row.instance ?? undefined };
+  const [stamp, stamping] = newTenant ? raiseStamp(found, STEP.newOwner) : [found.stamp || undefined, []];
+  const taken = { ...next, ...formerSlots(next, slots), stamp, instance: found.row.instance ?? undefined };
   if (record === undefined) {
     await session.query(asRole(owner, "SELECT")); // Fails unless an administrator granted the owner role.
     if (found.conflict === undefined) return taken;
@@ -110,7 +113,9 @@ async function handOver(
       return { ...taken, logins: allLogins().filter((n) => enabled.includes(usernameOf(key, n))) };
     }
   }
-  const first = record === undefined ? [] : [saveRecord(found, { ...record, logins: [] })];
+  const first = record === undefined
+    ? []
+    : [saveRecord(found, { ...record, logins: [], stamp }), ...stamping];
   const [left] = await endAccess(session, found, names, first);
   // Ending the access has also allowed connections, which an interrupted create may not have done yet.
   if (left === undefined) return { ...taken, logins: [], ready: taken.ready || isUnfinished(found.database) };

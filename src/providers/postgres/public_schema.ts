@@ -32,25 +32,28 @@ export class PublicSchema {
    * Checks the owner's privileges, and grants what is missing. Returns the cause and the fix if that is refused.
    *
    * The operator connects as itself, so the owner must never have been able to log in. The database then holds
-   * no tenant's code.
+   * no tenant's code. `inspect` runs first on that connection, and can return another cause and fix.
    */
   async open(
     session: Session,
     database: string,
     owner: string,
     template = "template0",
+    inspect: (inner: Session) => Promise<string | undefined>,
   ): Promise<string | undefined> {
     const isDefault = template === "template0";
     if (isDefault && this.clock.monotonic() < this.#usableUntil) return undefined;
     const grant = `GRANT ALL ON SCHEMA public TO ${identifier(owner)} WITH GRANT OPTION`;
     try {
-      await session.alongside(async (inner) => {
+      return await session.alongside(async (inner) => {
+        const obstacle = await inspect(inner);
+        if (obstacle !== undefined) return obstacle;
         const [schema] = await inner.query<{ usable: boolean; grantor: string }>(SCHEMA, [owner]);
         if (schema === undefined) await inner.mutate(asRole(owner, "CREATE SCHEMA public"));
         else if (!schema.usable) await inner.mutate(asRole(schema.grantor, grant));
         else if (isDefault) this.#usableUntil = this.clock.monotonic() + USABLE_MS;
+        return undefined;
       }, database);
-      return undefined;
     } catch (error) {
       const state = sqlState(error);
       if (state === undefined || !["rejected", "unauthorized"].includes(classifySqlState(state))) throw error;

@@ -51,6 +51,8 @@ export const recordSchema = z.looseObject({
   ...LOGIN_FIELDS,
   /** The SCRAM verifier of the owner role's password. An `Owner` user can change that password. */
   verifier: z.string().optional(),
+  /** See `stamp.ts`. */
+  stamp: z.number().optional(),
   /** A delete has begun. */
   deleting: z.boolean().optional(),
   lock: lockSchema.optional(),

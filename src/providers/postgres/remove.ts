@@ -10,7 +10,15 @@ import { type Database, type LockRequest, ProviderError, type PurgeRequest } fro
 import type { Call } from "../sql/call.ts";
 import { type DatabaseId, formatId } from "../sql/names.ts";
 import { parseRecord } from "../sql/record.ts";
-import { checkDue, checkOwner, inUse, newLock, replacedByHand, unlockedByHand } from "../sql/recovery.ts";
+import {
+  checkDue,
+  checkNoWriters,
+  checkOwner,
+  inUse,
+  newLock,
+  replacedByHand,
+  unlockedByHand,
+} from "../sql/recovery.ts";
 import { releasesName } from "../sql/requests.ts";
 import { endAccess, endPrepared, force, otherLogins } from "./access.ts";
 import { HAS_DEPENDENTS, ignoreTenantError, isContended, lockedByAnother, sqlState } from "./errors.ts";
@@ -34,7 +42,9 @@ import {
   RECORDS,
   saveRecord,
 } from "./statements.ts";
+import { hasMissed, raiseStamp, STEP } from "./stamp.ts";
 import { visit } from "./visit.ts";
+import { writersOf } from "./writers.ts";
 
 /** Selects a tenant's login that can connect to database $1, such as one from a class with another store. */
 const TENANT_LOGIN =
@@ -47,11 +57,13 @@ export function lock(server: Server, id: DatabaseId, call: Call, request: LockRe
     if (!await session.lock(id.name)) throw lockedByAnother();
     const found = await server.get(call, session, id);
     const { name, row, database } = found;
-    const record = removable(found);
+    const [stamp, stamping] = raiseStamp(found, STEP.lock);
+    const record = { ...removable(found), stamp };
     checkOwner(name, record.tags, request);
     if (record.lock !== undefined && database.state === "Deleting") return database;
     const roles = (await ownRoles(session, found.key)).map((role) => role.name);
-    const left = await endAccess(session, found, roles, [saveRecord(found, { ...record, logins: [] })]);
+    const first = [saveRecord(found, { ...record, logins: [] }), ...stamping];
+    const left = await endAccess(session, found, roles, first);
     const others = [...new Set([...left, ...await otherLogins(session, found)])];
     await session.mutate(saveRecord(found, {
       ...record,
@@ -76,7 +88,9 @@ export function purge(server: Server, id: DatabaseId, call: Call, request: Purge
     if (record !== undefined) checkOwner(name, record.tags, request);
     if (found.exists || conflict !== undefined) {
       checkDue(name, record?.lock, row.now.getTime());
-      if (conflict !== undefined || isReplaced(row, record)) throw replacedByHand(name);
+      if (conflict !== undefined || isReplaced(row, record) || hasMissed(found, STEP.lock)) {
+        throw replacedByHand(name);
+      }
       const [guest] = await session.query<{ name: string }>(TENANT_LOGIN, [name]);
       const login = row.public === true ? "PUBLIC" : (roles.find((role) => role.canLogIn) ?? guest)?.name;
       if (login !== undefined) throw unlockedByHand(name, login);
@@ -84,6 +98,7 @@ export function purge(server: Server, id: DatabaseId, call: Call, request: Purge
         "SELECT usename::text AS name FROM pg_stat_activity WHERE datname = $1 AND usename IS NOT NULL LIMIT 1",
         [name],
       );
+      checkNoWriters(name, await writersOf(session, found, roles));
       if (user !== undefined) throw inUse(name, user.name);
     }
     await destroy(session, found, record!, roles);

@@ -14,8 +14,9 @@ import { describeLock } from "../sql/recovery.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "./record.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
-import { GENERATED, HALF_DROPPED, identifier, literal, RECORDS, STORE, STORES } from "./statements.ts";
-import { NO_RECORDS, type SetupRow, setupSql } from "./store.ts";
+import { deleteRecord, GENERATED, HALF_DROPPED, identifier, literal, RECORDS, STORES } from "./statements.ts";
+import { hasMissed, STAMP, STEP } from "./stamp.ts";
+import { NO_RECORDS, type SetupRow, setupSql, type StoreOptions } from "./store.ts";
 import { formatVersion, versionOf } from "./versions.ts";
 
 /** The server details that every query returns. */
@@ -39,6 +40,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly recorded_owner: string | null;
   /** Whether the role that should own the database exists. */
   readonly has_role: boolean;
+  /** The stamp of the database's owner. See `stamp.ts`. */
+  readonly stamp?: number | null;
   /** Whether the record with another key names this database. */
   readonly claimed?: boolean;
   /** Whether the database has the login that the operator creates for an adopted database. */
@@ -71,18 +74,19 @@ const SYSTEM_IDENTIFIER = "(SELECT system_identifier::text FROM pg_control_syste
  * Returns the query for a server's ID, version and standby status. If the URL sets `identity`, the query
  * avoids `pg_control_system()`, which the operator may lack permission to call.
  */
-export const serverInfoSql = (identity: string | undefined, template: string | undefined) =>
+export const serverInfoSql = (identity: string | undefined, options: StoreOptions) =>
   `SELECT ${
     identity === undefined ? SYSTEM_IDENTIFIER : literal(identity)
   } AS identity, ${IS_DIRECT} AS direct,
     current_setting('server_version_num')::int AS version, pg_is_in_recovery() AS standby, now() AS now,
-    setup.* FROM (${setupSql(template)}) setup`;
+    setup.* FROM (${setupSql(options)}) setup`;
 
 const STORE_OID = `(SELECT oid FROM pg_database WHERE datname = current_database())`;
 
 /** The columns for the record `r` and the database `d`, which `n` names. */
 const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner,
   EXISTS (SELECT 1 FROM pg_roles WHERE rolname = coalesce(r.owner, n.key)::name) AS has_role,
+  ${STAMP("d.datdba")} AS stamp,
   pg_get_userbyid(d.datdba)::text AS owner, ${STORE_OID} || '/' || d.oid AS instance,
   has_database_privilege('public', d.oid, 'CONNECT') AS public, d.datacl IS NULL AS pristine,
   d.datistemplate AS template, d.datallowconn AS connectable, d.datconnlimit AS limit,
@@ -183,6 +187,8 @@ export interface CatalogEntry {
   readonly exists: boolean;
   readonly record: DatabaseRecord | undefined;
   readonly row: CatalogRow;
+  /** The stamp of the owner role, if the operator created that and it still owns the database. */
+  readonly stamp: number | undefined;
   /** Why the database is not as the operator left it, and the fix. */
   readonly conflict: string | undefined;
   readonly database: Database;
@@ -198,7 +204,7 @@ export interface RowOrigin {
 }
 
 /** Returns the id of a row's database, even if its metadata is invalid. */
-export function idOfRow({ key, name }: CatalogRow, server: string): DatabaseId {
+export function idOfRow({ key, name }: Pick<CatalogRow, "key" | "name">, server: string): DatabaseId {
   return key === name ? { server, name } : { server, name, derived: key };
 }
 
@@ -222,12 +228,19 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
   // Someone else may take the name before the operator creates the database, or after it has dropped it.
   const unrelated = record?.ready === false ||
     (record?.deleting === true && record.instance !== row.instance);
+  const stamp = created && exists ? row.stamp ?? 0 : undefined;
+  const outdated = hasMissed({ owner, stamp, record }, STEP.newOwner);
   const conflict = row.owner !== null && !exists && !unrelated
     ? otherOwner(row, owner)
+    : outdated
+    ? `The operator's record of database ${
+      identifier(name)
+    } is older than the database, which has since been ` +
+      `filled or has changed hands. Ask an administrator to restore a later backup of ${row.store}, or to set ` +
+      `the class parameter rebuildRecords and run there: ${deleteRecord(key)};`
     : record === undefined && (created || stored !== undefined || row.has_login === true)
     ? `Database ${identifier(name)} exists, but the operator has no record of it. Ask an administrator to ` +
-      `restore the database ${row.store ?? STORE} from the same backup, to give the class its former role, ` +
-      "or to allow adopting this database again."
+      "restore the operator's records from a backup, or to set the class parameter rebuildRecords."
     : undefined;
   const provisioned = record === undefined || (record.ready && !record.unchecked && !record.copy);
   return {
@@ -237,6 +250,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
     exists,
     record,
     row,
+    stamp,
     conflict,
     database: {
       id: formatId(idOfRow(row, origin.identity)),
@@ -254,8 +268,12 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
         settings: exists && row.settings ? immutableSettings(row.settings) : undefined,
       },
       ...(record?.lock === undefined ? {} : { lock: describeLock(record.lock, row.now.getTime()) }),
-      ...(record?.copy === undefined ? {} : { copy: { attempt: record.copy.attempt } }),
-      ...stateOf(row, record, exists ? "own" : conflict === undefined ? "none" : "foreign"),
+      ...(record?.copy === undefined || outdated ? {} : { copy: { attempt: record.copy.attempt } }),
+      ...stateOf(
+        row,
+        record,
+        outdated ? "newer" : exists ? "own" : conflict === undefined ? "none" : "foreign",
+      ),
       // Report the endpoint as soon as creation has finished, even if the database fails later. The operator
       // assumes that a failed database without an endpoint never held data, and may replace it.
       ...(provisioned ? { endpoint: origin.endpoint } : {}),
@@ -321,18 +339,20 @@ export const NOT_EMPTY = "DatabaseNotEmpty";
  * database's advisory lock, and was interrupted otherwise. An interrupted delete is reported as `Failed`, so
  * that the operator sends the delete again.
  *
- * @param found Whether the database exists with its own role as owner, with another owner, or not at all.
+ * @param found Whether the database exists with its own role as owner, with another owner, or not at all, or is
+ * newer than its record.
  */
 function stateOf(
   row: CatalogRow,
   record: DatabaseRecord | undefined,
-  found: "own" | "foreign" | "none",
+  found: "own" | "foreign" | "none" | "newer",
 ): Pick<Database, "state" | "providerState" | "mayHoldData" | "problem"> {
   if (record?.lock !== undefined) {
     const state = record.deleting === true || found === "none" ? "Deleting" : "Locked";
     return { state, providerState: state };
   }
   if (found === "foreign") return { state: "Failed", providerState: "OwnerChanged", mayHoldData: true };
+  if (found === "newer") return { state: "Failed", providerState: "RecordOutdated", mayHoldData: true };
   if (record?.deleting === true) {
     return row.locked === true
       ? { state: "Deleting", providerState: "Deleting" }

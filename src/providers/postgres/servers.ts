@@ -6,8 +6,9 @@
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { mutates } from "../classify.ts";
-import { ProviderError } from "../provider.ts";
+import { ProviderError, type ServerStatus } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
+import type { LostRecords } from "../sql/lost_records.ts";
 import { type DatabaseId, formatId, loginName } from "../sql/names.ts";
 import { cannotRead } from "../sql/record.ts";
 import { checkServer } from "./checks.ts";
@@ -16,6 +17,8 @@ import {
   type CatalogEntry,
   type CatalogRow,
   DROPPED,
+  idOfRow,
+  isCreated,
   keyOf,
   oneSql,
   pageSql,
@@ -30,8 +33,16 @@ import { PlaintextCheck } from "./plaintext.ts";
 import { PublicSchema } from "./public_schema.ts";
 import type { ServerPool, Session } from "./session.ts";
 import type { Locale } from "./settings.ts";
+import { TemplateCheck } from "./template.ts";
 import { Sizes } from "./sizes.ts";
-import { hasTable, inspectStore, storeProblem, templateProblem } from "./store.ts";
+import {
+  hasTable,
+  inspectStore,
+  lostSql,
+  type StoreOptions,
+  storeProblem,
+  templateProblem,
+} from "./store.ts";
 import { formatVersion, type ServerVersion, versionOf } from "./versions.ts";
 
 /** The format of PostgreSQL connection URLs. */
@@ -45,9 +56,7 @@ const ACCEPTS_PLAINTEXT = "Connection Secrets require TLS, but the server also a
   "Ask an administrator to change host to hostssl in pg_hba.conf.";
 
 /** The class parameters of the provider. */
-export interface PostgresParameters extends Locale {
-  /** The database that new databases are cloned from. @default "template0" */
-  readonly template?: string | undefined;
+export interface PostgresParameters extends Locale, StoreOptions {
   /** Maximum number of concurrent connections of each database user. */
   readonly connectionLimit?: number | undefined;
   /** The image that copies into this class's databases. `{major}` stands for the target's major version. */
@@ -68,6 +77,7 @@ function untrusted(problem: string): ProviderError {
 /** A PostgreSQL server and its connection pool. */
 export class Server extends SqlServer<ServerInfo> {
   readonly publicSchema: PublicSchema;
+  readonly template: TemplateCheck;
   readonly #sizes: Sizes;
   readonly #plaintext: PlaintextCheck;
   /** Whether the operator's own database is known to exist and to be out of tenants' reach. */
@@ -84,6 +94,7 @@ export class Server extends SqlServer<ServerInfo> {
   ) {
     super(address, peers);
     this.publicSchema = new PublicSchema(clock);
+    this.template = new TemplateCheck(clock);
     this.#sizes = new Sizes(clock);
     this.#plaintext = new PlaintextCheck(address, clock);
   }
@@ -118,7 +129,7 @@ export class Server extends SqlServer<ServerInfo> {
     const row = await this.pool.runIn(call, this.address.database, async (session) => {
       // Refuse a standby, a pooler or a copy of another server before creating anything.
       if (create) this.#update(call, (await session.query<ServerInfoRow>(this.#infoSql))[0]);
-      return await inspectStore(session, create);
+      return await inspectStore(session, this.parameters, create);
     });
     const usable = row.store_open === true && storeProblem(row) === undefined;
     if (create && !usable) {
@@ -133,7 +144,7 @@ export class Server extends SqlServer<ServerInfo> {
   }
 
   get #infoSql(): string {
-    return serverInfoSql(this.address.identity, this.parameters.template);
+    return serverInfoSql(this.address.identity, this.parameters);
   }
 
   /**
@@ -154,6 +165,31 @@ export class Server extends SqlServer<ServerInfo> {
     // Behind a proxy, the server's own rules say nothing about applications.
     if (this.pool.encrypted && this.address.clientEndpoint === undefined) await this.#plaintext.check(call);
     return this.#update(call, row);
+  }
+
+  override get fault(): ServerStatus["fault"] {
+    const { finding } = this.template;
+    return super.fault ??
+      (finding === undefined
+        ? undefined
+        : { reason: "UnsafeTemplate", message: `On ${this.label}: ${finding}` });
+  }
+
+  protected async readLost(call: Call): Promise<LostRecords> {
+    const { identity } = this.info!;
+    const ask = (session: Session) =>
+      session.query<{ name: string; role: string; all: boolean }>(
+        lostSql(session.inStore, this.parameters),
+        [],
+        true,
+      );
+    const rows = await this.run(call, ask, false);
+    return {
+      databases: rows.map(({ name, role }) =>
+        idOfRow({ name, key: isCreated(role) ? role : name }, identity)
+      ),
+      all: rows[0]?.all === true,
+    };
   }
 
   /**

@@ -12,8 +12,8 @@ import type { Locale } from "./settings.ts";
 
 /** The default name of the operator's own database, and the name of its schema there. */
 export const STORE = "externaldatabase";
-/** A regular expression for the names of the operator's own databases. */
-export const STORES = `^${STORE}(_[a-z0-9_]*_[a-z2-7]{20})?$`;
+/** A regular expression for the names of the operator's own databases. No tenant's database can have one. */
+export const STORES = `^${STORE}(_[a-z0-9_]{1,46})?$`;
 /** The table of records. */
 export const RECORDS = `${STORE}.records`;
 
@@ -27,6 +27,16 @@ export const GENERATED = "^db_[a-z0-9_]*_[a-z2-7]{20}$";
 export const IS_TENANT = (role: string) =>
   `(pg_get_userbyid(${role}) ~ '${GENERATED}' OR EXISTS (SELECT 1 FROM pg_auth_members tenant
     WHERE tenant.roleid = ${role} AND pg_get_userbyid(tenant.member) ~ '${GENERATED}'))`;
+
+/** Returns SQL that is true if the role with this OID is a tenant's, or has a tenant's among its members. */
+export const REACHES_TENANT = (role: string) =>
+  `EXISTS (WITH RECURSIVE below (id) AS (SELECT ${role} UNION SELECT member FROM below JOIN pg_auth_members ON roleid = id)
+    SELECT FROM below WHERE ${IS_TENANT("below.id")})`;
+
+/** Returns SQL that is true if the role with this OID is the operator's, or one that it has replaced. */
+export const IS_OPERATOR = (role: string) =>
+  `EXISTS (SELECT FROM pg_roles own WHERE own.oid = ${role}
+    AND (own.rolname = session_user OR own.rolcreaterole AND pg_has_role(session_user, own.oid, 'MEMBER')))`;
 
 /** Quotes an identifier. Throws if it contains a NUL character. */
 export function identifier(name: string): string {

@@ -2,7 +2,7 @@
  * The operator's own database on each server (the store). It holds every record and every advisory lock.
  * Tenants cannot connect to it, so they can neither forge a record nor hold a lock.
  *
- * Roles that cannot act as each other have separate stores. A store is found by its owner, not by its name.
+ * Roles that cannot act as each other need separate stores, which the class parameter `recordDatabase` names.
  *
  * The first mutation on a server creates the store. Reads create nothing, so that polling an empty server
  * does not get in the way of restoring a backup into it.
@@ -12,8 +12,16 @@
 import { printable } from "../classify.ts";
 import { askToRun } from "../sql/servers.ts";
 import { sqlState } from "./errors.ts";
-import { databaseName } from "../sql/names.ts";
-import { asRole, GENERATED, identifier, IS_TENANT, literal, RECORDS, STORE, STORES } from "./statements.ts";
+import {
+  asRole,
+  identifier,
+  IS_TENANT,
+  literal,
+  REACHES_TENANT,
+  RECORDS,
+  STORE,
+  STORES,
+} from "./statements.ts";
 import type { Session } from "./session.ts";
 
 /** Stands in for the table of records on a server that has no store. */
@@ -23,17 +31,27 @@ export const NO_RECORDS = "(SELECT '' AS key, '' AS database, '' AS owner, '' AS
 export interface SetupRow {
   /** The operator's role. */
   readonly operator: string;
-  /** The name of that role's store. It and the other `store_` columns are null if there is none. */
+  /** The name of the class's store. It and the other `store_` columns are null if there is none. */
   readonly store: string | null;
   readonly store_owner: string | null;
   /** Whether the owner is the operator's role, or an administrator that it can act as. */
   readonly store_trusted: boolean | null;
+  /** The statement that lets the operator's role succeed the owner, if that can be another operator's role. */
+  readonly store_succession: string | null;
   /** False if the store's creation was interrupted. */
   readonly store_open: boolean | null;
-  /** A role, quoted for SQL, that can connect to the store and is not an administrator. */
+  /** A role, quoted for SQL, through which tenants can connect to the store. */
   readonly store_guest: string | null;
   /** A role, quoted for SQL, through which tenants can connect to the template. */
   readonly template_guest: string | null;
+}
+
+/** The class parameters that name the operator's databases. */
+export interface StoreOptions {
+  /** The database that new databases are cloned from. @default "template0" */
+  readonly template?: string | undefined;
+  /** The name of the store. @default "externaldatabase" */
+  readonly recordDatabase?: string | undefined;
 }
 
 /** SQL that is true if the role can take over or read every tenant's database anyway. */
@@ -45,54 +63,57 @@ const IS_ADMINISTRATOR = (role: string) =>
 const CAN_BE_OWNER =
   "pg_has_role(datdba, CASE WHEN current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END)";
 
-/** Selects the roles that were granted to the operator's role itself. */
-const GRANTED =
-  "SELECT roleid FROM pg_auth_members JOIN pg_roles ON pg_roles.oid = member WHERE rolname = session_user";
-
-/**
- * Selects the store of the operator's role: the session's own, then the role's, then that of a role that it has
- * replaced, and then the default one. Another administrator's default store is skipped, unless the role has
- * created databases before. It may then hold their records, for example after a restore by a superuser.
- */
-const OWN_STORE = `SELECT * FROM pg_database, LATERAL (SELECT CASE WHEN datname = current_database() THEN 1
-    WHEN pg_get_userbyid(datdba) = session_user THEN 2
-    WHEN ${CAN_BE_OWNER} AND (current_setting('is_superuser') = 'off' OR datdba IN (${GRANTED})) THEN 3
-    WHEN datname = '${STORE}' AND (${CAN_BE_OWNER} OR NOT ${IS_ADMINISTRATOR("datdba")}
-      OR EXISTS (${GRANTED} AND pg_get_userbyid(roleid) ~ '${GENERATED}')) THEN 4 END AS rank) ranked
-  WHERE datname ~ '${STORES}' AND rank IS NOT NULL ORDER BY rank, datname LIMIT 1`;
-
 const GUEST = (condition: string) =>
   `(SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END
     FROM aclexplode(coalesce(datacl, acldefault('d', datdba)))
     WHERE datallowconn AND privilege_type = 'CONNECT' AND ${condition} ORDER BY grantee LIMIT 1)`;
 
 /** Returns the query for a {@linkcode SetupRow}. It reads shared catalogs, so any session can ask. */
-export const setupSql = (template = "template0") =>
+export const setupSql = ({ template = "template0", recordDatabase = STORE }: StoreOptions) =>
   `SELECT session_user::text AS operator, datname::text AS store, pg_get_userbyid(datdba)::text AS store_owner,
   pg_get_userbyid(datdba) = session_user OR ${CAN_BE_OWNER} AND ${
     IS_ADMINISTRATOR("datdba")
   } AS store_trusted,
+  (SELECT format('GRANT %I TO %I%s', rolname, session_user,
+      CASE WHEN current_setting('server_version_num')::int >= 160000 THEN ' WITH INHERIT TRUE' END)
+    FROM pg_roles WHERE oid = datdba AND rolcreaterole AND NOT rolsuper) AS store_succession,
   datallowconn OR NOT has_database_privilege('public', oid, 'CONNECT') AS store_open,
-  ${GUEST(`grantee <> datdba AND NOT ${IS_ADMINISTRATOR("grantee")}`)} AS store_guest,
+  ${GUEST(`grantee <> datdba AND (grantee = 0 OR ${REACHES_TENANT("grantee")})`)} AS store_guest,
   (SELECT ${GUEST(`(grantee = 0 OR ${IS_TENANT("grantee")})`)} FROM pg_database
     WHERE datname = ${literal(template)}) AS template_guest
-  FROM (SELECT) one LEFT JOIN (${OWN_STORE}) own ON true`;
+  FROM (SELECT) one LEFT JOIN pg_database ON datname = ${literal(recordDatabase)}`;
+
+/**
+ * Returns the query for the tenants' databases that lack a record with readable tags. A clone, which has no grant
+ * for the operator, does not count. Neither does a database of another role, if there is another store.
+ */
+export const lostSql = (inStore: boolean, { recordDatabase = STORE }: StoreOptions) =>
+  `WITH records AS NOT MATERIALIZED (SELECT * FROM ${inStore ? RECORDS : NO_RECORDS} r),
+unrecorded AS MATERIALIZED (SELECT datname::text AS name, pg_get_userbyid(datdba)::text AS role, datdba, datacl
+  FROM pg_database WHERE NOT EXISTS (SELECT FROM records
+    WHERE owner = pg_get_userbyid(datdba)::text AND record LIKE '{%"tags":{%}'))
+SELECT name, role, NOT EXISTS (SELECT FROM records) AS "all" FROM unrecorded
+WHERE ${IS_TENANT("datdba")}
+  AND (name = role OR EXISTS (SELECT FROM aclexplode(datacl) JOIN pg_roles g ON g.oid = grantee WHERE rolcreatedb OR rolsuper))
+  AND (NOT EXISTS (SELECT FROM pg_database WHERE datname ~ '${STORES}' AND datname <> ${
+    literal(recordDatabase)
+  })
+    OR current_setting('is_superuser') = 'off' AND pg_has_role(datdba, 'MEMBER')
+    OR EXISTS (SELECT FROM pg_auth_members WHERE roleid = datdba AND pg_get_userbyid(member) = session_user))
+ORDER BY name`;
 
 /** Returns why the operator cannot trust the store, and the fix. */
 export function storeProblem(row: SetupRow): string | undefined {
   const { store, store_owner: owner, store_guest: guest } = row;
   const reserved = `Database ${store} is reserved for the operator's records`;
   if (row.store_trusted === false) {
-    return `${reserved}, but role "${printable(owner!)}" owns it. If it holds this class's records, ask an ` +
-      `administrator to give it and its contents to role "${printable(row.operator)}". Otherwise, ask for ` +
-      `an empty database ${secondStore(row)} that this role owns and PUBLIC cannot connect to.`;
+    const fix = row.store_succession ?? `ALTER DATABASE ${store} OWNER TO ${identifier(row.operator)}`;
+    return `${reserved}, but role "${
+      printable(owner!)
+    }" owns it. If it is another operator's, set the class ` +
+      `parameter recordDatabase. Otherwise, this class's role needs it and its contents. ${askToRun(fix)}`;
   }
-  return guest ? `${reserved}, but others can connect to it. ${revoke(store!, guest)}` : undefined;
-}
-
-/** Returns the name of the role's store if another role has the default one. No tenant can choose it. */
-function secondStore({ operator }: SetupRow): string {
-  return databaseName({ namespace: undefined, name: operator, clientToken: operator }, `${STORE}_`);
+  return guest ? `${reserved}, but tenants can connect to it. ${revoke(store!, guest)}` : undefined;
 }
 
 /** Returns why tenants could change the template or block its use, and the fix. */
@@ -113,8 +134,12 @@ const LOST_RACE = ["42P04", "23505", "XX000"];
  *
  * These steps need no leadership check, because they are idempotent and touch no tenant's database.
  */
-export async function inspectStore(session: Session, create: boolean): Promise<SetupRow> {
-  const inspect = async () => (await session.query<SetupRow>(setupSql()))[0]!;
+export async function inspectStore(
+  session: Session,
+  options: StoreOptions,
+  create: boolean,
+): Promise<SetupRow> {
+  const inspect = async () => (await session.query<SetupRow>(setupSql(options)))[0]!;
   const step = async (text: string) => {
     await session.query("SET lock_timeout = 0"); // Wait for a replica that is taking the same step.
     await session.query(text).catch((error: unknown) => {
@@ -125,11 +150,8 @@ export async function inspectStore(session: Session, create: boolean): Promise<S
   let row = await inspect();
   const has = async (condition: string) => (await session.query(`SELECT 1 WHERE ${condition}`)).length > 0;
   if (create && row.store === null) {
-    const taken = await has(
-      `EXISTS (SELECT 1 FROM pg_database WHERE datname = '${STORE}' AND NOT ${CAN_BE_OWNER})`,
-    );
     row = await step(
-      `CREATE DATABASE ${taken ? secondStore(row) : STORE} TEMPLATE template0 ALLOW_CONNECTIONS false`,
+      `CREATE DATABASE ${options.recordDatabase ?? STORE} TEMPLATE template0 ALLOW_CONNECTIONS false`,
     );
   }
   const { store, store_owner: owner, store_open: open, store_trusted: trusted } = row;

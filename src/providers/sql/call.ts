@@ -4,7 +4,7 @@
  * @module
  */
 import type { CallVerb } from "../classify.ts";
-import { type CallOptions, ProviderError } from "../provider.ts";
+import { ProviderError, type ServerOptions } from "../provider.ts";
 
 /** How many calls can use one server at once. */
 export const POOL_SIZE = 6;
@@ -28,7 +28,7 @@ export class Call {
     readonly signal: AbortSignal,
     private readonly beforeSend?: (() => void) | undefined,
     private readonly isLate: () => boolean = () => false,
-    readonly options: Pick<CallOptions, "tokenUnused" | "placement" | "requiredServers"> = {},
+    readonly options: ServerOptions = {},
   ) {}
 
   /** Whether a mutating statement was sent. If so, a lost connection leaves the outcome unknown. */

@@ -12,6 +12,9 @@ import { IDENTITY, isEndpoint, type ServerListOptions } from "./server_list.ts";
 export const connectionLimit = z.string().regex(/^[1-9]\d{0,5}$/, "must be a number from 1 to 999999")
   .transform(Number).optional();
 
+/** The class parameter that lets resources rebuild the lost records of their databases. */
+export const rebuildRecords = z.enum(["true", "false"]).transform((text) => text === "true").optional();
+
 /** The options of a server's URL, which are class parameters if the Secret has `host` instead of `servers`. */
 export const urlOptions = z.object({
   identity: z.string().regex(IDENTITY, "must have 15 to 20 digits"),

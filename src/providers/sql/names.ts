@@ -41,6 +41,11 @@ export function databaseName({ namespace, name, clientToken }: NameParts, prefix
   return `${plain.slice(0, MAX_NAME_BYTES - 1 - DIGEST_CHARS)}_${digest(clientToken)}`;
 }
 
+/** Returns the part of a derived name that all resources with one namespace and name share. */
+export function withoutDigest(name: string): string {
+  return name.slice(0, -DIGEST_CHARS);
+}
+
 /** Returns whether `name` was derived from this idempotency token, with any prefix. */
 export function isDerivedFrom(name: string, clientToken: string): boolean {
   return name.endsWith(`_${digest(clientToken)}`);

@@ -111,6 +111,18 @@ export function inUse(name: string, login: string): ProviderError {
   return refusal(name, "rejected", "InUse", text);
 }
 
+/** A login that the operator did not create and that can write to a database. `fix` is the SQL that ends that. */
+export type Writer = Readonly<Record<"login" | "fix", string>>;
+
+/** Throws `rejected` if a locked database has writers, whether or not they are connected. */
+export function checkNoWriters(name: string, writers: readonly Writer[]): void {
+  if (writers.length === 0) return;
+  const fixes = [...new Set(writers.map(({ fix }) => printable(fix)))].slice(0, 3).join("; ");
+  const text = `is not purged, because ${printable(writers[0]!.login, 100)} can write to it. ` +
+    `Adopt the database to keep it. To release the purge, ask an administrator to run: ${fixes};`;
+  throw refusal(name, "rejected", "Writable", text);
+}
+
 function refusal(name: string, errorClass: ProviderErrorClass, code: string, text: string): ProviderError {
   return new ProviderError(errorClass, `Database "${printable(name)}" ${text}`, { code });
 }

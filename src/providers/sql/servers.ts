@@ -18,6 +18,7 @@ import {
   type SslMode,
 } from "../provider.ts";
 import { Call, POOL_SIZE, statementMs } from "./call.ts";
+import { describeLoss, type LostRecords, refuseEmptyUndo } from "./lost_records.ts";
 import { fits, noServer, type Release } from "./releases.ts";
 import { readServerList, type ServerAddress, type ServerListOptions, type UrlFormat } from "./server_list.ts";
 import { isVerified } from "./tls.ts";
@@ -61,6 +62,8 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
   #failure: { readonly error: ProviderError; readonly hanging: boolean } | undefined;
   #responses = 0;
   #probing: Promise<void> | undefined;
+  /** The lost records, as of the last probe. */
+  lost: LostRecords = { databases: [], all: false };
 
   constructor(
     readonly address: ServerAddress,
@@ -72,6 +75,21 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
   abstract probe(call: Call): Promise<Info>;
   /** Closes all connections. */
   abstract close(): Promise<void>;
+  /** Compares the databases with the records. Call it only once {@linkcode info} is set. */
+  protected abstract readLost(call: Call): Promise<LostRecords>;
+
+  /** Updates {@linkcode lost}. */
+  async findLost(call: Call): Promise<void> {
+    const lost = await this.readLost(call);
+    // A create or a drop that overlaps with the read can look like a loss.
+    this.lost = lost.databases.length === 0 ? lost : await this.readLost(call);
+  }
+
+  /** See {@linkcode ServerStatus.fault}. */
+  get fault(): ServerStatus["fault"] {
+    const message = describeLoss(this.label, this.lost);
+    return message === undefined ? undefined : { reason: "RecordsLost", message };
+  }
 
   /** The identity and version that the server last reported, or `undefined` if it is not known as a primary. */
   get info(): Info | undefined {
@@ -113,7 +131,7 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
 
   /** What the operator knows about the server. */
   get status(): ServerStatus {
-    const { label: address, endpoint, identity, problem, spare, info } = this;
+    const { label: address, endpoint, identity, problem, spare, info, fault } = this;
     return {
       address,
       endpoint,
@@ -122,6 +140,7 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
       reachable: this.#failure === undefined,
       problem: problem && { errorClass: problem.errorClass, message: problem.message },
       closed: info?.setupProblem && `Server ${address} takes no new databases: ${info.setupProblem}`,
+      fault,
       spare,
     };
   }
@@ -230,6 +249,8 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
 /** Options for {@linkcode ServerSet}. */
 export interface ServerSetOptions<S> extends ServerListOptions {
   readonly format: UrlFormat;
+  /** See {@linkcode ServerStatus.rebuildsRecords}. */
+  readonly rebuildRecords?: boolean | undefined;
   /** Timeout of each call. */
   readonly timeoutMs: number;
   /** Creates the client for a server without connecting. Called again when the server's URL or CA changes. */
@@ -303,7 +324,10 @@ export class ServerSet<S extends SqlServer> {
   > {
     const listed = (await this.#listed()).toSorted((a, b) => a.label < b.label ? -1 : 1);
     await this.#refresh(listed);
-    const servers = listed.map(({ status }) => status);
+    const { rebuildRecords } = this.options;
+    const servers = listed.map(({ status }) =>
+      rebuildRecords ? { ...status, rebuildsRecords: true } : status
+    );
     if (servers.every(({ problem }) => problem !== undefined)) {
       throw during(call, problemOf(listed)!, servers);
     }
@@ -312,6 +336,7 @@ export class ServerSet<S extends SqlServer> {
       const labels = listed.filter(({ info }) => info?.warnings?.includes(text)).map(({ label }) => label);
       return `On ${labels.join(", ")}: ${text}`;
     });
+    if (rebuildRecords) warnings.push("Remove the parameter rebuildRecords once the resources are Ready.");
     const releases = listed.flatMap(({ info }) => info?.release ?? []);
     const outage = problemOf(listed.filter(({ spare }) => !spare));
     const validate = (spec: NewSpec, className: string) => {
@@ -392,6 +417,16 @@ export class ServerSet<S extends SqlServer> {
   }
 
   /**
+   * Throws if a create with this `generated` name may be meant to get back a database whose record is lost. Call it
+   * after {@linkcode choose}, which probes the servers only if there are several.
+   */
+  async refuseEmptyUndo(call: Call, generated: string): Promise<void> {
+    if (call.options.placement?.mayBeUndo !== true) return;
+    if (this.#servers.length === 1) await this.#servers[0]!.findLost(call);
+    for (const { lost } of this.#servers) refuseEmptyUndo(lost, generated);
+  }
+
+  /**
    * Chooses the server for a new database, among those that run the requested version.
    *
    * The choice is a hash of the idempotency token, so that a repeated create goes to the same server. If
@@ -461,7 +496,10 @@ export class ServerSet<S extends SqlServer> {
     return server.check(clock, () =>
       withDeadline(
         { clock, ms: this.#patienceMs, action: "The query", signal },
-        (inner) => server.probe(new Call("info", inner)),
+        async (inner) => {
+          const { setupProblem } = await server.probe(new Call("info", inner));
+          if (setupProblem === undefined) await server.findLost(new Call("info", inner));
+        },
       ).catch((cause) => Promise.reject(classify(new Call("info", signal), cause))));
   }
 }

@@ -13,6 +13,7 @@ const OPERATION_LABELS = {
   lookup: "Looking up the database by tag",
   adopt: "Adopting the database",
   recover: "Recovering the database",
+  rebuildRecord: "Rebuilding the database's record",
   repoint: "Switching to the database in spec.providerId",
   create: "Creating the database",
   recordId: "Recording the database ID",
@@ -51,6 +52,8 @@ export function failureReason(failure: Failure): Reason {
     case "SecretConflict":
     case "SnapshotFailed":
       return failure.code;
+    case "RecordsLost":
+      return "DatabaseExists";
     case "NameTaken":
     case "SnapshotExists":
       return "Conflict";
@@ -72,6 +75,7 @@ export function failureReason(failure: Failure): Reason {
     case "finishCreate":
     case "adopt":
     case "recover":
+    case "rebuildRecord":
     case "repoint":
       return busy || cluster ? "Pending" : "CreateFailed";
     case "startCopy":

@@ -30,9 +30,10 @@ export function mustEndAttempt(ctx: Context): boolean {
   return isAttemptOpen(ctx) && (isAbandoned(ctx) || !isCleanupSuspended(ctx));
 }
 
-/** The spec no longer asks for a copy, or the resource only observes its database. */
+/** The spec no longer asks for a copy, the resource only observes its database, or it has already used it. */
 export function isCopyUnwanted({ object }: Context): boolean {
-  return isObserveOnly(object) || specOf(object).restoreFrom?.database === undefined;
+  return isObserveOnly(object) || specOf(object).restoreFrom?.database === undefined ||
+    object.status?.endpoint !== undefined;
 }
 
 /** Attempts have failed, and a user has since edited the spec or requested a reconcile. */

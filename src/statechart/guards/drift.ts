@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { TAG } from "../../api/constants.ts";
 import { pollFailure } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
 import { hasUnknownState } from "../model/database.ts";
@@ -138,6 +139,14 @@ export function mayRetag(ctx: Context): boolean {
   const database = databaseOf(ctx);
   return ownership(ctx, database) === "foreign" && mayReclaim(object, database) &&
     (isRecoverable(ctx, database) || asksToAdopt(object, database.id)) && classLimit(ctx) === undefined;
+}
+
+/** The database that the resource managed has lost its record, and the class sets `rebuildRecords`. */
+export function mayRebuildRecord(ctx: Context): boolean {
+  const database = presentDatabase(ctx);
+  return database !== undefined && database.tags[TAG.uid] === undefined &&
+    ctx.object.status?.internal?.observeOnly !== true &&
+    (ctx.view.servers?.some(({ rebuildsRecords }) => rebuildsRecords) ?? false);
 }
 
 /**

@@ -105,12 +105,15 @@ export const copying: StateConfig = {
         failure(ctx, `Fix the cause, then set the ${ANNOTATION.reconcile} annotation to try again.`),
     }),
     incomplete: waiting({
-      description: "The database is an unfinished copy, and the spec does not ask to finish it.",
+      description:
+        "The database is an unfinished copy, and the spec does not ask to finish it, or the server was restored after the resource had used it.",
       synced: (ctx) =>
         no(
           "CopyFailed",
           `Database ${quotedId(ctx)} is an unfinished copy and cannot be used. ` +
-            "To finish it, set spec.restoreFrom.database and managementPolicy Full. Otherwise, delete this resource.",
+            (ctx.object.status?.endpoint === undefined
+              ? "To finish it, set spec.restoreFrom.database and managementPolicy Full. Otherwise, delete this resource."
+              : "It was complete before, so it is not copied again. Ask an administrator to restore a later backup."),
         ),
     }),
   },

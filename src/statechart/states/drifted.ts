@@ -161,10 +161,16 @@ const notOwned: StateConfig = {
     "The database that the status names lacks the tags that mark it as this resource's, or has another owner on its server.",
   initial: "detected",
   states: {
-    detected: choice("Checks whether the spec asks for an adoption.", [
+    detected: choice("Checks whether the class or the spec asks to restore the tags.", [
+      { guard: "mayRebuildRecord", target: "rebuildingRecord" },
       { guard: "mayRetag", target: "retagging" },
       { target: "reported" },
     ]),
+    rebuildingRecord: operation("rebuildRecord", {
+      description:
+        "Rebuilds the database's lost record on its SQL server, unless another resource records it.",
+      synced: conflict,
+    }),
     retagging: operation("adopt", {
       description:
         "Checks that the resource may adopt the database, then restores the resource's tags on it.",

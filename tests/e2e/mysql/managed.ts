@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { TAG } from "../../../src/api/constants.ts";
 import { mysql } from "../../../src/providers/mysql/definition.ts";
 import { grantPattern } from "../../../src/providers/mysql/record.ts";
+import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import { providerContract } from "../../contract/provider/suite.ts";
@@ -24,6 +25,11 @@ function login(
 
 const runFix = (server: MysqlServer, message: string | undefined) => server.sql(fixIn(message).join("; "));
 
+async function besidesOptionalGrants(provider: DatabaseProvider) {
+  const { closed, warnings = [] } = await findings(provider);
+  return { closed, warnings: warnings.filter((text) => !text.includes("mysql.db")) };
+}
+
 for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined : 2)) {
   providerContract(`mysql on ${name}`, async () => {
     const server = await startProfile(profile);
@@ -43,14 +49,14 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
         await tenant.sql(`ALTER TABLE ${table} ADD PRIMARY KEY (n)`);
         await tenant.sql(`CREATE TRIGGER ${table} BEFORE INSERT ON ${table} FOR EACH ROW SET NEW.n = 1`);
       };
-      const { closed, warnings = [] } = await findings(provider);
+      const { closed, warnings } = await besidesOptionalGrants(provider);
       assertEquals([closed, warnings.map((text) => fixIn(text)[0]!.split(" ")[2])], [
         undefined,
         profile.warnings ?? [],
       ]);
       if (warnings.length > 0) await assertRejects(() => migrate("early"));
       for (const warning of warnings) await runFix(server, warning);
-      assertEquals((await findings(provider)).warnings, []);
+      assertEquals((await besidesOptionalGrants(provider)).warnings, []);
       await migrate("late");
       using tenant = await login(server, access!, PASSWORD);
       const other = (await provider.create(createRequest({ engine, version, password: PASSWORD }), CALL))
@@ -95,8 +101,9 @@ onEachEngine("the class names the GRANT for each privilege that the operator lac
   const { server } = f;
   const admin = server.engine === "mysql" ? "CONNECTION_ADMIN" : "CONNECTION ADMIN";
   const open = () => providerOn(server.url());
-  assertEquals(await findings(f.provider), { closed: undefined, warnings: [] });
   try {
+    await runFix(server, (await findings(f.provider)).warnings![0]); // The optional grants
+    assertEquals(await findings(f.provider), { closed: undefined, warnings: [] });
     for (
       const privilege of [
         "CREATE USER ON *.*",

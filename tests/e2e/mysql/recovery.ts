@@ -4,6 +4,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import type { Database, Login } from "../../../src/providers/provider.ts";
 import { ALTERNATE, READER, usernameIn } from "../../support/logins.ts";
 import { CALL, classOf, failure, retryUntil, waitFor } from "../../support/provider_calls.ts";
+import { fixIn } from "../support/managed.ts";
 import { setupSql } from "../support/mysql.ts";
 import { afterEachStatement } from "./faults.ts";
 import { type Fixture, objectsOn, onEachEngine, PASSWORD } from "./support.ts";
@@ -262,6 +263,30 @@ onEachEngine(
     assert(await f.logsIn(await f.create({ databaseName: "db_other" })));
   },
 );
+
+onEachEngine("with the optional grants, a purge waits for write grants on the database", async (f) => {
+  await using _grants = await optionalGrants(f);
+  await using _users = await temporarily(
+    f,
+    `CREATE USER app, report, etl; CREATE ROLE apps; GRANT SELECT ON db_shop.* TO report;
+    GRANT INSERT ON *.* TO etl; GRANT INSERT ON \`db%\`.* TO etl`,
+    "DROP USER app, report, etl; DROP ROLE apps",
+  );
+  const database = await f.create({ databaseName: "db_shop" });
+  await f.server.sql("CREATE TABLE db_shop.t (n INT)");
+  await lock(f, database);
+  for (
+    const grant of [
+      "ALL ON db_shop.* TO app",
+      "UPDATE (n) ON db_shop.t TO app",
+      "DELETE ON db_shop.t TO apps",
+    ]
+  ) {
+    await f.server.sql(`GRANT ${grant}`);
+    await f.server.sql(fixIn((await failure(purge(f, database))).message).join("; "));
+  }
+  await purge(f, database);
+});
 
 onEachEngine("an operator that cannot see sessions locks nothing, and names the grant", async (f) => {
   const database = await f.create();

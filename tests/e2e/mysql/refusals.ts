@@ -5,7 +5,10 @@ import {
   after,
   due,
   edited,
+  handOver,
+  lockAgain,
   named,
+  outdated,
   refusals,
   remove,
   removeFromClone,
@@ -17,6 +20,17 @@ import { providerOn } from "./support.ts";
 const unfinished = edited(create, '"ownsData":true', '"ownsData":false');
 
 const ROWS = refusals({
+  "to delete by a former tenant's record": [outdated(create, handOver), remove, "RecordOutdated"],
+  "to lock by a former tenant's record": [outdated(create, handOver), lock, "RecordOutdated"],
+  "to purge by the record of an earlier deletion": [outdated(due, lockAgain), purge, "Unlocked"],
+  "to hand over a database whose chosen name was used again": [
+    outdated((f) => create(f, { databaseName: "db_shop" }), async (f, database) => {
+      await remove(f, database);
+      await create(f, { databaseName: "db_shop" });
+    }),
+    handOver,
+    "RecordOutdated",
+  ],
   "to lock content that may be someone else's": [unfinished, lock, "DatabaseNotEmpty"],
   "to delete content that may be someone else's": [unfinished, remove, "DatabaseNotEmpty"],
   "to purge a database whose tables changed": [after(due, "DROP TABLE $db.t"), purge, "Replaced"],

@@ -6,6 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { ALTERNATE, enable, READER } from "../../support/logins.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
+import { fixIn } from "../support/managed.ts";
 import { runOrThrow } from "../support/process.ts";
 import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
@@ -367,6 +368,7 @@ onSharedServer(
       "ok",
       BAD_PASSWORD,
     ]);
+    await sql(server, fixIn((await failure(provider.recovery.purge(id, { owner: "a" }, CALL))).message)[0]!);
     await retryUntil(() => provider.recovery.purge(id, { owner: "a" }, CALL), () => true);
     await sql(server, "DROP ROLE legacy");
   },

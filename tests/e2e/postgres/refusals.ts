@@ -8,8 +8,11 @@ import {
   due,
   edited,
   type Given,
+  handOver,
+  lockAgain,
   named,
   ofAnother,
+  outdated,
   recover,
   refusals,
   remove,
@@ -31,6 +34,7 @@ import {
   type Subject,
   type Tests,
 } from "../../contract/provider/sql/subject.ts";
+import { enable, READER, WRITER } from "../../support/logins.ts";
 import { CALL, classOf, failure, waitFor } from "../../support/provider_calls.ts";
 import { newServer, OPERATOR, providerOn } from "./support.ts";
 
@@ -61,7 +65,28 @@ const otherRole = `CREATE ROLE ${OTHER} LOGIN`;
 /** Adds a membership that an administrator granted, and that the operator therefore cannot revoke. */
 const irrevocable = (given: Given) => after(given, otherRole, `GRANT $user TO ${OTHER}`);
 
+const usedCopy = outdated(target, complete(1));
+const app = (...statements: string[]) => after(due, "CREATE ROLE app LOGIN", ...statements);
+
+/** Returns tests that the purge waits until its statement has been run. */
+function writers(rows: Record<string, Given>): Tests {
+  return Object.fromEntries(
+    Object.entries(rows).map(([name, given]) => [`refuses to purge while ${name}`, async (f) => {
+      const database = await given(f);
+      const { code, message } = await failure(purge(f, database));
+      assertEquals(code, "Writable");
+      await f.admin(/to run: (.*);/.exec(message)![1]!);
+      await purge(f, database);
+    }]),
+  );
+}
+
 const ROWS = refusals({
+  "to empty a complete copy whose record is from before": [usedCopy, refill(2), "InvalidState"],
+  "to delete a complete copy whose record is from before": [usedCopy, remove, "Conflict"],
+  "to delete by a former tenant's record": [outdated(create, handOver), remove, "Conflict"],
+  "to hand over by a former tenant's record": [outdated(create, handOver), handOver, "Conflict"],
+  "to purge by the record of an earlier deletion": [outdated(due, lockAgain), purge, "Replaced"],
   "to lock a database with another owner role": [reowned(create), lock, "Conflict"],
   "to delete a database that was open before it was ready": [
     edited(create, '"ready":true', '"ready":false'),
@@ -154,6 +179,30 @@ const ROWS = refusals({
 
 export const POSTGRES_REFUSAL_TESTS: Tests = {
   ...ROWS,
+  ...writers({
+    "a login is a member of the owner, although others have server-wide rights": app(
+      "GRANT $user TO app",
+      "CREATE ROLE etl LOGIN IN ROLE pg_write_all_data",
+      "GRANT CONNECT ON DATABASE $db TO etl",
+    ),
+    "a login is a member through a group": app("CREATE ROLE apps ROLE app", "GRANT $user TO apps"),
+    "a login can act as a writing user": async (f) => {
+      const database = await create(f);
+      for (const login of [WRITER, READER]) {
+        await f.admin(
+          `CREATE ROLE ${login.user} LOGIN IN ROLE ${await enable(f.provider, database.id, login, OLD)}`,
+        );
+      }
+      return await lock(f, database);
+    },
+    "a login can write to a table": async (f) => {
+      const database = await app("CREATE ROLE report LOGIN", "GRANT CONNECT ON DATABASE $db TO app, report")(
+        f,
+      );
+      await f.admin("GRANT INSERT ON t TO app; GRANT SELECT ON t TO report", database.databaseName);
+      return database;
+    },
+  }),
 
   async "refuses to hand over a database that the former tenant can still reach"(f) {
     const { id } = await irrevocable(create)(f);

@@ -4,7 +4,8 @@ import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { READER } from "../../support/logins.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
-import { newServer, OPERATOR, providerOn, sql, STORE } from "./support.ts";
+import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
+import { findings, fixIn } from "../support/managed.ts";
 import { newTenant, outcome, PASSWORD } from "./tenants.ts";
 
 const idsOf = async (provider: PostgresProvider) => (await listAll(provider)).items.map(({ id }) => id);
@@ -15,9 +16,10 @@ for (const major of [14, 18] as const) {
     await using stack = new AsyncDisposableStack();
     const withRole = async (user: string, options: string) => {
       await sql(server, `CREATE ROLE ${user} LOGIN CREATEDB CREATEROLE PASSWORD 'secret' ${options}`);
-      return stack.use(providerOn(server.urlOf({ user, password: "secret" })));
+      const recordDatabase = `${STORE.database}_production`;
+      return stack.use(providerOn(server.urlOf({ user, password: "secret" }), { recordDatabase }));
     };
-    const superuser = stack.use(providerOn(server.url));
+    const superuser = stack.use(providerOn(server.url, { recordDatabase: `${STORE.database}_admin` }));
     const staging = stack.use(providerOn(server.urlOf(OPERATOR)));
     const production = await withRole("production", "NOINHERIT");
     const first = await newTenant(server, superuser);
@@ -35,6 +37,9 @@ for (const major of [14, 18] as const) {
         `SELECT datname AS database FROM pg_database WHERE datname ~ '^${STORE.database}'`,
       );
       assertEquals(stores.length, 3);
+      for (const provider of [superuser, staging, production]) {
+        assertEquals((await provider.info(CALL)).servers![0]!.fault, undefined);
+      }
       for (const { database } of stores) {
         assertEquals(await outcome(server, { ...third.login, database }), "42501");
         assertEquals(
@@ -55,14 +60,17 @@ for (const major of [14, 18] as const) {
 
     await t.step("a member of the former role takes over its databases", async () => {
       await sql(server, "ALTER ROLE production NOLOGIN");
-      const successor = await withRole("successor", "NOINHERIT IN ROLE production");
+      const successor = await withRole("successor", "NOINHERIT");
+      const before = await leftovers(server);
+      assertEquals(await classOf(successor.create(requestFor(server), CALL)), "retryable");
+      assertEquals(await leftovers(server), before);
+      await sql(server, fixIn((await findings(successor)).closed)[0]!);
       const { id, owner, login } = third;
       assertEquals(await idsOf(successor), [id]);
       const { lock } = await successor.recovery.lock(id, { owner, windowSeconds: 60 }, CALL);
       await successor.recovery.unlock(id, { lock: lock! }, CALL);
       await successor.logins.setPassword(id, { password: "renewed" }, CALL);
       assertEquals(await outcome(server, { ...login, password: "renewed" }, "TABLE t"), "ok");
-      if (major >= 16) await sql(server, "GRANT production TO successor WITH INHERIT TRUE");
       await successor.logins.setPassword(id, { login: READER, password: PASSWORD }, CALL);
       const added = await newTenant(server, successor);
       await successor.delete(id, CALL);
@@ -70,17 +78,10 @@ for (const major of [14, 18] as const) {
     });
 
     await t.step("a role whose records were given to another owner does not start afresh", async () => {
-      const [own] = await sql(
-        server,
-        `SELECT datname FROM pg_database WHERE datname ~ '^${STORE.database}_edb'`,
-      );
-      await sql(server, `DROP DATABASE ${STORE.database} WITH (FORCE)`);
-      await staging.close();
-      await sql(server, `ALTER DATABASE ${own!["datname"]} RENAME TO ${STORE.database}`);
       await sql(server, `ALTER DATABASE ${STORE.database} OWNER TO admin`);
       await using restarted = providerOn(server.urlOf(OPERATOR));
       assertStringIncludes((await failure(listAll(restarted))).message, '"admin"');
-      await sql(server, `ALTER DATABASE ${STORE.database} OWNER TO "${OPERATOR.user}"`);
+      await sql(server, fixIn((await findings(restarted)).closed)[0]!);
       assertEquals((await retryUntil(() => restarted.get(second.id, CALL), () => true))?.problem, undefined);
     });
   });

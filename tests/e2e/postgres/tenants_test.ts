@@ -9,6 +9,7 @@ import { systemClock as clock } from "../../../src/util/clock.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { enable, READER } from "../../support/logins.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
+import { fixIn } from "../support/managed.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { newServer, OPERATOR, providerOn, requestFor, sql, STORE } from "./support.ts";
 import { hold, newTenant, onEveryDdl, onSharedServer, outcome, PASSWORD } from "./tenants.ts";
@@ -190,6 +191,25 @@ onSharedServer(
   },
 );
 
+onSharedServer("a template with an event trigger that belongs to no extension is refused", async (server) => {
+  await sql(server, "CREATE DATABASE golden IS_TEMPLATE true");
+  await sql(server, "REVOKE CONNECT ON DATABASE golden FROM PUBLIC");
+  const golden = { database: "golden" };
+  await onEveryDdl(server, { ...golden, user: "pg_database_owner" }, "NULL");
+  await using provider = providerOn(server.urlOf(OPERATOR), { template: "golden" });
+  const fault = async () => (await provider.info(CALL)).servers![0]!.fault?.reason;
+  const { code } = await failure(provider.create(requestFor(server), CALL));
+  assertEquals([code, await fault()], ["UnsafeTemplate", "UnsafeTemplate"]);
+  await sql(server, `GRANT CONNECT ON DATABASE golden TO "${OPERATOR.user}"`);
+  assertEquals(fixIn(await setupProblem(server, "golden")), ["DROP EVENT TRIGGER audit"]);
+
+  await sql(server, "CREATE EXTENSION tcn; ALTER EXTENSION tcn ADD EVENT TRIGGER audit", golden);
+  await provider.delete((await provider.create(requestFor(server), CALL)).id, CALL);
+  assertEquals(await fault(), undefined);
+  await sql(server, "ALTER DATABASE golden IS_TEMPLATE false");
+  await sql(server, "DROP DATABASE golden");
+});
+
 Deno.test("replicas create the operator's database together, and refuse one that others own or can reach", async () => {
   await using server = await newServer(14);
   await using provider = providerOn(server.urlOf(OPERATOR));
@@ -211,6 +231,8 @@ Deno.test("replicas create the operator's database together, and refuse one that
   }));
   assertEquals((await listAll(provider)).items.length, made.length);
   await sql(server, `GRANT CONNECT ON DATABASE ${STORE.database} TO squatter`);
+  assertEquals(await setupProblem(server), undefined);
+  await sql(server, `CREATE ROLE team IN ROLE squatter ROLE ${made[0]!.access!.username}`);
   await assertRefused("FROM squatter");
 
   await sql(server, `DROP DATABASE ${STORE.database} WITH (FORCE)`);

@@ -495,9 +495,14 @@ Deno.test("a restored status does not repeat a complete copy", () =>
 
 Deno.test("a database that its server's backup turns back into an unfinished copy is not Ready", () =>
   inWorld({}, async (world) => {
-    const { fields } = await setUp(world);
-    fields.set(databaseOf(world, "source").id, { state: "Provisioning", copy: { attempt: 1, bytes: 0 } });
-    await world.reaches("source", "Ready", "False/CopyFailed", 10 * MINUTE, 5_000);
+    const { fields, copies, copy } = await setUp(world);
+    copy();
+    await world.available("copy");
+    for (const name of ["copy", "source"]) {
+      fields.set(databaseOf(world, name).id, { state: "Provisioning", copy: { attempt: 1, bytes: 0 } });
+      await world.reaches(name, "Ready", "False/CopyFailed", 10 * MINUTE, 5_000);
+    }
+    assertEquals([copies.started, world.get("copy")!.status!.copy!.attempt], [1, 1]);
   }));
 
 Deno.test("a provider that cannot copy refuses the field", () =>

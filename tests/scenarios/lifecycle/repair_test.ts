@@ -5,6 +5,7 @@
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import type { CallOptions, ServerStatus } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { message, MINUTE, provision } from "../../support/fleet.ts";
 import { BLOCKED, EXPOSED, SimulatedRepairs, UNFINISHED } from "../../support/repairs.ts";
@@ -81,3 +82,21 @@ test("a blocked create is repeated at growing intervals until it succeeds", asyn
   repairs.problem = UNFINISHED;
   await world.available("orders");
 });
+
+Deno.test("a lost record is rebuilt only while the class allows it", () =>
+  inWorld({ provisionMs: 0 }, async (world) => {
+    const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+    let servers: ServerStatus[] | undefined = undefined;
+    const provider = {
+      ...inner,
+      info: async (call: CallOptions) => ({ ...await inner.info(call), servers }),
+    };
+    world.start({ provider, allowAdoption: true, pollIntervalMs: 10_000 });
+    await provision(world);
+    const { providerId: identity = "", endpoint = "" } = world.get("orders")!.status!;
+    world.cloud.edit(identity, { tags: {} });
+    await world.reaches("orders", "Synced", "False/Conflict");
+    servers = [{ address: endpoint, endpoint, identity, reachable: true, rebuildsRecords: true }];
+    await world.available("orders");
+    assertEquals(world.get("orders")!.status!.adopted, undefined);
+  }));

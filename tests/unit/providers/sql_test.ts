@@ -32,6 +32,7 @@ function stubServers(versions: Record<string, string>, identities: Record<string
       });
     }
     close = () => Promise.resolve();
+    readLost = () => Promise.resolve({ databases: [], all: false });
   }
   const set = new ServerSet({
     clock,

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
 import type { Database, DatabaseProvider, TagPatch } from "../../../../src/providers/provider.ts";
-import { CALL, classOf, failure } from "../../../support/provider_calls.ts";
+import { CALL, classOf, createRequest, failure } from "../../../support/provider_calls.ts";
 import {
   create,
   createEmpty,
@@ -56,6 +56,15 @@ export const edited = (given: Given, before: string, text: string): Given => asy
   return database;
 };
 
+/** Returns `given` after `change`, with its record restored from a backup that was taken before. */
+export const outdated = (given: Given, change: Send): Given => async (f) => {
+  const database = await given(f);
+  const [backup] = await records(f);
+  await change(f, database);
+  await editRecords(f, (await records(f))[0]!, backup!);
+  return database;
+};
+
 /** Returns a database with this name, which the operator did not create. */
 export const named = (name: string): Given => async (f) => {
   const id = `${(await f.provider.info(CALL)).servers![0]!.identity}/${name}`;
@@ -82,6 +91,17 @@ export const ofAnother = (given: Given) => edited(given, `"${owner}"`, '"another
 export const halfPurged = edited(due, '"lock":', '"deleting":true,"lock":');
 export const unmanaged = after(named("db_legacy"), "CREATE DATABASE $db");
 
+/** Gives a database to another tenant, who logs in. */
+export const handOver: Send = async (f, database) => {
+  await tag({ [TAG.uid]: "next", [TAG.namespace]: "other" })(f, database);
+  await setPassword(f, database);
+};
+/** Undoes a deletion, and deletes the database again. */
+export const lockAgain: Send = async (f, database) => {
+  await recover(f, database);
+  await lock(f, database, HOUR);
+};
+
 const databaseName = "db_shop";
 const TAGS = { [TAG.uid]: owner, [TAG.namespaceUid]: "shop", [TAG.crName]: "orders" };
 const shop = (tags = {}): Given => (f) => create(f, { databaseName, tags: { ...TAGS, ...tags } });
@@ -96,6 +116,26 @@ const succeeded: Given = async (f) => {
 };
 
 export const REFUSAL_TESTS: Tests = {
+  async "refuses an undo whose record is lost or damaged, but not other creates"(f) {
+    const placement = { mayBeUndo: true, refusal: () => undefined, record: () => Promise.resolve() };
+    const undo = (name: string) =>
+      f.provider.create(createRequest({ ...f.spec, name, tags: { [TAG.namespace]: "shop" } }), {
+        ...CALL,
+        placement,
+      });
+    for (const damage of ["DELETE FROM $table", "UPDATE $table SET record = '{'"]) {
+      await due(f);
+      await f.admin(damage.replace("$table", "externaldatabase.records"));
+      await createEmpty(f, { name: "bystander" });
+      assertEquals([(await failure(undo("orders"))).code, await classOf(undo("other"))], [
+        "RecordsLost",
+        "ok",
+      ]);
+      assertEquals((await f.provider.info(CALL)).servers![0]!.fault?.reason, "RecordsLost");
+      await f.clear();
+    }
+  },
+
   ...refusals({
     "to lock another resource's database": [ofAnother(create), lock, "OwnerChanged"],
     "to lock an unmanaged database": [unmanaged, lock, "NotManaged"],

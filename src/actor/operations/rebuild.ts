@@ -1,0 +1,38 @@
+/**
+ * Rebuilds the lost record of a database on a SQL server from the resource that records its ID.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { mayRebuildRecord } from "../../statechart/guards/drift.ts";
+import { originalTag } from "../../statechart/model/ownership.ts";
+import { isAdopted } from "../../statechart/model/policies.ts";
+import { quote } from "../../util/text.ts";
+import { type OperationRun, precondition } from "../env.ts";
+import { guardedMutation } from "../guarded_mutation.ts";
+import { readRecorded } from "../requests.ts";
+import { emit } from "../status/events.ts";
+import { accessRefused, authorizeNamespace } from "./authorize.ts";
+import { createRequestOf } from "./create.ts";
+
+/** Writes the resource's tags again, unless another resource records the same database. */
+export function rebuildRecord(run: OperationRun): Promise<void> {
+  const { env, ctx: { object }, signal } = run;
+  return guardedMutation(run, { priority: "create", isWanted: mayRebuildRecord }, async (mutation) => {
+    const namespace = await authorizeNamespace(env, object, signal);
+    const database = await readRecorded(run);
+    precondition(database);
+    const recorders = await env.recordedBy(database.id, signal);
+    if (recorders.some(({ metadata }) => metadata.uid !== object.metadata.uid)) {
+      throw accessRefused(database.id);
+    }
+    await mutation.tag("adopt", database, {
+      ...createRequestOf(object, env.clusterId(), namespace.uid, true).tags,
+      [TAG.original]: originalTag(database),
+      [TAG.adopted]: isAdopted(object) ? object.metadata.uid : null,
+    });
+    await readRecorded(run);
+    const note = `Rebuilt the operator's record of database ${quote(database.id)}.`;
+    emit(env, object, { type: "Normal", reason: "Recovered", action: "Recover", note });
+  });
+}

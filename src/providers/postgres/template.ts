@@ -1,0 +1,53 @@
+/**
+ * Refuses a template with an event trigger that belongs to no extension. PostgreSQL installs trusted extensions as
+ * a superuser, so a tenant that can change anything which such a trigger uses could run code as one.
+ *
+ * The operator needs no right to connect to the template, so it also checks each clone before a tenant can log in.
+ *
+ * @module
+ */
+import type { Clock } from "../../util/clock.ts";
+import { printable } from "../classify.ts";
+import { askToRun } from "../sql/servers.ts";
+import type { Session } from "./session.ts";
+import { identifier } from "./statements.ts";
+
+const TRIGGERS = `SELECT quote_ident(evtname) AS name FROM pg_event_trigger t WHERE NOT EXISTS
+  (SELECT FROM pg_depend WHERE classid = 'pg_event_trigger'::regclass AND objid = t.oid AND deptype = 'e') LIMIT 3`;
+
+/** How long a finding in a clone is reported. A waiting create repeats the check sooner. */
+const REPORT_MS = 180_000;
+
+/** Returns the cause and the fix if the session's database, which is `template` or a clone, has such a trigger. */
+export async function triggerProblem(session: Session, template: string): Promise<string | undefined> {
+  const names = (await session.query<{ name: string }>(TRIGGERS)).map(({ name }) => printable(name));
+  if (names.length === 0) return undefined;
+  return `The template ${
+    identifier(template)
+  } has an event trigger that belongs to no extension, through which ` +
+    `a tenant could run code as a superuser. ` +
+    askToRun(
+      names.map((name) => `DROP EVENT TRIGGER ${name}`).join("; "),
+      "in the template, and in any unfinished clone",
+    );
+}
+
+/** Checks the clones of one server's template, and remembers the result for the class's status. */
+export class TemplateCheck {
+  #last: { readonly finding: string | undefined; readonly until: number } | undefined;
+
+  constructor(private readonly clock: Pick<Clock, "monotonic">) {}
+
+  /** What the last check found, if it was recent. */
+  get finding(): string | undefined {
+    return this.#last && this.clock.monotonic() < this.#last.until ? this.#last.finding : undefined;
+  }
+
+  /** Returns the {@linkcode triggerProblem} of the clone that `inner` is connected to. */
+  async inspect(inner: Session, template = "template0"): Promise<string | undefined> {
+    if (template === "template0") return undefined;
+    const finding = await triggerProblem(inner, template);
+    this.#last = { finding, until: this.clock.monotonic() + REPORT_MS };
+    return finding;
+  }
+}

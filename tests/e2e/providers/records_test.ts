@@ -1,0 +1,81 @@
+/** Runs the operator as a process while its records are lost. @module */
+import { assert, assertEquals } from "@std/assert";
+import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
+import { newServer, OPERATOR, sql } from "../postgres/support.ts";
+import { connect, startMysql } from "../support/mysql.ts";
+import { CLASSES, TestCluster } from "./cluster.ts";
+
+type Secret = Partial<Record<string, string>>;
+
+const ENGINES = {
+  async postgres(stack: AsyncDisposableStack) {
+    const server = stack.use(await newServer(16));
+    return {
+      provider: "postgres",
+      spec: {},
+      url: (_identity?: string) => server.urlOf(OPERATOR),
+      lose: () => sql(server, "DROP DATABASE externaldatabase WITH (FORCE)"),
+      query: ({ username: user = "", password = "", database }: Secret, text: string) =>
+        sql(server, text, { user, password, database }),
+    };
+  },
+  async mariadb(stack: AsyncDisposableStack) {
+    const { url, sql, port, version } = stack.use(await startMysql("mariadb"));
+    return {
+      provider: "mysql",
+      spec: { engine: "mariadb", version },
+      url: (identity?: string) => url(`sslmode=disable${identity ? `&identity=${identity}` : ""}`),
+      lose: () => sql("DROP DATABASE externaldatabase"),
+      async query({ username: user = "", password = "", database = "" }: Secret, text: string) {
+        using session = await connect({ host: "127.0.0.1", port, user, password, database });
+        return await session.sql(text);
+      },
+    };
+  },
+};
+
+for (const [engine, start] of Object.entries(ENGINES)) {
+  Deno.test(`${engine}: lost records show on the class and are rebuilt, and no undo starts empty`, async () => {
+    await using stack = new AsyncDisposableStack();
+    const { provider, spec, url, lose, query } = await start(stack);
+    const cluster = stack.use(await TestCluster.start({ provider }, { servers: url() }));
+    cluster.spec = spec;
+    const classIs = (reason: string) =>
+      cluster.until(`the class: ${reason}`, async () => {
+        const { status } = (await cluster.request<ExternalDatabaseClass>("GET", `${CLASSES}/production`))!;
+        return status?.conditions?.find(({ type }) => type === "Ready")?.reason === reason;
+      });
+    const hasData = (name: string) =>
+      cluster.until(
+        `the data of ${name}`,
+        async () => await query(await cluster.secret(name), "SELECT n FROM t").then(Boolean, () => false),
+      );
+    const [id] = await Promise.all([
+      cluster.create("deleted"),
+      cluster.create("live", { databaseName: "db_a" }),
+    ]);
+    for (const name of ["deleted", "live"]) await query(await cluster.secret(name), "CREATE TABLE t (n int)");
+    await cluster.delete("deleted");
+
+    await lose();
+    await cluster.apply("deleted");
+    await classIs("RecordsLost");
+    await cluster.setCredentials({ servers: url(id.split("/")[0]) });
+    await cluster.reports("deleted", "DatabaseExists", id);
+    await cluster.apply("other");
+    await cluster.reports("other", "DatabaseExists");
+    await cluster.create("fresh", { ifExists: "Create" });
+    await cluster.reports("live", "Conflict");
+
+    const adoption = [{ namespace: "default", providerIds: [id] }];
+    const parameters = { rebuildRecords: "true" };
+    await cluster.request("PATCH", `${CLASSES}/production`, { spec: { parameters, adoption } });
+    assert(!(await cluster.ready("live")).adopted);
+    await hasData("live");
+    await cluster.ready("other");
+    assertEquals((await cluster.get("deleted"))!.status!.providerId, undefined);
+    await cluster.edit("deleted", { providerId: id });
+    await hasData("deleted");
+    await classIs("Available");
+  });
+}
