@@ -21,6 +21,7 @@ import { type Database, type DatabaseProvider, ProviderError, serverOf } from ".
 import { isInherited } from "../statechart/model/tenancy.ts";
 import type { ServerView, View } from "../statechart/view.ts";
 import { CircuitBreaker } from "./circuit_breaker.ts";
+import { GrantKeeper } from "./grant_keeper.ts";
 import { AccountIdentity } from "./identity.ts";
 import type { ProviderCall } from "./call_context.ts";
 import { ProviderClient } from "./client.ts";
@@ -107,6 +108,8 @@ export type AccountView = Omit<
 export class ProviderAccount {
   /** Name of the class that configures this provider account. */
   readonly name: string;
+  /** Returns a text that identifies the class and its cluster. */
+  readonly classId: () => string;
   readonly limiter: RateLimiter;
   readonly client: ProviderClient;
   readonly identity: AccountIdentity;
@@ -138,6 +141,7 @@ export class ProviderAccount {
 
   constructor(options: ProviderAccountOptions) {
     this.name = options.name;
+    this.classId = () => `${options.clusterId()}/${options.name}`;
     this.#periodMs = options.periodMs;
     const periodMs = () => this.#periodMs;
     const { provider, cluster, clock, random, metrics, resources, callTimeoutMs } = options;
@@ -216,6 +220,11 @@ export class ProviderAccount {
     });
     const inherited = ({ tags }: Database) =>
       tags[TAG.className] === this.name && isInherited(tags, options.clusterId(), this.recovery);
+    const grants = new GrantKeeper(
+      this.client,
+      () => resources.all(),
+      (...event) => resources.warn(this, ...event),
+    );
     this.poller = new Poller({
       client: this.client,
       clock,
@@ -247,6 +256,18 @@ export class ProviderAccount {
         onList: async (list) => {
           await resources.onList(list, this);
           await this.orphans.scan(list, options.stopped, list.others.filter(inherited));
+          const stores = this.#usable.flatMap(({ needsGrants: id }) =>
+            id === undefined ? [] : { id, tags: {} }
+          );
+          const databases = [
+            ...list.byId.values().map(({ database }) => database),
+            ...list.others.filter(inherited),
+          ]
+            .filter(({ needsGrants, tags }) =>
+              needsGrants && tags[TAG.className] === this.name &&
+              resources.isWatched(tags[TAG.namespace] ?? "")
+            );
+          if (resources.isSynced()) await grants.repair([...stores, ...databases], options.stopped);
         },
         onFailed: () => this.#hasPolled = true,
         onUnreadable: (error) => {

@@ -49,6 +49,8 @@ export interface Database {
   /** The provider's raw status, such as `backing-up`, shown as `status.providerState`. */
   readonly providerState: string;
   readonly problem?: Problem | undefined;
+  /** Set if the grants of the platform's own logins differ from what the class asks for, until it is repaired. */
+  readonly needsGrants?: true | undefined;
   /**
    * Set if the database is `Locked`. Also set, with the state `Deleting`, if its purge was interrupted or
    * someone dropped it while it was locked. It can then no longer be recovered, and a purge removes the rest.

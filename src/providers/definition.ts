@@ -15,6 +15,8 @@ import type { Fetch } from "./transport.ts";
 export interface ClassRequest<P = Readonly<Record<string, unknown>>> {
   readonly provider: string;
   readonly parameters: P;
+  /** Returns a text that identifies the class and its cluster. Call it only during a provider call. */
+  readonly classId?: (() => string) | undefined;
   /** Returns the current data of the class's credentials Secret. Rejects if the Secret is missing. */
   readonly credentials?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
 }

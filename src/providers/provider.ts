@@ -194,7 +194,7 @@ export interface DatabaseProvider {
     tags: TagPatch,
     options: CallOptions & { readonly handover?: Handover | undefined },
   ): Promise<Tagged>;
-  /** Resolves the problems `Unfinished`, `Blocked` and `Exposed`. Required of providers that report them. */
+  /** Resolves the problems `Unfinished`, `Blocked` and `Exposed`, and `needsGrants`. Required of providers that report them. */
   repair?(id: string, options: CallOptions): Promise<Database>;
   /**
    * Starts deleting a database, which may stay in `Deleting` for a while. Fails as `absent` if it does not

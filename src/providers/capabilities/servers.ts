@@ -24,6 +24,8 @@ export interface ServerStatus {
   readonly fault?:
     | { readonly reason: "RecordsLost" | "UnsafeTemplate"; readonly message: string }
     | undefined;
+  /** The ID of the operator's own database, while that needs a repair for `Database.needsGrants`. The repair ends as `absent`. */
+  readonly needsGrants?: string | undefined;
   /** Whether a resource may tag the database that it records, if that has lost its tags. */
   readonly rebuildsRecords?: boolean | undefined;
   /** Whether the server holds no databases of its own, like a standby whose primary is listed. */

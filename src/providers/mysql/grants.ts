@@ -91,13 +91,6 @@ export async function seesGrants(session: Session): Promise<boolean> {
   return await userGrants(session, SCHEMA) !== undefined;
 }
 
-/** Returns whether the server is known to have users that an operator created. */
-export async function hasOperatorUsers(session: Session): Promise<boolean> {
-  const rows = await session.query<{ user: string }>(`SELECT user AS user FROM mysql.user LIMIT ${MAX_ROWS}`)
-    .catch((error) => isError(error, "forbidden") ? [] : Promise.reject(error));
-  return rows.some(({ user }) => isOperatorUser(user));
-}
-
 const exampleName = (prefix: string) => `${prefix}default_example_aaaaaaaaaaaaaaaaaaaa`;
 
 async function knownGrants(session: Session, engine: Engine, name: string): Promise<Grant[]> {

@@ -22,7 +22,6 @@ import { immutableSettings } from "../sql/settings.ts";
 import { requiresTls } from "../sql/tls.ts";
 import { checkServer, parseVersion } from "./checks.ts";
 import { errorNumber, failure, isError } from "./errors.ts";
-import { hasOperatorUsers } from "./grants.ts";
 import type { Engine } from "./passwords.ts";
 import {
   type DatabaseRecord,
@@ -130,7 +129,7 @@ export class Server extends SqlServer<ServerInfo> {
       );
       const all = rows[0]?.others === 0;
       // A chosen name looks like that of a manually created database, so it counts only after a proven total loss.
-      const chosen = all && (this.#lostSchema || await hasOperatorUsers(session));
+      const chosen = all && this.#lostSchema;
       const lost = rows.filter(({ name, damaged }) =>
         damaged === 1 ||
         (name.startsWith(prefix) && isManageable(name) && (chosen || isCreated({ server, name })))

@@ -160,13 +160,13 @@ export async function endAccess(
   }
 }
 
-/** Returns the logins, other than superusers and those of the operator, that can connect to the database. */
-export async function otherLogins(session: Session, { name, exists }: CatalogEntry): Promise<string[]> {
+/** Returns the logins, other than superusers, `connectRoles` and the operator's, that can connect to the database. */
+export async function otherLogins(session: Session, { name, exists, row }: CatalogEntry): Promise<string[]> {
   const rows = await session.query<{ name: string }>(
     `SELECT rolname::text AS name FROM pg_roles r, pg_database d
     WHERE datname = $1 AND rolcanlogin AND NOT rolsuper AND rolname <> session_user AND rolname !~ '${GENERATED}'
-      AND has_database_privilege(r.oid, d.oid, 'CONNECT') ORDER BY 1 LIMIT ${MAX_OTHER_LOGINS}`,
-    [exists ? name : null],
+      AND rolname <> ALL($2) AND has_database_privilege(r.oid, d.oid, 'CONNECT') ORDER BY 1 LIMIT ${MAX_OTHER_LOGINS}`,
+    [exists ? name : null, row.connect_roles],
   );
   return rows.map((row) => row.name);
 }

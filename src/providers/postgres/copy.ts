@@ -13,6 +13,7 @@ import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
 import type { Operation } from "../sql/provider.ts";
 import { force } from "./access.ts";
+import { admitRoles } from "./connect_roles.ts";
 import { dropLogin, resetAccess, revokeGrants } from "./copy_access.ts";
 import {
   cannotCopy,
@@ -213,8 +214,13 @@ async function complete({ session, read }: Step, copy: string, attempt: number):
   await revokeGrants(session, found);
   const extensions = await installExtensions(session, found, []);
   const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
+  const [next, grants] = admitRoles(
+    found,
+    { ...record!, copy: undefined, extensions, stamp },
+    found.row.connect_roles,
+  );
   await session.mutate(
-    [...stamping, saveRecord(found, { ...record!, copy: undefined, extensions, stamp })].join("; "),
+    [...stamping, ...grants, saveRecord(found, next)].join("; "),
   );
   return (await read()).database;
 }

@@ -14,7 +14,8 @@ import { printable } from "../classify.ts";
 import { type CreateRequest, type Database, isUnfinished, ProviderError } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { force } from "./access.ts";
-import { classifySqlState, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
+import { admitRoles } from "./connect_roles.ts";
+import { absent, classifySqlState, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
 import { installExtensions, requireTrusted } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
 import { checkSize, requestDigest } from "../sql/requests.ts";
@@ -40,6 +41,7 @@ import {
   revokeAccess,
   saveRecord,
   setPassword,
+  STORE,
   STORES,
 } from "./statements.ts";
 import { formatVersion, satisfies, versionOf } from "./versions.ts";
@@ -134,9 +136,11 @@ export async function completeSteps(
       await session.mutate(endTenantSessions(record.template, []));
     }
     if (!exists) await copyTemplate(session, name, owner, server.info!.version.major, record);
-    record = { ...record, instance: (await read())?.row.instance ?? undefined };
-    const open = [revokeAccess(name, owner), reopenDatabase(name, owner, null)];
-    await session.mutate([...open, saveRecord(entry, record = { ...record, ready: true })].join("; "));
+    const row = (await read())?.row;
+    const [admitted, grants] = admitRoles(entry, record, row?.connect_roles ?? []);
+    record = { ...admitted, instance: row?.instance ?? undefined, ready: true };
+    const open = [revokeAccess(name, owner), reopenDatabase(name, owner, null), ...grants];
+    await session.mutate([...open, saveRecord(entry, record)].join("; "));
   }
   if (record.unchecked) {
     let unsafe: string | undefined;
@@ -187,10 +191,14 @@ async function copyTemplate(
   });
 }
 
-/** Completes an interrupted create, or closes a database that every tenant can connect to. */
+/** Completes an interrupted create, closes a database that every tenant can connect to, or updates its grants. */
 export function repair(server: Server, id: DatabaseId, call: Call): Promise<Database> {
   return server.run(call, async (session) => {
     if (!await session.lock(id.name)) throw lockedByAnother();
+    if (id.name === (server.parameters.recordDatabase ?? STORE)) {
+      await server.grantStore(session);
+      throw absent(id); // The store is no managed database.
+    }
     const read = () => server.get(call, session, id);
     const found = await read();
     const { name, owner, record, row, database } = found;
@@ -200,6 +208,9 @@ export function repair(server: Server, id: DatabaseId, call: Call): Promise<Data
       await force(session, [owner], statements.join("; "));
     } else if (isUnfinished(database)) {
       await completeSteps(server, session, { ...found, record: record! }, read);
+    } else if (database.needsGrants) {
+      const [admitted, grants] = admitRoles(found, record!, row.connect_roles);
+      await session.mutate([...grants, saveRecord(found, admitted)].join("; "));
     }
     return (await read()).database;
   });

@@ -14,6 +14,10 @@ const parameters = z.strictObject({
   ...urlOptions.shape,
   ...localeSchema.shape,
   connectionLimit,
+  connectRoles: z.string().regex(
+    /^([\w.@$-]{1,63}( *, *[\w.@$-]{1,63}){0,15})?$/,
+    "must be up to 16 role names with commas between them, such as backup,pgbouncer",
+  ).transform((text) => text.match(/[^, ]+/g) ?? []).optional(),
   rebuildRecords,
   recordDatabase: z.string().regex(
     new RegExp(STORES),
@@ -32,7 +36,7 @@ export const postgres: ProviderDefinition<z.output<typeof parameters>> = {
   settings: PER_DATABASE,
   engines: ["postgres"],
   open(request, options) {
-    const all = { ...options, ...request.parameters, ...serverListOf(request) };
+    const all = { ...options, ...request.parameters, ...serverListOf(request), classId: request.classId };
     return createLazyProvider(
       "postgres",
       async () => (await import("./provider.ts")).createPostgresProvider(all),

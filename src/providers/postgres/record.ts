@@ -51,6 +51,8 @@ export const recordSchema = z.looseObject({
   ...LOGIN_FIELDS,
   /** The SCRAM verifier of the owner role's password. An `Owner` user can change that password. */
   verifier: z.string().optional(),
+  /** The class's `connectRoles` that were granted `CONNECT`, in order. */
+  connectRoles: z.array(z.string()).readonly().optional(),
   /** See `stamp.ts`. */
   stamp: z.number().optional(),
   /** A delete has begun. */

@@ -12,6 +12,7 @@ import { type DatabaseId, databaseName, formatId, loginName } from "../sql/names
 import { parseRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
 import { immutableSettings } from "../sql/settings.ts";
+import { LACKS_GRANT } from "./connect_roles.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "./record.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
 import { deleteRecord, GENERATED, HALF_DROPPED, identifier, literal, RECORDS, STORES } from "./statements.ts";
@@ -50,6 +51,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly owner: string | null;
   /** The OIDs of the operator's own database and of this one, as `store/database`. */
   readonly instance: string | null;
+  /** Whether one of `connect_roles` has no grant on the database. */
+  readonly lacks_grant?: boolean;
   /** Whether every role may connect. */
   readonly public: boolean | null;
   /** Whether nobody has granted or revoked a privilege on the database since CREATE DATABASE. */
@@ -86,7 +89,7 @@ const STORE_OID = `(SELECT oid FROM pg_database WHERE datname = current_database
 /** The columns for the record `r` and the database `d`, which `n` names. */
 const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner,
   EXISTS (SELECT 1 FROM pg_roles WHERE rolname = coalesce(r.owner, n.key)::name) AS has_role,
-  ${STAMP("d.datdba")} AS stamp,
+  ${STAMP("d.datdba")} AS stamp, ${LACKS_GRANT("f.connect_roles")} AS lacks_grant,
   pg_get_userbyid(d.datdba)::text AS owner, ${STORE_OID} || '/' || d.oid AS instance,
   has_database_privilege('public', d.oid, 'CONNECT') AS public, d.datacl IS NULL AS pristine,
   d.datistemplate AS template, d.datallowconn AS connectable, d.datconnlimit AS limit,
@@ -242,6 +245,11 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
     ? `Database ${identifier(name)} exists, but the operator has no record of it. Ask an administrator to ` +
       "restore the operator's records from a backup, or to set the class parameter rebuildRecords."
     : undefined;
+  // A change of its grants would make a running copy fail.
+  const settled = exists && conflict === undefined && record?.ready === true && !record.copy &&
+    !record.deleting;
+  const needsGrants = settled &&
+    (row.lacks_grant || `${record.connectRoles ?? []}` !== `${row.connect_roles ?? []}`);
   const provisioned = record === undefined || (record.ready && !record.unchecked && !record.copy);
   return {
     key,
@@ -262,6 +270,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       // Report usage only for managed databases. The others have no requested size to compare it with.
       ...(record === undefined || row.size === null ? {} : { usedBytes: row.size }),
       ...(conflict === undefined ? {} : { problem: { kind: "Conflict", message: conflict } }),
+      ...(needsGrants && { needsGrants }),
       configuration: {
         extensions: record && installedExtensions(record, row.extensions ?? []),
         ...configurationOf(record, origin.connectionLimit),

@@ -12,6 +12,7 @@ import type { LostRecords } from "../sql/lost_records.ts";
 import { type DatabaseId, formatId, loginName } from "../sql/names.ts";
 import { cannotRead } from "../sql/record.ts";
 import { checkServer } from "./checks.ts";
+import { refusedRole, storeGrants } from "./connect_roles.ts";
 import { absent, isStatementError, POOLER_ADVICE, sqlState } from "./errors.ts";
 import {
   type CatalogEntry,
@@ -34,6 +35,7 @@ import { PublicSchema } from "./public_schema.ts";
 import type { ServerPool, Session } from "./session.ts";
 import type { Locale } from "./settings.ts";
 import { TemplateCheck } from "./template.ts";
+import { STORE } from "./statements.ts";
 import { Sizes } from "./sizes.ts";
 import {
   hasTable,
@@ -61,6 +63,8 @@ export interface PostgresParameters extends Locale, StoreOptions {
   readonly connectionLimit?: number | undefined;
   /** The image that copies into this class's databases. `{major}` stands for the target's major version. */
   readonly copyImage?: string | undefined;
+  /** Identifies the class among those that share a store. */
+  readonly classId?: (() => string) | undefined;
 }
 
 interface ServerInfo extends SqlServerInfo {
@@ -83,6 +87,8 @@ export class Server extends SqlServer<ServerInfo> {
   /** Whether the operator's own database is known to exist and to be out of tenants' reach. */
   #hasStore = false;
   #findings: Findings | undefined;
+  /** Whether the store's grants differed from `connectRoles` when they were last read. */
+  #needsGrants = false;
   readonly #opening = new Semaphore(1);
 
   constructor(
@@ -139,8 +145,35 @@ export class Server extends SqlServer<ServerInfo> {
     this.pool.useStore(row.store!);
     return this.#hasStore = await this.pool.run(
       call,
-      (session) => hasTable(session, row.store_owner!, create),
+      async (session) => {
+        const exists = await hasTable(session, row.store_owner!, create);
+        // Otherwise, a backup of the first database would fail until the next probe. Like the steps above, this is idempotent.
+        if (create && row.connect_roles.length > 0 && await session.lock(row.store!)) {
+          await session.query((await this.#storeGrants(session)).join("; "));
+        }
+        return exists;
+      },
     );
+  }
+
+  #storeGrants(session: Session): Promise<string[]> {
+    const { classId, connectRoles = [] } = this.parameters;
+    return storeGrants(session, classId?.() ?? "", connectRoles);
+  }
+
+  /** Updates the grants on the store, whose lock the session holds. */
+  async grantStore(session: Session): Promise<void> {
+    const statements = await this.#storeGrants(session);
+    if (statements.length > 0) await session.mutate(statements.join("; "));
+    this.#needsGrants = false;
+  }
+
+  override get status(): ServerStatus {
+    const { identity: server, parameters: { recordDatabase: name = STORE } } = this;
+    return {
+      ...super.status,
+      ...(this.#needsGrants && server && { needsGrants: formatId({ server, name }) }),
+    };
   }
 
   get #infoSql(): string {
@@ -159,6 +192,7 @@ export class Server extends SqlServer<ServerInfo> {
   async probe(call: Call): Promise<ServerInfo> {
     const ask = async (session: Session) => {
       this.#findings = await checkServer(session, this.address, this.parameters);
+      this.#needsGrants = session.inStore && (await this.#storeGrants(session)).length > 0;
       return (await session.query<ServerInfoRow>(this.#infoSql, [], this.#prepares))[0];
     };
     const row = await this.run(call, ask, false);
@@ -290,6 +324,7 @@ export class Server extends SqlServer<ServerInfo> {
       versionName: formatVersion(version),
       release: { engine: "postgres", version: formatVersion(version) },
       setupProblem: storeProblem(row) ?? templateProblem(row, this.parameters.template) ??
+        refusedRole(row.connect_roles, this.parameters.connectRoles) ??
         this.#findings?.setupProblem,
       tlsOnly: this.#plaintext.refused,
       warnings: [

@@ -264,7 +264,8 @@ const sessions = (condition: string) =>
   `SELECT pid, unnest(ARRAY[session_user, usename, 'pg_signal_backend']) AS actor FROM pg_stat_activity
   WHERE (${condition}) AND pid <> pg_backend_pid() AND usename IS NOT NULL`;
 
-const among = (roles: readonly string[]) => `ANY(ARRAY[${roles.map(literal).join(", ")}]::name[])`;
+/** Returns SQL that follows `=` to match any of these roles. */
+export const among = (roles: readonly string[]) => `ANY(ARRAY[${roles.map(literal).join(", ")}]::name[])`;
 
 /** Terminates every session in a database. */
 export function endSessionsIn(database: string): string {

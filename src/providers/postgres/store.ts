@@ -11,6 +11,7 @@
  */
 import { printable } from "../classify.ts";
 import { askToRun } from "../sql/servers.ts";
+import { ACCEPTED } from "./connect_roles.ts";
 import { sqlState } from "./errors.ts";
 import {
   asRole,
@@ -44,14 +45,18 @@ export interface SetupRow {
   readonly store_guest: string | null;
   /** A role, quoted for SQL, through which tenants can connect to the template. */
   readonly template_guest: string | null;
+  /** Those of the class's `connectRoles` that may get the grant, in order. */
+  readonly connect_roles: readonly string[];
 }
 
-/** The class parameters that name the operator's databases. */
+/** The class parameters that decide which databases the operator uses, and who can reach them. */
 export interface StoreOptions {
   /** The database that new databases are cloned from. @default "template0" */
   readonly template?: string | undefined;
   /** The name of the store. @default "externaldatabase" */
   readonly recordDatabase?: string | undefined;
+  /** The roles that may connect to the store and to the class's databases. */
+  readonly connectRoles?: readonly string[] | undefined;
 }
 
 /** SQL that is true if the role can take over or read every tenant's database anyway. */
@@ -69,8 +74,11 @@ const GUEST = (condition: string) =>
     WHERE datallowconn AND privilege_type = 'CONNECT' AND ${condition} ORDER BY grantee LIMIT 1)`;
 
 /** Returns the query for a {@linkcode SetupRow}. It reads shared catalogs, so any session can ask. */
-export const setupSql = ({ template = "template0", recordDatabase = STORE }: StoreOptions) =>
-  `SELECT session_user::text AS operator, datname::text AS store, pg_get_userbyid(datdba)::text AS store_owner,
+export const setupSql = (
+  { template = "template0", recordDatabase = STORE, connectRoles = [] }: StoreOptions,
+) =>
+  `SELECT ${ACCEPTED(connectRoles)} AS connect_roles,
+  session_user::text AS operator, datname::text AS store, pg_get_userbyid(datdba)::text AS store_owner,
   pg_get_userbyid(datdba) = session_user OR ${CAN_BE_OWNER} AND ${
     IS_ADMINISTRATOR("datdba")
   } AS store_trusted,

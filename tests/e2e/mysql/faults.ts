@@ -1,5 +1,5 @@
 /** Tests that interrupted and refused operations lose no data and leave no databases or users behind. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { CALL, classOf, failure, listAll, retryUntil, waitFor } from "../../support/provider_calls.ts";
 import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD } from "./support.ts";
 
@@ -193,6 +193,7 @@ onEachEngine("a damaged record or a lost schema is not reported as absent", asyn
   await f.server.sql("UPDATE externaldatabase.records SET record = '{'");
   assertEquals((await listAll(f.provider)).unreadable.map(({ id }) => id), [id]);
   assertEquals(await classOf(f.provider.delete(id, CALL)), "retryable");
-  await f.server.sql("DROP DATABASE externaldatabase");
+  await f.server.sql("CREATE DATABASE db_shop; DROP DATABASE externaldatabase");
   assertEquals((await failure(f.provider.get(id, CALL))).code, "ServerChanged");
+  assertStringIncludes((await f.provider.info(CALL)).servers![0]!.fault!.message, "db_shop");
 });

@@ -1,9 +1,15 @@
 /** Runs the operator as a process while its records are lost. @module */
+import { dirname } from "node:path";
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
+import { runDocument, shellEnv } from "../../docs/run.ts";
+import { read } from "../../docs/support.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
+import { findBinary } from "../support/kube.ts";
 import { connect, startMysql } from "../support/mysql.ts";
 import { CLASSES, TestCluster } from "./cluster.ts";
+
+const GUIDE = "docs/how-to/get-data-back.md";
 
 type Secret = Partial<Record<string, string>>;
 
@@ -67,13 +73,16 @@ for (const [engine, start] of Object.entries(ENGINES)) {
     await cluster.create("fresh", { ifExists: "Create" });
     await cluster.reports("live", "Conflict");
 
-    const adoption = [{ namespace: "default", providerIds: [id] }];
-    const parameters = { rebuildRecords: "true" };
-    await cluster.request("PATCH", `${CLASSES}/production`, { spec: { parameters, adoption } });
+    const section = (await read(GUIDE)).split(/^## /m).find((text) =>
+      text.startsWith("The records are lost")
+    )!;
+    const env = { ...shellEnv(dirname(await findBinary("kubectl"))), KUBECONFIG: cluster.kubeconfig };
+    await runDocument(GUIDE, section.replace("standard", "production"), { directory: cluster.dir, env });
     assert(!(await cluster.ready("live")).adopted);
     await hasData("live");
     await cluster.ready("other");
     assertEquals((await cluster.get("deleted"))!.status!.providerId, undefined);
+    await cluster.grant(id);
     await cluster.edit("deleted", { providerId: id });
     await hasData("deleted");
     await classIs("Available");

@@ -1,0 +1,55 @@
+/**
+ * Keeps the grants of the platform's own logins, such as a backup role, as the class asks.
+ *
+ * Those grants are the administrator's and also cover databases without a resource, so neither a statechart nor a
+ * `driftPolicy` decides on them. A repair goes through the client, with its mutation lock and leadership check.
+ *
+ * @module
+ */
+import { TAG } from "../api/constants.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import { type Database, ProviderError } from "../providers/provider.ts";
+import { isObserveOnly, specOf } from "../statechart/model/spec.ts";
+import { messageOf, quote } from "../util/text.ts";
+import type { ProviderClient } from "./client.ts";
+
+/** A database whose grants differ. The operator's own database has no tags. */
+export type Ungranted = Pick<Database, "id" | "tags">;
+
+/** Repairs the grants of one account's databases. A failed repair is repeated after the next poll. */
+export class GrantKeeper {
+  #reported: string | undefined;
+
+  constructor(
+    private readonly client: ProviderClient,
+    private readonly resources: () => Iterable<ExternalDatabase>,
+    private readonly warn: (reason: string, note: string) => void,
+  ) {}
+
+  /** Repairs the databases one at a time, and reports the first failure once. */
+  async repair(databases: readonly Ungranted[], signal: AbortSignal): Promise<void> {
+    let failure: string | undefined;
+    for (const database of databases) {
+      if (signal.aborted) return;
+      if (this.#isHeld(database)) continue;
+      const precondition = () => {
+        if (this.#isHeld(database)) throw new Error("Its resource was just paused");
+      };
+      await this.client.repair(database.id, { priority: "poll", context: { signal }, precondition })
+        .catch((error: unknown) => {
+          if (error instanceof ProviderError && error.errorClass === "absent") return;
+          failure ??= `Cannot update the grants on database ${quote(database.id)}. ${messageOf(error)}`;
+        });
+    }
+    if (failure !== undefined && failure !== this.#reported) this.warn("GrantFailed", failure);
+    this.#reported = failure;
+  }
+
+  /** Returns whether the database's owner or, if it has none, any resource that records it, wants no changes. */
+  #isHeld({ id, tags }: Ungranted): boolean {
+    const all = [...this.resources()];
+    const owner = all.find(({ metadata }) => metadata.uid === tags[TAG.uid]);
+    return (owner ? [owner] : all.filter(({ status }) => status?.providerId === id))
+      .some((object) => specOf(object).paused === true || isObserveOnly(object));
+  }
+}

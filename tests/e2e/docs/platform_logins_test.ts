@@ -1,0 +1,106 @@
+/** Runs the guide for the platform's own logins with pg_dumpall and PgBouncer. @module */
+import { dirname } from "node:path";
+import { assertStringIncludes } from "@std/assert";
+import { runDocument, shellEnv } from "../../docs/run.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
+import { newServer, OPERATOR, sql, STORE } from "../postgres/support.ts";
+import { outcome } from "../postgres/tenants.ts";
+import { CLASSES, TestCluster } from "../providers/cluster.ts";
+import { findBinary } from "../support/kube.ts";
+import { freePorts, startBackground, stopBackground } from "../support/process.ts";
+import { inOrder } from "../support/steps.ts";
+
+const GUIDE = "docs/how-to/platform-logins.md";
+
+Deno.test("connectRoles lets the platform back up and pool a server", async (t) => {
+  const step = inOrder(t);
+  await using server = await newServer(15);
+  const { dir, port } = server;
+  const account = {
+    host: "127.0.0.1",
+    port: `${port}`,
+    username: OPERATOR.user,
+    password: OPERATOR.password,
+  };
+  await using cluster = await TestCluster.start({ provider: "postgres" }, account);
+  cluster.version = "15";
+  const env = {
+    ...shellEnv(dirname(await findBinary("kubectl"))),
+    ...{ KUBECONFIG: cluster.kubeconfig, ADMIN_URI: server.url, HOST: account.host, PORT: account.port },
+    ...{
+      BACKUP_PASSWORD: "backup",
+      POOLER_PASSWORD: "pooler",
+      TOKEN: `db:5432/?X-Sig=${"a%2F".repeat(200)}`,
+    },
+  };
+  const guide = (await read(GUIDE)).replace("edbclass postgres", "edbclass production")
+    .replace("externaldatabase-system patch secret postgres-servers", "default patch secret account");
+  const follow = (section: number) =>
+    runDocument(GUIDE, guide.split(/^## /m)[section]!, { directory: cluster.dir, env });
+  const setRoles = (connectRoles: string) =>
+    cluster.request("PATCH", `${CLASSES}/production`, { spec: { parameters: { connectRoles } } });
+  const admits = (role: string, ...names: string[]) =>
+    cluster.until(`the grants of ${role}`, async () => {
+      const rows = await sql<{ name: string }>(
+        server,
+        `SELECT datname AS name FROM pg_database, aclexplode(datacl) WHERE grantee = '${role}'::regrole`,
+      );
+      return `${rows.map(({ name }) => name).sort()}` === `${[...names, STORE.database].sort()}`;
+    });
+  const create = (name: string, spec = {}) => cluster.create(name, { databaseName: name, ...spec });
+  await Promise.all([
+    create("live", { driftPolicy: "Report" }),
+    create("kept", { deletionPolicy: "Retain" }),
+    ...["locked", "paused", "observed"].map((name) => create(name)),
+  ]);
+  await cluster.edit("paused", { paused: true });
+  await cluster.edit("observed", { managementPolicy: "ObserveOnly" });
+  await Promise.all([cluster.delete("kept"), cluster.delete("locked")]);
+
+  await step("the roles reach every database that is neither paused nor observed", async () => {
+    await follow(0);
+    await admits("backup", "live", "kept", "locked");
+    await cluster.edit("paused", { paused: false });
+    await cluster.edit("observed", { managementPolicy: "Full" });
+    await admits("backup", "live", "kept", "locked", "paused", "observed");
+  });
+  await step("pg_dumpall includes a database that was just created", async () => {
+    await create("recent", { recoveryWindow: "1s" });
+    await follow(1);
+    assertStringIncludes(await Deno.readTextFile(`${cluster.dir}/server.sql`), "CREATE DATABASE recent");
+  });
+  const { username: user = "", password = "" } = await cluster.secret("live");
+  await step("PgBouncer looks up a tenant's password", async () => {
+    const [pooler] = freePorts(1) as [number];
+    await Deno.writeTextFile(`${dir}/users`, '"pgbouncer" "pooler"\n');
+    await Deno.writeTextFile(
+      `${dir}/pgbouncer.ini`,
+      `[databases]\n* = host=127.0.0.1 port=${port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = ${pooler}
+unix_socket_dir =\nauth_file = users\n${Deno.uid() === 0 ? "user = nobody" : ""}
+${codeBlocks(guide).find(({ language }) => language === "ini")!.text}`,
+    );
+    await startBackground({ name: "pgbouncer", dir, command: "pgbouncer", args: ["pgbouncer.ini"] });
+    await using _stop = { [Symbol.asyncDispose]: () => stopBackground(dir, "pgbouncer") };
+    const login = { user, password, database: "live", port: pooler };
+    await cluster.until("a login", async () => await outcome(server, login) === "ok");
+  });
+  await step("the operator follows a new token, and the grants do not hold off a purge", async () => {
+    await sql(server, `ALTER ROLE "${OPERATOR.user}" PASSWORD '${env.TOKEN}'`);
+    await follow(3);
+    await cluster.delete("recent");
+    await admits("backup", "live", "kept", "locked", "paused", "observed");
+  });
+  await step("a removed role loses its grants, and a tenant's role gets none", async () => {
+    await sql(server, `CREATE ROLE team ROLE ${user}; CREATE ROLE monitor`);
+    await sql(server, `GRANT CONNECT ON DATABASE ${STORE.database} TO monitor`);
+    await setRoles("team, backup");
+    const granted = "SELECT 1 FROM pg_shdepend WHERE refobjid IN ('pgbouncer'::regrole, 'team'::regrole)";
+    await cluster.until("the REVOKE", async () => (await sql(server, granted)).length === 0);
+    await admits("monitor");
+    await cluster.until(
+      "the class",
+      async () =>
+        JSON.stringify(await cluster.request("GET", `${CLASSES}/production`)).includes("ServerClosed"),
+    );
+  });
+});
