@@ -105,6 +105,8 @@ function usable(
   const faulty = servers.find(faultOf);
   const notes = normalize([...new Set([faulty, ...servers])].flatMap((s) => noteOn(s) ?? []).join(". "));
   if (faulty) return condition("False", readFailureReason(faultOf(faulty)!), notes);
+  const [fault] = servers.flatMap(({ fault }) => fault ?? []);
+  if (fault !== undefined) return condition("False", fault.reason, notes);
   if (servers.some(({ closed }) => closed !== undefined)) return condition("False", "ServerClosed", notes);
   if (error !== undefined) {
     return condition("False", readFailureReason(error), sentence(normalize(error.message)));
@@ -129,7 +131,8 @@ export function faultOf({ problem, endpointProblem, spare, reachable }: ServerVi
 }
 
 function noteOn(server: ServerView | undefined): string | undefined {
-  return (server?.problem ?? server?.endpointProblem)?.message ?? server?.closed;
+  const notes = [server?.fault?.message, server?.closed].filter(Boolean).join(". ");
+  return (server?.problem ?? server?.endpointProblem)?.message ?? (notes || undefined);
 }
 
 /** Returns `status.servers`. What this process has not learned yet keeps its value from `before`. */

@@ -6,7 +6,14 @@
 import * as z from "zod";
 import type { ProviderDefinition } from "../definition.ts";
 import { createLazyProvider } from "../lazy.ts";
-import { connectionLimit, namePrefix, SECRET_KEYS, serverListOf, urlOptions } from "../sql/definition.ts";
+import {
+  connectionLimit,
+  namePrefix,
+  rebuildRecords,
+  SECRET_KEYS,
+  serverListOf,
+  urlOptions,
+} from "../sql/definition.ts";
 import { charsetSchema, PER_DATABASE } from "./settings.ts";
 
 const parameters = z.strictObject({
@@ -15,6 +22,7 @@ const parameters = z.strictObject({
   connectionLimit,
   prefix: namePrefix,
   usernamePrefix: namePrefix,
+  rebuildRecords,
   template: z.never("is not supported by the mysql provider, because MySQL has no templates. Remove it")
     .optional(),
 });

@@ -12,6 +12,7 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
+import { TAG } from "../../api/constants.ts";
 import { messageOf } from "../../util/text.ts";
 import type {
   CreateRequest,
@@ -24,10 +25,11 @@ import type {
 } from "../provider.ts";
 import { MAIN_LOGIN, patched, ProviderError } from "../provider.ts";
 import { enabledIn, formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
-import { type DatabaseId, formatId, nameTaken } from "../sql/names.ts";
+import { type DatabaseId, DEFAULT_PREFIX, formatId, nameTaken } from "../sql/names.ts";
 import { formatRecord } from "../sql/record.ts";
 import {
   checkDue,
+  checkNoWriters,
   checkOwner,
   inUse,
   lockAfter,
@@ -47,7 +49,7 @@ import {
 } from "../sql/requests.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
-import { openGrant, revokeFromTenants } from "./grants.ts";
+import { openGrant, revokeFromTenants, writersOf } from "./grants.ts";
 import {
   type DatabaseRecord,
   isCreated,
@@ -197,6 +199,10 @@ export class Lifecycle {
       throw this.#error("rejected", "VersionOfServer", text);
     }
     if (request.handover?.unlessInUse && await this.#users.hasSessions(stored)) throw hasClients();
+    const newOwner = (tags[TAG.uid] ?? database.tags[TAG.uid]) !== database.tags[TAG.uid];
+    if (stored !== undefined && (newOwner || (password ?? unlock) !== undefined)) {
+      await this.#refuseOutdated(stored, newOwner);
+    }
     let before = stored;
     if ((password ?? disable) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
@@ -260,6 +266,7 @@ export class Lifecycle {
     checkOwner(this.id.name, entry.record.tags, request);
     await this.#refuseForeignData(entry);
     const named = await withNames(this.session, entry.record);
+    await this.#refuseOutdated(named);
     const record = { probePassword: randomUUID(), ...named, revoked: true };
     if (record.passwordHash !== undefined) record.passwordHash = this.#users.hash();
     await this.#users.disconnect(record);
@@ -342,13 +349,13 @@ export class Lifecycle {
   /** Returns a record for a database that has none. If one was lost, its users count as former users. */
   async #blankRecord(sizeGb = 0): Promise<DatabaseRecord> {
     const { server, name, derived } = this.id;
-    const exists = async (names: Names, n: number) =>
-      await this.#users.exists(userOf(await withNames(this.session, names), n));
     const formerUsers = [];
     let user;
-    while (await exists({ user: user = newUser(this.id, formerUsers.length) }, 0)) formerUsers.push(user);
+    while (await this.#hasLogin({ user: user = newUser(this.id, formerUsers.length) }, 0)) {
+      formerUsers.push(user);
+    }
     let slots = 0;
-    while (slots < SLOTS && await exists({ user, formerUsers }, 2 * slots + 2)) slots++;
+    while (slots < SLOTS && await this.#hasLogin({ user, formerUsers }, 2 * slots + 2)) slots++;
     const fixed = {
       ...formerSlots({}, slots),
       tags: {},
@@ -360,9 +367,27 @@ export class Lifecycle {
     return { name, sizeGb, ...names, ...fixed, ...(isCreated(this.id) ? { server, derived } : {}) };
   }
 
+  /**
+   * Throws if the users show that the record is older than the database: a later tenant's user exists or, for a
+   * `newOwner`, the first user is gone, so that a chosen name may have passed to another database.
+   */
+  async #refuseOutdated(record: DatabaseRecord, newOwner = false): Promise<void> {
+    const { user, formerUsers = [], usernames, derived, request } = record;
+    const exists = (user: string) => this.#hasLogin({ user, usernames }, 0);
+    const reused = newOwner && derived !== undefined && request !== undefined &&
+      !await exists(formerUsers[0] ?? user);
+    if (!reused && !await exists(newUser(this.id, formerUsers.length + 1))) return;
+    const text =
+      "has other users than its record lists, so the record may come from an older backup. Ask an " +
+      `administrator to restore a later one, or to delete the row from ${SCHEMA}.records and rebuild it`;
+    throw this.#error("rejected", "RecordOutdated", text);
+  }
+
   /** Throws if there is a sign that someone wants the locked database. */
   async #refuseChangesSinceLock(record: DatabaseRecord): Promise<void> {
     const { name } = this.id;
+    const { info, options: { prefix = DEFAULT_PREFIX } } = this.server;
+    checkNoWriters(name, await writersOf(this.session, info!.engine, name, prefix, usersOf(record)));
     const [other] = await this.#users.otherSessions();
     if (other !== undefined) throw inUse(name, other);
     if (record.newestTable !== undefined) {
@@ -383,6 +408,11 @@ export class Lifecycle {
       WHERE table_schema = ${this.#name} AND engine <> 'MEMORY'`,
     ));
     return row?.time ?? "";
+  }
+
+  /** Returns whether login `n` exists, under its generated name or a chosen one. */
+  async #hasLogin(names: Names, n: number): Promise<boolean> {
+    return await this.#users.exists(userOf(await withNames(this.session, names), n));
   }
 
   #revokeFromTenants() {
@@ -421,6 +451,7 @@ export class Lifecycle {
     if (entry.record === undefined) throw this.#unmanaged();
     const record = await withNames(this.session, entry.record);
     await this.#refuseForeignData(entry);
+    if (exists) await this.#refuseOutdated(record);
     await this.#users.disconnect(record);
     if (record.deleting !== true && !dropped) await this.#save({ ...record, deleting: true });
     // End the sessions, because an open transaction would block the drop.

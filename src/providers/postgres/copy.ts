@@ -13,6 +13,7 @@ import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
 import type { Operation } from "../sql/provider.ts";
 import { force } from "./access.ts";
+import { admitRoles } from "./connect_roles.ts";
 import { dropLogin, resetAccess, revokeGrants } from "./copy_access.ts";
 import {
   cannotCopy,
@@ -44,6 +45,7 @@ import {
   retireRole,
   saveRecord,
 } from "./statements.ts";
+import { raiseStamp, STEP } from "./stamp.ts";
 import { versionOf } from "./versions.ts";
 import { visit } from "./visit.ts";
 
@@ -213,7 +215,15 @@ async function complete({ session, read }: Step, copy: string, attempt: number):
   await resetAccess(session, found = await read());
   await revokeGrants(session, found);
   const extensions = await installExtensions(session, found, []);
-  await session.mutate(saveRecord(found, { ...record!, copy: undefined, extensions }));
+  const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
+  const [next, grants] = admitRoles(
+    found,
+    { ...record!, copy: undefined, extensions, stamp },
+    found.row.connect_roles,
+  );
+  await session.mutate(
+    [...stamping, ...grants, saveRecord(found, next)].join("; "),
+  );
   return (await read()).database;
 }
 

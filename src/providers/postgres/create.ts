@@ -15,7 +15,15 @@ import { type CreateRequest, type Database, isUnfinished, ProviderError } from "
 import type { Call } from "../sql/call.ts";
 import { checkUsername } from "../sql/usernames.ts";
 import { force } from "./access.ts";
-import { classifySqlState, ifNameTaken, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
+import { admitRoles } from "./connect_roles.ts";
+import {
+  absent,
+  classifySqlState,
+  ifNameTaken,
+  isStatementError,
+  lockedByAnother,
+  sqlState,
+} from "./errors.ts";
 import { installExtensions, requireTrusted } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
 import { checkSize, requestDigest } from "../sql/requests.ts";
@@ -43,6 +51,7 @@ import {
   saveRecord,
   setPassword,
   STORE,
+  STORES,
 } from "./statements.ts";
 import { formatVersion, satisfies, versionOf } from "./versions.ts";
 
@@ -62,9 +71,10 @@ export async function create(
   if (named !== undefined) checkUsername(named, parameters);
   const { tags, clientToken, password, databaseName: chosen } = request;
   const hashing = password === undefined ? undefined : scramVerifier(password);
-  const [server, verifier] = await Promise.all([servers.choose(call, request), hashing]);
-  const identity = server.info!.identity;
   const key = databaseName({ namespace: tags[TAG.namespace], name: request.name, clientToken });
+  const [server, verifier] = await Promise.all([servers.choose(call, request), hashing]);
+  await servers.refuseEmptyUndo(call, key);
+  const identity = server.info!.identity;
   const name = chosen ?? key;
   return await server.run(call, async (session) => {
     const read = () => server.read(call, session, { server: identity, name, derived: key });
@@ -94,13 +104,14 @@ export async function create(
         .catch(ifNameTaken(named));
     }
     const progress = { key, name, owner, exists: found?.exists === true, record };
+    let unsafe: string | undefined;
     try {
       // When resuming an interrupted create, set the password again. The first attempt may have used another.
       if (found !== undefined && verifier !== undefined) {
         const login = [setPassword(owner, verifier), allowLogin(owner, !record.unchecked && !record.copy)];
         await session.mutate([...login, saveRecord(found, record)].join("; "));
       }
-      await completeSteps(server, session, progress, read);
+      unsafe = await completeSteps(server, session, progress, read);
     } catch (error) {
       if (!isStatementError(error)) throw error;
       await rollBack(call, session, read, error);
@@ -112,17 +123,24 @@ export async function create(
         code: "Vanished",
       });
     }
-    return created.database;
+    if (found !== undefined || unsafe === undefined) return created.database;
+    // This call made the clone, and nobody could log in. The retry clones the template again.
+    await undoCreate(call, session, created);
+    throw new ProviderError("retryable", unsafe, { code: "UnsafeTemplate" });
   });
 }
 
-/** Runs the steps that follow the creation of the owner role, skipping those that are already done. */
+/**
+ * Runs the steps that follow the creation of the owner role, skipping those that are already done.
+ *
+ * @returns Why the template is unsafe, if that stopped the steps.
+ */
 export async function completeSteps(
   server: Server,
   session: Session,
   entry: Pick<CatalogEntry, "key" | "name" | "owner" | "exists"> & { readonly record: DatabaseRecord },
   read: () => Promise<CatalogEntry | undefined>,
-): Promise<void> {
+): Promise<string | undefined> {
   const { name, owner, exists } = entry;
   let { record } = entry;
   if (!record.ready) {
@@ -131,15 +149,20 @@ export async function completeSteps(
       await session.mutate(endTenantSessions(record.template, []));
     }
     if (!exists) await copyTemplate(session, name, owner, server.info!.version.major, record);
-    record = { ...record, instance: (await read())?.row.instance ?? undefined };
-    const open = [revokeAccess(name, owner), reopenDatabase(name, owner, null)];
-    await session.mutate([...open, saveRecord(entry, record = { ...record, ready: true })].join("; "));
+    const row = (await read())?.row;
+    const [admitted, grants] = admitRoles(entry, record, row?.connect_roles ?? []);
+    record = { ...admitted, instance: row?.instance ?? undefined, ready: true };
+    const open = [revokeAccess(name, owner), reopenDatabase(name, owner, null), ...grants];
+    await session.mutate([...open, saveRecord(entry, record)].join("; "));
   }
   if (record.unchecked) {
-    const obstacle = await server.publicSchema.open(session, name, owner, record.template);
+    let unsafe: string | undefined;
+    const obstacle = await server.publicSchema.open(session, name, owner, record.template, async (inner) => {
+      return unsafe = await server.template.inspect(inner, record.template);
+    });
     if (obstacle !== undefined) {
       if (obstacle !== record.obstacle) await session.mutate(saveRecord(entry, { ...record, obstacle }));
-      return;
+      return unsafe;
     }
     record = { ...record, unchecked: undefined, obstacle: undefined };
     await session.mutate(`${allowLogin(owner, record.copy === undefined)}; ${saveRecord(entry, record)}`);
@@ -158,6 +181,7 @@ export async function completeSteps(
       return refused ? undefined : Promise.reject(error);
     });
   await session.mutate(saveRecord(entry, { ...rest, ready: true, extensions }));
+  return undefined;
 }
 
 /** SQLSTATEs for an encoding that does not fit the locale. */
@@ -180,10 +204,14 @@ async function copyTemplate(
   });
 }
 
-/** Completes an interrupted create, or closes a database that every tenant can connect to. */
+/** Completes an interrupted create, closes a database that every tenant can connect to, or updates its grants. */
 export function repair(server: Server, id: DatabaseId, call: Call): Promise<Database> {
   return server.run(call, async (session) => {
     if (!await session.lock(id.name)) throw lockedByAnother();
+    if (id.name === (server.parameters.recordDatabase ?? STORE)) {
+      await server.grantStore(session);
+      throw absent(id); // The store is no managed database.
+    }
     const read = () => server.get(call, session, id);
     const found = await read();
     const { name, owner, record, row, database } = found;
@@ -193,6 +221,9 @@ export function repair(server: Server, id: DatabaseId, call: Call): Promise<Data
       await force(session, [owner], statements.join("; "));
     } else if (isUnfinished(database)) {
       await completeSteps(server, session, { ...found, record: record! }, read);
+    } else if (database.needsGrants) {
+      const [admitted, grants] = admitRoles(found, record!, row.connect_roles);
+      await session.mutate([...grants, saveRecord(found, admitted)].join("; "));
     }
     return (await read()).database;
   });
@@ -211,9 +242,7 @@ async function rollBack(
   try {
     const found = await read();
     if (found?.record?.ready !== false || (found.exists && found.row.connectable === true)) throw failure;
-    if (found.exists) await session.mutateAs(found.owner, dropDatabase(found.name));
-    await session.mutate(`${dropRole(found.owner)}; ${deleteRecord(found.key)}`);
-    call.markRolledBack();
+    await undoCreate(call, session, found);
   } catch (cause) {
     const state = sqlState(failure) ?? "";
     const what = failure instanceof Error ? failure.message : "refused";
@@ -223,6 +252,12 @@ async function rollBack(
       { code: state, cause },
     );
   }
+}
+
+async function undoCreate(call: Call, session: Session, found: CatalogEntry): Promise<void> {
+  if (found.exists) await session.mutateAs(found.owner, dropDatabase(found.name));
+  await session.mutate(`${dropRole(found.owner)}; ${deleteRecord(found.key)}`);
+  call.markRolledBack();
 }
 
 /** Throws an `exists` error unless the existing database was created with this request's parameters. */
@@ -303,6 +338,6 @@ function check(request: CreateRequest, template: string | undefined): void {
 
 /** Throws `rejected` for a `spec.databaseName` that is invalid or reserved. */
 export function checkName(name: string, template: string | undefined): void {
-  const reserved = SYSTEM_NAME.test(name) || name === template || name === STORE;
+  const reserved = SYSTEM_NAME.test(name) || name === template || new RegExp(STORES).test(name);
   checkChosenName("postgres", name, reserved ? "it is a system name" : undefined);
 }

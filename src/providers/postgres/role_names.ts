@@ -31,3 +31,13 @@ export const IS_CREATED = (name: string) =>
 export const IS_TENANT = (role: string) =>
   `(${IS_CREATED(`pg_get_userbyid(${role})`)} OR EXISTS (SELECT 1 FROM pg_auth_members tenant
     WHERE tenant.roleid = ${role} AND ${IS_CREATED("pg_get_userbyid(tenant.member)")}))`;
+
+/** Returns SQL that is true if the role with this OID is a tenant's, or has a tenant's among its members. */
+export const REACHES_TENANT = (role: string) =>
+  `EXISTS (WITH RECURSIVE below (id) AS (SELECT ${role} UNION SELECT member FROM below JOIN pg_auth_members ON roleid = id)
+    SELECT FROM below WHERE ${IS_TENANT("below.id")})`;
+
+/** Returns SQL that is true if the role with this OID is the operator's, or one that it has replaced. */
+export const IS_OPERATOR = (role: string) =>
+  `EXISTS (SELECT FROM pg_roles own WHERE own.oid = ${role}
+    AND (own.rolname = session_user OR own.rolcreaterole AND pg_has_role(session_user, own.oid, 'MEMBER')))`;

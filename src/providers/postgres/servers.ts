@@ -7,17 +7,21 @@ import { connect } from "node:net";
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { mutates } from "../classify.ts";
-import { ProviderError } from "../provider.ts";
+import { ProviderError, type ServerStatus } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { Knock } from "../sql/endpoint_check.ts";
+import type { LostRecords } from "../sql/lost_records.ts";
 import { type DatabaseId, formatId, loginName } from "../sql/names.ts";
 import { cannotRead } from "../sql/record.ts";
 import { checkServer } from "./checks.ts";
+import { refusedRole, storeGrants } from "./connect_roles.ts";
 import { absent, isStatementError, POOLER_ADVICE, sqlState } from "./errors.ts";
 import {
   type CatalogEntry,
   type CatalogRow,
   DROPPED,
+  idOfRow,
+  isCreated,
   keyOf,
   oneSql,
   pageSql,
@@ -33,8 +37,17 @@ import type { UsernameParameters } from "../sql/usernames.ts";
 import { PublicSchema } from "./public_schema.ts";
 import type { ServerPool, Session } from "./session.ts";
 import type { Locale } from "./settings.ts";
+import { TemplateCheck } from "./template.ts";
+import { STORE } from "./statements.ts";
 import { Sizes } from "./sizes.ts";
-import { hasTable, inspectStore, storeProblem, templateProblem } from "./store.ts";
+import {
+  hasTable,
+  inspectStore,
+  lostSql,
+  type StoreOptions,
+  storeProblem,
+  templateProblem,
+} from "./store.ts";
 import { formatVersion, type ServerVersion, versionOf } from "./versions.ts";
 
 /** The format of PostgreSQL connection URLs. */
@@ -48,13 +61,13 @@ const ACCEPTS_PLAINTEXT = "Connection Secrets require TLS, but the server also a
   "Ask an administrator to change host to hostssl in pg_hba.conf.";
 
 /** The class parameters of the provider. */
-export interface PostgresParameters extends Locale, UsernameParameters {
-  /** The database that new databases are cloned from. @default "template0" */
-  readonly template?: string | undefined;
+export interface PostgresParameters extends Locale, StoreOptions, UsernameParameters {
   /** Maximum number of concurrent connections of each database user. */
   readonly connectionLimit?: number | undefined;
   /** The image that copies into this class's databases. `{major}` stands for the target's major version. */
   readonly copyImage?: string | undefined;
+  /** Identifies the class among those that share a store. */
+  readonly classId?: (() => string) | undefined;
 }
 
 interface ServerInfo extends SqlServerInfo {
@@ -81,11 +94,14 @@ const knock: Knock = async (address, signal) => {
 /** A PostgreSQL server and its connection pool. */
 export class Server extends SqlServer<ServerInfo> {
   readonly publicSchema: PublicSchema;
+  readonly template: TemplateCheck;
   readonly #sizes: Sizes;
   readonly #plaintext: PlaintextCheck;
   /** Whether the operator's own database is known to exist and to be out of tenants' reach. */
   #hasStore = false;
   #findings: Findings | undefined;
+  /** Whether the store's grants differed from `connectRoles` when they were last read. */
+  #needsGrants = false;
   readonly #opening = new Semaphore(1);
 
   constructor(
@@ -97,6 +113,7 @@ export class Server extends SqlServer<ServerInfo> {
   ) {
     super(address, peers, knock);
     this.publicSchema = new PublicSchema(clock);
+    this.template = new TemplateCheck(clock);
     this.#sizes = new Sizes(clock);
     this.#plaintext = new PlaintextCheck(address, clock);
   }
@@ -131,7 +148,7 @@ export class Server extends SqlServer<ServerInfo> {
     const row = await this.pool.runIn(call, this.address.database, async (session) => {
       // Refuse a standby, a pooler or a copy of another server before creating anything.
       if (create) this.#update(call, (await session.query<ServerInfoRow>(this.#infoSql))[0]);
-      return await inspectStore(session, create);
+      return await inspectStore(session, this.parameters, create);
     });
     const usable = row.store_open === true && storeProblem(row) === undefined;
     if (create && !usable) {
@@ -141,12 +158,39 @@ export class Server extends SqlServer<ServerInfo> {
     this.pool.useStore(row.store!);
     return this.#hasStore = await this.pool.run(
       call,
-      (session) => hasTable(session, row.store_owner!, create),
+      async (session) => {
+        const exists = await hasTable(session, row.store_owner!, create);
+        // Otherwise, a backup of the first database would fail until the next probe. Like the steps above, this is idempotent.
+        if (create && row.connect_roles.length > 0 && await session.lock(row.store!)) {
+          await session.query((await this.#storeGrants(session)).join("; "));
+        }
+        return exists;
+      },
     );
   }
 
+  #storeGrants(session: Session): Promise<string[]> {
+    const { classId, connectRoles = [] } = this.parameters;
+    return storeGrants(session, classId?.() ?? "", connectRoles);
+  }
+
+  /** Updates the grants on the store, whose lock the session holds. */
+  async grantStore(session: Session): Promise<void> {
+    const statements = await this.#storeGrants(session);
+    if (statements.length > 0) await session.mutate(statements.join("; "));
+    this.#needsGrants = false;
+  }
+
+  override get status(): ServerStatus {
+    const { identity: server, parameters: { recordDatabase: name = STORE } } = this;
+    return {
+      ...super.status,
+      ...(this.#needsGrants && server && { needsGrants: formatId({ server, name }) }),
+    };
+  }
+
   get #infoSql(): string {
-    return serverInfoSql(this.address.identity, this.parameters.template);
+    return serverInfoSql(this.address.identity, this.parameters);
   }
 
   /**
@@ -161,12 +205,38 @@ export class Server extends SqlServer<ServerInfo> {
   async probe(call: Call): Promise<ServerInfo> {
     const ask = async (session: Session) => {
       this.#findings = await checkServer(session, this.address, this.parameters);
+      this.#needsGrants = session.inStore && (await this.#storeGrants(session)).length > 0;
       return (await session.query<ServerInfoRow>(this.#infoSql, [], this.#prepares))[0];
     };
     const row = await this.run(call, ask, false);
     // Behind a proxy, the server's own rules say nothing about applications.
     if (this.pool.encrypted && this.address.clientEndpoint === undefined) await this.#plaintext.check(call);
     return this.#update(call, row);
+  }
+
+  override get fault(): ServerStatus["fault"] {
+    const { finding } = this.template;
+    return super.fault ??
+      (finding === undefined
+        ? undefined
+        : { reason: "UnsafeTemplate", message: `On ${this.label}: ${finding}` });
+  }
+
+  protected async readLost(call: Call): Promise<LostRecords> {
+    const { identity } = this.info!;
+    const ask = (session: Session) =>
+      session.query<{ name: string; role: string; all: boolean }>(
+        lostSql(session.inStore, this.parameters),
+        [],
+        true,
+      );
+    const rows = await this.run(call, ask, false);
+    return {
+      databases: rows.map(({ name, role }) =>
+        idOfRow({ name, key: isCreated(role) ? role : name }, identity)
+      ),
+      all: rows[0]?.all === true,
+    };
   }
 
   /**
@@ -268,6 +338,7 @@ export class Server extends SqlServer<ServerInfo> {
       versionName: formatVersion(version),
       release: { engine: "postgres", version: formatVersion(version) },
       setupProblem: storeProblem(row) ?? templateProblem(row, this.parameters.template) ??
+        refusedRole(row.connect_roles, this.parameters.connectRoles) ??
         this.#findings?.setupProblem,
       tlsOnly: this.#plaintext.refused,
       warnings: [

@@ -13,8 +13,8 @@ import type { Locale } from "./settings.ts";
 
 /** The default name of the operator's own database, and the name of its schema there. */
 export const STORE = "externaldatabase";
-/** A regular expression for the names of the operator's own databases. */
-export const STORES = `^${STORE}(_[a-z0-9_]*_[a-z2-7]{20})?$`;
+/** A regular expression for the names of the operator's own databases. No tenant's database can have one. */
+export const STORES = `^${STORE}(_[a-z0-9_]{1,46})?$`;
 /** The table of records. */
 export const RECORDS = `${STORE}.records`;
 
@@ -257,7 +257,8 @@ const sessions = (condition: string) =>
   `SELECT pid, unnest(ARRAY[session_user, usename, 'pg_signal_backend']) AS actor FROM pg_stat_activity
   WHERE (${condition}) AND pid <> pg_backend_pid() AND usename IS NOT NULL`;
 
-const among = (roles: readonly string[]) => `ANY(ARRAY[${roles.map(literal).join(", ")}]::name[])`;
+/** Returns SQL that follows `=` to match any of these roles. */
+export const among = (roles: readonly string[]) => `ANY(ARRAY[${roles.map(literal).join(", ")}]::name[])`;
 
 /** Terminates every session in a database. */
 export function endSessionsIn(database: string): string {

@@ -18,6 +18,9 @@ export const namePrefix = z.string().regex(
   "must start with a lowercase letter and have at most 16 lowercase letters, digits and _",
 ).optional();
 
+/** The class parameter that lets resources rebuild the lost records of their databases. */
+export const rebuildRecords = z.enum(["true", "false"]).transform((text) => text === "true").optional();
+
 /** The options of a server's URL, which are class parameters if the Secret has `host` instead of `servers`. */
 export const urlOptions = z.object({
   identity: z.string().regex(IDENTITY, "must have 15 to 20 digits"),
