@@ -21,12 +21,12 @@ WORKDIR /app
 COPY --from=build /app /app
 USER 65532:65532
 EXPOSE 8080
-# Deno denies any access that is not listed here. The Helm chart repeats this command and adds the providers' hosts.
+# Deno denies any access that is not listed here. The Helm chart repeats this command, and can limit the hosts.
 # --ignore-env makes unlisted variables appear unset instead of failing, because some libraries read the whole environment.
 # The V8 flags make the garbage collector run earlier, which lowers peak memory.
 ENTRYPOINT ["deno", "run", "--cached-only", "--no-prompt", "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=16", \
   "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE", "--ignore-env", \
   "--allow-read=/app/dist,/home/nonroot,/var/run/secrets/kubernetes.io/serviceaccount,/var/run/secrets/eks.amazonaws.com/serviceaccount,/var/run/secrets/pods.eks.amazonaws.com/serviceaccount,/etc/externaldatabase", \
-  "--allow-net=kubernetes.default.svc:443,0.0.0.0:8080,[::]:8080", \
+  "--allow-net", \
   "main.ts"]
 CMD ["--help"]

@@ -17,7 +17,7 @@ export interface Build {
 }
 
 /** The V8 flags of this checkout's image. Every controller that is measured gets them. */
-export const V8_FLAGS = imageCommand("", { read: [], net: [] }).args
+export const V8_FLAGS = imageCommand("").args
   .filter((arg) => arg.startsWith("--v8-flags="));
 
 const BUILD_MS = 600_000;
@@ -45,6 +45,6 @@ export async function startCommand(
     return { command, args: ["run", ...flags, `${checkout}/main.ts`, ...start], env: {} };
   }
   await tool("tools/release/bundle.ts", `${dir}/app`);
-  const { args, env } = imageCommand(`${dir}/app`, { read: [dir, ...read], net: ["127.0.0.1"] });
+  const { args, env } = imageCommand(`${dir}/app`, [dir, ...read]);
   return { command, args: [...args, ...start], env };
 }

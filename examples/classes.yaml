@@ -1,47 +1,33 @@
-# Two example classes. The first is the default. Add their hosts to the Helm value allowNet, and create their Secrets:
-#   kubectl -n externaldatabase-system create secret generic class-standard --from-literal=token=TOKEN
-#   kubectl -n externaldatabase-system create secret generic class-production \
-#     --from-literal=AWS_ACCESS_KEY_ID=ID --from-literal=AWS_SECRET_ACCESS_KEY=KEY
+# Two more classes for the PostgreSQL server of docs/setup.md, which creates the Secret postgres-servers.
+# Small databases that are purged an hour after their resources are deleted.
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass
 metadata:
-  name: standard
-  annotations:
-    db.my.domain/is-default-class: "true"
+  name: preview
 spec:
-  provider: http
-  parameters:
-    url: https://db.cloud.example
+  provider: postgres
   credentialsSecretRef:
-    name: class-standard
+    name: postgres-servers
+  parameters:
+    connectionLimit: "5"
   allowed:
-    engines: [postgres]
-    versions: ["15", "16", "17"]
-    sizeGb: { min: 10, max: 500 }
+    sizeGb: { max: 5 }
   defaults:
-    deletionPolicy: Retain
-  recovery:
-    namespaceMatch: Name # Not if a namespace's name can pass to another team, nor for CI and previews.
-  rateLimit: { concurrency: 32, perSecond: 20 }
+    recoveryWindow: 1h
 ---
+# Databases that outlive their resources, only for namespaces with the label environment=production.
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass
 metadata:
   name: production
 spec:
-  provider: aws-rds
-  parameters:
-    region: eu-west-1
-    instanceClass: db.m7g.large
-    multiAz: "true"
-    subnetGroup: databases
+  provider: postgres
   credentialsSecretRef:
-    name: class-production
+    name: postgres-servers
   allowed:
-    parameters:
-      - name: instanceClass
-        values: [db.m7g.large, db.m7g.xlarge]
+    namespaceSelector:
+      matchLabels: { environment: production }
   defaults:
     deletionPolicy: Retain
   recovery:
-    namespaceMatch: Name
+    namespaceMatch: Name # Not if a namespace's name can pass to another team, nor for CI and previews.

@@ -1,9 +1,13 @@
-# A class for existing MySQL or MariaDB servers, and a database. Prepare the servers as in docs/providers/mysql.md, then run:
-#   kubectl -n externaldatabase-system create secret generic mysql-servers --from-file=servers --from-file=ca.crt
+# The default class for a MySQL or MariaDB server, and a database with a chosen name.
+# Create the operator's login as in docs/setup.md, and then its Secret. With Helm, use -n externaldatabase-system.
+#   kubectl -n default create secret generic mysql-servers \
+#     --from-literal=host=HOST --from-literal=username=edb_operator --from-literal=password=PASSWORD
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass
 metadata:
   name: mysql
+  annotations:
+    db.my.domain/is-default-class: "true"
 spec:
   provider: mysql
   credentialsSecretRef:
@@ -12,6 +16,8 @@ spec:
     connectionLimit: "20"
   defaults:
     deletionPolicy: Retain
+  recovery:
+    namespaceMatch: Name # Not if a namespace's name can pass to another team, nor for CI and previews.
 ---
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabase
@@ -19,7 +25,7 @@ metadata:
   name: shop
 spec:
   className: mysql
-  engine: mysql
-  version: "9"
+  engine: mysql # Or mariadb
+  version: "9" # The server's major version
   sizeGb: 20
   databaseName: db_shop

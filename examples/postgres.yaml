@@ -1,21 +1,25 @@
-# A class for existing PostgreSQL servers, and a database with a chosen name and extensions.
-# Prepare the servers and the template as in docs/providers/postgres.md, then run:
-#   kubectl -n externaldatabase-system create secret generic postgres-servers --from-file=servers --from-file=ca.crt
+# The default class for a PostgreSQL server, and a database with a chosen name and an extension.
+# Create the operator's login as in docs/setup.md, and then its Secret. With Helm, use -n externaldatabase-system.
+#   kubectl -n default create secret generic postgres-servers \
+#     --from-literal=host=HOST --from-literal=username=edb_operator --from-literal=password=PASSWORD
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass
 metadata:
   name: postgres
+  annotations:
+    db.my.domain/is-default-class: "true"
 spec:
   provider: postgres
   credentialsSecretRef:
     name: postgres-servers
   parameters:
-    template: app_template
     connectionLimit: "20"
   allowed:
     extensions: [citext, pg_trgm, pgcrypto]
   defaults:
     deletionPolicy: Retain
+  recovery:
+    namespaceMatch: Name # Not if a namespace's name can pass to another team, nor for CI and previews.
 ---
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabase
@@ -24,7 +28,7 @@ metadata:
 spec:
   className: postgres
   engine: postgres
-  version: "16"
+  version: "16" # The server's major version
   sizeGb: 20
   databaseName: search
   extensions: [pg_trgm]

@@ -297,18 +297,18 @@ export class ProviderClient {
     return this.#modify(id, kindOf(request), request, how, (o) => this.#provider.update(id, request, o));
   }
 
-  tag(id: string, tags: TagPatch, how: MutationCall, handover?: Handover) {
+  tag(id: string, tags: TagPatch, how: MutationCall, handover?: Handover, quotaGb?: number) {
     return this.#modify(
       id,
       "metadata",
       { tags },
       how,
-      (o) => this.#provider.tag(id, tags, { ...o, handover }),
+      (o) => this.#provider.tag(id, tags, { ...o, handover, quotaGb }),
     );
   }
 
-  repair(id: string, how: MutationCall) {
-    return this.#modify(id, "values", {}, how, (o) => this.#provider.repair!(id, o));
+  repair(id: string, how: MutationCall, extensions?: readonly string[]) {
+    return this.#modify(id, "values", {}, how, (o) => this.#provider.repair!(id, { ...o, extensions }));
   }
 
   setPassword(id: string, request: PasswordRequest, how: MutationCall) {

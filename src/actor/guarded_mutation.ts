@@ -147,11 +147,11 @@ export class Mutation {
   }
 
   /** Repairs the resource's database. The response is cached like a read, because it may show no progress. */
-  async repair(id: string): Promise<void> {
+  async repair(id: string, extensions?: readonly string[]): Promise<void> {
     const { value, receivedAt } = await this.#send(
       "update",
       id,
-      (how) => this.run.env.client.repair(id, how),
+      (how) => this.run.env.client.repair(id, how, extensions),
     );
     storeRead(this.run, { kind: "present", database: value, sentAt: receivedAt });
   }
@@ -168,10 +168,11 @@ export class Mutation {
     handover?: Handover,
   ): Promise<Tagged> {
     const { client } = this.run.env;
+    const quotaGb = kind === "adopt" ? this.run.ctx.object.spec.sizeGb : undefined;
     const send = (how: MutationCall) =>
       lock
         ? client.unlock(id, { lock, tags, ...(handover && { handover }) }, how)
-        : client.tag(id, tags, how, handover);
+        : client.tag(id, tags, how, handover, quotaGb);
     return (await this.#send(kind, id, send, isAllowed)).value;
   }
 

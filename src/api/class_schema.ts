@@ -39,7 +39,7 @@ const adoptionGrantSchema = z.object({
   ),
   providerIds: z.array(z.string().min(1).max(253)).max(256).meta({ "x-kubernetes-list-type": "set" })
     .describe(
-      "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.",
+      "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore. On SQL servers, a plain name selects a database that the operator did not create.",
     ),
 });
 

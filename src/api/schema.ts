@@ -124,7 +124,7 @@ export const specSchema = z.object({
     ),
   providerId: z.string().min(1).max(253).optional()
     .describe(
-      "ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.",
+      "ID of an existing database to adopt instead of creating one. On SQL servers, it can also be the database's name, and on RDS, the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.",
     ),
   connectionSecretRef: secretRefSchema("-connection").optional()
     .describe(

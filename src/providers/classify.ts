@@ -147,7 +147,6 @@ export function isDeniedHost({ message }: Error): boolean {
 export function withAllowNetAdvice(message: string): string {
   return message.replace(
     DENIED_HOST,
-    "The operator is not allowed to connect to $1$2. Add its host:port to the Helm value allowNet " +
-      "(or to ALLOWED_HOSTS in install.yaml)",
+    "The operator is not allowed to connect to $1$2. Add its host:port to the Helm value allowNet",
   );
 }

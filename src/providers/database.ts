@@ -39,6 +39,11 @@ export interface Database {
   readonly mayHoldData?: true | undefined;
   /** The database's name on its SQL server. Absent if the provider does not support `spec.databaseName`. */
   readonly databaseName?: string | undefined;
+  /**
+   * Set if an application's database was created on its SQL server without the operator, whether or not it has
+   * been imported since. Never set for a system database or a template.
+   */
+  readonly handmade?: true | undefined;
   readonly engine: string;
   readonly version: string;
   /** Size in GiB. */
@@ -74,6 +79,8 @@ export interface Database {
    * users.
    */
   readonly access?: DatabaseAccess | undefined;
+  /** What the login cannot use, in complete sentences. Only the response to a new password has it. */
+  readonly loginWarning?: string | undefined;
   readonly configuration?: Configuration | undefined;
   readonly updates?: Updates | undefined;
 }

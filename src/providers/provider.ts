@@ -188,14 +188,23 @@ export interface DatabaseProvider {
   create(request: CreateRequest, options: CallOptions): Promise<Database>;
   /** Changes a database. Fails as `busy` if its current state does not allow the change. */
   update(id: string, request: UpdateRequest, options: CallOptions): Promise<Database>;
-  /** Changes a database's tags, which name its owner. Tagging an unmanaged database adopts it. */
+  /**
+   * Changes a database's tags, which name its owner. Tagging an unmanaged database adopts it. If its size is only
+   * a quota, that starts at `quotaGb`.
+   */
   tag(
     id: string,
     tags: TagPatch,
-    options: CallOptions & { readonly handover?: Handover | undefined },
+    options: CallOptions & {
+      readonly handover?: Handover | undefined;
+      readonly quotaGb?: number | undefined;
+    },
   ): Promise<Tagged>;
-  /** Resolves the problems `Unfinished`, `Blocked` and `Exposed`. Required of providers that report them. */
-  repair?(id: string, options: CallOptions): Promise<Database>;
+  /**
+   * Resolves the problems `Unfinished`, `Blocked` and `Exposed`. Required of providers that report them.
+   * `extensions` replaces the list that an unfinished create has yet to install.
+   */
+  repair?(id: string, options: CallOptions & Pick<CreateRequest, "extensions">): Promise<Database>;
   /**
    * Starts deleting a database, which may stay in `Deleting` for a while. Fails as `absent` if it does not
    * exist.

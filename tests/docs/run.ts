@@ -49,7 +49,7 @@ function linePattern(line: string): RegExp {
 }
 
 /** Runs a script in its own process group. Disposal or a timeout kills the whole group. */
-function startShell(script: string, { directory, env, prelude = "" }: ShellOptions) {
+export function startShell(script: string, { directory, env, prelude = "" }: ShellOptions) {
   const child = new Deno.Command("bash", {
     args: ["-ec", `exec 2>&1\n${prelude}\n${script}`],
     cwd: directory,

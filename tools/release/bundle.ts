@@ -62,17 +62,16 @@ export function bundledSources(): string[] {
 
 /**
  * Returns the `deno` arguments and environment that run the bundle in `folder` as the Dockerfile does.
- * `allow` adds paths and hosts to the image's permissions. The caller appends the operator's own arguments.
+ * `read` adds paths to the image's permissions. The caller appends the operator's own arguments.
  */
 export function imageCommand(
   folder: string,
-  allow: { readonly read: readonly string[]; readonly net: readonly string[] },
+  read: readonly string[] = [],
 ): { args: string[]; env: Record<string, string> } {
   const dockerfile = readFile("Dockerfile").replaceAll("\\\n", "");
   const [, ...entrypoint]: string[] = JSON.parse(/^ENTRYPOINT (.*)$/m.exec(dockerfile)![1]!);
   const args = entrypoint.map((arg) => {
-    if (arg.startsWith("--allow-read=")) return [arg, `${folder}/dist`, ...allow.read].join();
-    if (arg.startsWith("--allow-net=")) return [arg, ...allow.net].join();
+    if (arg.startsWith("--allow-read=")) return [arg, `${folder}/dist`, ...read].join();
     return arg === "main.ts" ? `${folder}/main.ts` : arg;
   });
   const variables = /^ENV (.*)\nWORKDIR \/app$/m.exec(dockerfile)![1]!.matchAll(/(\w+)=(\S+)/g);

@@ -9,6 +9,7 @@ const LOCATIONS = [
   ["deploy/helm/externaldatabase-operator/Chart.yaml", /^(?:version|appVersion): (\S+)$/gm, OPERATOR_VERSION],
   ["Dockerfile", /image\.version=(\S+)/g, OPERATOR_VERSION],
   ["docs/install.md", IMAGE_TAG, OPERATOR_VERSION],
+  ["docs/setup.md", IMAGE_TAG, OPERATOR_VERSION],
   ["docs/quickstart.md", IMAGE_TAG, OPERATOR_VERSION],
   ["CONTRIBUTING.md", IMAGE_TAG, OPERATOR_VERSION],
   [".ci/run", /^deno_version=(\S+)$/gm, DENO_VERSION],

@@ -31,11 +31,11 @@ http:
 awsRds:
   # The IAM role for the ServiceAccount (IRSA).
   roleArn: ""
-  # Allows connections to the EKS Pod Identity agent.
+  # Adds the EKS Pod Identity agent to allowNet, if that is set.
   podIdentity: false
 
-# The host:port of every server that a class uses, such as ["rds.eu-west-1.amazonaws.com:443"].
-# The operator can connect only to these hosts, the Kubernetes API and http.url.
+# Optional hardening: the host:port of every server that a class uses, such as ["db.example.com:5432"].
+# If it is set, the operator can connect only to these hosts, the Kubernetes API and http.url.
 allowNet: []
 # Additional paths that the operator can read, such as those in extraVolumeMounts.
 allowRead: []

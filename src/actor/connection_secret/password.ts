@@ -116,6 +116,8 @@ export function setPassword(run: OperationRun): Promise<void> {
       );
     }
     const updated = await mutation.setPassword(id, { password, ...(login && { login }) });
+    const note = updated.loginWarning;
+    if (note) emit(env, ctx.object, { type: "Warning", reason: "ObjectsInaccessible", action: "Bind", note });
     if (ctx.secret.suspect && !rotates) {
       const refusal = await refusalOf(run, stored, priority);
       if (refusal !== undefined) {

@@ -26,8 +26,9 @@ import { type OperationEnv, type OperationRun, precondition } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { readById, storeRead } from "../requests.ts";
 import { emit } from "../status/events.ts";
-import { accessRefused, authorizeAccess, authorizeNamespace, notReturned, tenancyIn } from "./authorize.ts";
+import { authorizeAccess, authorizeNamespace, notReturned, tenancyIn } from "./authorize.ts";
 import { tagsOf } from "./create.ts";
+import { accessRefused } from "./grants.ts";
 import { readTarget } from "./resolve.ts";
 
 /**
@@ -257,7 +258,7 @@ function stillInUse(object: ExternalDatabase, { id, tags }: Database): Operation
 async function verifyOwner(run: OperationRun, id: string): Promise<Observation & { kind: "present" }> {
   const observation = await readById(run, id);
   if (observation.kind === "absent") throw notFound(id);
-  if (observation.database.tags[TAG.uid] !== run.ctx.object.metadata.uid) throw accessRefused(id);
+  if (observation.database.tags[TAG.uid] !== run.ctx.object.metadata.uid) throw accessRefused(run, id);
   return observation;
 }
 

@@ -18,6 +18,7 @@ import { OperationError } from "../../statechart/stores/backoff.ts";
 import type { View } from "../../statechart/view.ts";
 import { quote } from "../../util/text.ts";
 import type { OperationEnv, OperationRun } from "../env.ts";
+import { accessRefused, isUnambiguous } from "./grants.ts";
 
 /**
  * Reads the resource's namespace and checks that the class accepts it.
@@ -81,11 +82,11 @@ export async function authorizeAccess(
   const { env, ctx: { object }, signal } = run;
   const { id, tags } = database;
   const { namespace, uid } = object.metadata;
-  const byGrant = isGranted(namespace, database, env.view(uid));
+  const byGrant = isGranted(namespace, database, env.view(uid)) && await isUnambiguous(run, database);
   const tenancy = tenancyIn(env.view(uid), object, namespaceUid, database, isReleased(database));
-  if (!byGrant && tenancy === undefined) throw accessRefused(id);
+  if (!byGrant && tenancy === undefined) throw accessRefused(run, id);
 
-  const tagged = await taggedResource(env, database, signal);
+  const tagged = await taggedResource(run, database);
   // A resource with this ID in `status.providerId` still owns the database, even if someone removed or
   // changed the database's tags.
   const recorders = isRetained(database)
@@ -94,13 +95,13 @@ export async function authorizeAccess(
       r.metadata.uid !== tags[TAG.uid] || isFromAnotherCluster(env, database)
     );
   const owners = tagged !== undefined && mayOwn(tagged, database) ? [tagged, ...recorders] : recorders;
-  if (owners.some((owner) => owner.metadata.uid !== uid)) throw accessRefused(id);
+  if (owners.some((owner) => owner.metadata.uid !== uid)) throw accessRefused(run, id);
   if (byGrant) return { byGrant };
 
   // Only its owner locks a database.
   const original = isOriginal(database) ??
     (database.lock !== undefined || (tagged === undefined && await isSoleCandidate(run, database)));
-  if (!original) throw accessRefused(id);
+  if (!original) throw accessRefused(run, id);
   return { byGrant };
 }
 
@@ -118,30 +119,16 @@ export function tenancyIn(
   return tenancyOf(tags, released, { clusterId, namespace, namespaceUid }, recovery);
 }
 
-/**
- * Returns the error for denied access to a database. The message is the same for every cause, so it reveals
- * nothing about the database's owner.
- */
-export function accessRefused(id: string): OperationError {
-  return new OperationError(
-    "taken",
-    `Access to database ${
-      quote(id)
-    } is not authorized. Check that no other resource owns the database, and ask an administrator ` +
-      "to grant access in the class's spec.adoption",
-  );
-}
-
 function isFromAnotherCluster(env: OperationEnv, { tags }: Database): boolean {
   return (tags[TAG.cluster] ?? env.clusterId()) !== env.clusterId();
 }
 
 /** Reads the resource that the database's tags name. Returns `undefined` if it does not exist in this cluster. */
 async function taggedResource(
-  env: OperationEnv,
+  run: OperationRun,
   database: Database,
-  signal: AbortSignal,
 ): Promise<ExternalDatabase | undefined> {
+  const { env, signal } = run;
   const { [TAG.uid]: uid, [TAG.namespace]: namespace, [TAG.crName]: name } = database.tags;
   if (uid === undefined || isFromAnotherCluster(env, database)) return undefined;
   if (namespace !== undefined && name !== undefined) {
@@ -164,7 +151,7 @@ async function taggedResource(
   // The owning resource cannot be read. Assume that it exists, unless it gave up the database by tagging it
   // as retained.
   if (isRetained(database)) return undefined;
-  throw accessRefused(database.id);
+  throw accessRefused(run, database.id);
 }
 
 /** Returns whether the resource named in a database's tags still owns that database, or is about to. */

@@ -15,6 +15,7 @@ import {
 import { isEdited } from "../../statechart/model/resource.ts";
 import { desiredSpec } from "../../statechart/model/spec.ts";
 import { countAttempts, partsOf, permittedChange } from "../../statechart/model/update_attempts.ts";
+import { classLimit } from "../../statechart/queries/suspension.ts";
 import { type OperationRun, precondition, timestamp } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
 import { emit } from "../status/events.ts";
@@ -52,7 +53,9 @@ export function repair(run: OperationRun): Promise<void> {
   return guardedMutation(run, { priority: "urgent", isWanted: () => true }, async (mutation) => {
     const database = await mutation.readOwned();
     precondition(isUnfinished(database) || database.problem?.kind === "Exposed");
-    await mutation.repair(database.id);
+    // A create can wait for an extension, so follow an edit of the list if the class allows the spec.
+    const ctx = run.stores.context();
+    await mutation.repair(database.id, classLimit(ctx) ? undefined : ctx.object.spec.extensions ?? []);
   });
 }
 

@@ -9,7 +9,8 @@ import { OperationError } from "../../statechart/stores/backoff.ts";
 import { type OperationRun, SupersededError } from "../env.ts";
 import { readById } from "../requests.ts";
 import { StatusWriter } from "../status/status_writer.ts";
-import { accessRefused, authorizeAccess } from "./authorize.ts";
+import { authorizeAccess } from "./authorize.ts";
+import { accessRefused, isListed, readQuietly } from "./grants.ts";
 
 /**
  * Reads a database that the resource asks to adopt or observe. If `target` is a name that leads to another
@@ -24,13 +25,18 @@ export async function readTarget(
   namespaceUid: string,
   knownId: string = target,
 ): Promise<Observation> {
-  const { object } = run.ctx;
-  const observation = await readById(run, target);
+  const { object, view } = run.ctx;
+  // A tenant can guess the names on SQL servers. Without a grant, it must not learn how many servers have one.
+  const mayKnow = view.servers === undefined || knownId === object.status?.providerId ||
+    isListed(run, object.spec.providerId ?? target);
+  const observation = mayKnow ? await readById(run, target) : await readQuietly(run, target);
+  if (observation === undefined) throw accessRefused(run, target);
   if (observation.kind === "absent" || observation.database.id === knownId) return observation;
   const { database } = observation;
   if (database.tags[TAG.uid] !== object.metadata.uid) {
     await authorizeAccess(run, namespaceUid, database).catch((error: unknown) => {
-      throw error instanceof OperationError && error.errorClass === "taken" ? accessRefused(target) : error;
+      const isRefused = error instanceof OperationError && error.errorClass === "taken";
+      throw isRefused ? accessRefused(run, target) : error;
     });
   }
   const resolvedProviderId = { name: target, id: database.id };

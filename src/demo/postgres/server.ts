@@ -28,14 +28,13 @@ const POLL_MS = 50;
  */
 const SUPERVISOR = '"$@" > "$0/log" 2>&1 & read -r _; kill -QUIT $!; wait; rm -rf "$0"';
 
-/** Prepares a server as docs/providers/postgres.md describes. `app_template` is the template of examples/postgres.yaml. */
+/** Prepares a server as docs/providers/postgres.md describes. */
 function setUpStatements(password: string): string[] {
   return [
     `CREATE ROLE edb_operator LOGIN NOINHERIT CREATEDB CREATEROLE PASSWORD '${password}'`,
     "GRANT pg_signal_backend TO edb_operator",
-    "CREATE DATABASE app_template IS_TEMPLATE true",
     "GRANT CONNECT ON DATABASE postgres TO edb_operator",
-    "REVOKE CONNECT ON DATABASE postgres, template1, app_template FROM PUBLIC",
+    "REVOKE CONNECT ON DATABASE postgres, template1 FROM PUBLIC",
   ];
 }
 

@@ -103,7 +103,7 @@ async function fromServiceAccount(
   const namespace = await readText(what, `${dir}/namespace`).then((text) => text.trim(), () => undefined);
   const readTls = async () => ({ caCerts: [certificates(await readText(what, caFile), caFile)] });
   await readTls();
-  // The image cannot list the cluster's IP address in --allow-net, so it lists the Service's name.
+  // The chart cannot list the cluster's IP address in --allow-net, so it lists the Service's name.
   const address = hostOf({ hostname: host, port: Number(port) });
   return {
     source: "service account",

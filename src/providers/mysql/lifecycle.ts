@@ -17,13 +17,12 @@ import type {
   CreateRequest,
   Database,
   LockRequest,
-  Login,
   ProviderErrorClass,
   PurgeRequest,
   Tagged,
 } from "../provider.ts";
 import { MAIN_LOGIN, patched } from "../provider.ts";
-import { formerSlots, numberOf, requestingField, SLOTS, withLogin } from "../sql/logins.ts";
+import { formerSlots, numberOf, SLOTS, withLogin } from "../sql/logins.ts";
 import { type DatabaseId, formatId, nameTaken } from "../sql/names.ts";
 import { formatRecord } from "../sql/record.ts";
 import {
@@ -96,6 +95,13 @@ export class Lifecycle {
       };
     }
     return await this.#inspect(this.#present(found));
+  }
+
+  /** Returns whichever database has the name. */
+  async named(): Promise<Database> {
+    const found = await this.server.read(this.session, this.id);
+    if (found?.exists !== true) throw this.#error("absent", "NotFound", "does not exist");
+    return await this.#inspect(found);
   }
 
   /** Completes an interrupted create. */
@@ -194,13 +200,13 @@ export class Lifecycle {
     if ((password ?? disable) !== undefined) {
       if (stored === undefined) throw this.#unmanaged();
       const adopted = stored.request === undefined;
-      if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored, login);
+      if (adopted && password !== undefined) await this.#refuseOtherDefiners(stored);
       // Disable users before saving the metadata, and enable them only afterward. That way, the metadata
       // lists every user that can log in, even after a crash.
       if (disable !== undefined) before = await this.#users.disable(stored, disable);
     }
     if (stored === undefined && Object.values(tags).every((value) => value === null)) return database;
-    before ??= await this.#blankRecord(database.sizeGb);
+    before ??= await this.#blankRecord(request.quotaGb ?? database.sizeGb);
     let record: DatabaseRecord = {
       ...before,
       sizeGb: sizeGb ?? before.sizeGb,
@@ -234,7 +240,11 @@ export class Lifecycle {
       await this.#save({ ...record, revoked: undefined });
     }
     if (password !== undefined) {
-      await this.#users.enable(record, numberOf(record, login)!, this.#users.hash(password));
+      await this.#users.enable(record, numberOf(record, login)!, this.#users.hash(password))
+        .catch(async (error) => {
+          if (!database.handmade || !isError(error, "databaseForbidden")) throw error;
+          throw await this.server.lacksPrivileges(this.session, this.id.name, "CannotGrant");
+        });
     }
     return { ...await this.#result(), ...others };
   }
@@ -382,15 +392,16 @@ export class Lifecycle {
    * operator did not create. Anyone with the connection Secret could gain that user's privileges by replacing
    * a table or function that the code uses.
    */
-  async #refuseOtherDefiners(record: DatabaseRecord, login: Login): Promise<void> {
+  async #refuseOtherDefiners(record: DatabaseRecord): Promise<void> {
     const { user } = record;
-    if ((await this.#users.storedCode("NOT IN", usersOf(record))).length === 0) return;
+    const [object] = await this.#users.storedCode("NOT IN", usersOf(record));
+    if (object === undefined) return;
     // The error below asks the administrator to make this user the DEFINER. Create the user now, without
     // privileges, because MySQL refuses to create a user that is already named as a DEFINER.
     await this.#users.reserve(user);
     const text =
-      "has views, routines, triggers or events that run as another user, whose privileges applications could gain. " +
-      `Recreate them with DEFINER = ${user}, or remove spec.${requestingField(login)}`;
+      `has code that runs as another user, whose privileges applications could gain, such as ${object}. ` +
+      `Ask an administrator to recreate its views, routines, triggers and events with DEFINER = ${user}`;
     throw this.#error("rejected", "UnsafeLogin", text);
   }
 

@@ -64,6 +64,7 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
       return await cachePassword(server, call, created, request.password);
     },
     get: inSession((database) => database.get()),
+    named: inSession((database) => database.named()),
     async modify(server, id, call, request) {
       validate(request);
       const modified = await inSession((database) => database.modify(request))(server, id, call);

@@ -15,7 +15,7 @@ import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
 import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { describeLock } from "../sql/recovery.ts";
-import { SqlServer, type SqlServerInfo } from "../sql/servers.ts";
+import { askToRun, SqlServer, type SqlServerInfo } from "../sql/servers.ts";
 import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { requiresTls } from "../sql/tls.ts";
@@ -24,6 +24,7 @@ import { errorNumber, failure, isError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
 import {
   type DatabaseRecord,
+  grantPattern,
   hasTag,
   isCreated,
   lockName,
@@ -150,6 +151,17 @@ export class Server extends SqlServer<ServerInfo> {
     }
   }
 
+  /** Returns the error for a database that the operator may not manage, with the statement that allows it. */
+  async lacksPrivileges(session: Session, name: string, code: string): Promise<ProviderError> {
+    const [row] = await session.query<{ account: string }>("SELECT CURRENT_USER() AS account");
+    const account = row!.account.split(/@(?=[^@]*$)/).map(identifier).join("@");
+    const { grantable, literalGrants } = this.info!;
+    const object = identifier(literalGrants ? name : grantPattern(name));
+    const fix = askToRun(`GRANT ${grantable} ON ${object}.* TO ${account} WITH GRANT OPTION`);
+    const text = `The operator lacks privileges on database "${name}" on ${this.label}. ${fix}`;
+    return new ProviderError("rejected", printable(text, 512), { code });
+  }
+
   /** Returns a page of managed databases whose names sort after `after`, using a fixed number of queries. */
   page(call: Call, after: string, limit: number, tags: [string, string][]): Promise<ServerPage> {
     const filter = [`name > ${literal(after)}`, ...tags.map(hasTag)].join(" AND ");
@@ -250,9 +262,7 @@ export class Server extends SqlServer<ServerInfo> {
     } catch (error) {
       if (isError(error, "missing")) return undefined;
       if (!isError(error, "forbidden")) throw error;
-      const text = `the operator has no privileges on database "${name}". ` +
-        "Ask an administrator to grant them as described in docs/providers/mysql.md";
-      throw failure("rejected", "NotVisible", text);
+      throw await this.lacksPrivileges(session, name, "NotVisible");
     }
     return (await this.#existing(session, [name])).get(name);
   }
@@ -289,6 +299,7 @@ export class Server extends SqlServer<ServerInfo> {
       original: record?.server === info.identity &&
         isDerivedFrom(record.derived ?? name, clientTokenOf(tags)),
       databaseName: name,
+      ...(isCreated(id) || (record?.request ?? record?.derived) !== undefined ? {} : { handmade: true }),
       engine: info.engine,
       version: info.version,
       sizeGb: record?.sizeGb ?? Math.ceil((usedBytes ?? 0) / GIB),

@@ -7,12 +7,13 @@
 import * as z from "zod";
 import type { Settings } from "../../api/settings.ts";
 
-// Aliases are refused, because the server reports another name: utf8mb3 for utf8, and MariaDB adds the
-// character set to a collation such as uca1400_ai_ci.
-const encoding = z.string().toLowerCase()
-  .regex(/^(?!utf8$)[a-z][a-z0-9]{1,31}$/, "must be a character set, such as utf8mb4 or latin1");
-const collation = z.string().toLowerCase()
-  .regex(/^(binary|(?!utf8_|uca)[a-z0-9]+_\w{1,50})$/, "must be a collation's full name, such as utf8mb4_bin")
+// Aliases become the name that the server reports: utf8mb3 for utf8, and MariaDB adds the character set to a
+// collation such as uca1400_ai_ci. A resource that uses an alias is told that name.
+const fullName = z.string().toLowerCase()
+  .overwrite((name) => name.replace(/^utf8(?=_|$)/, "utf8mb3").replace(/^uca/, "utf8mb4_uca"));
+const encoding = fullName.regex(/^[a-z][a-z0-9]{1,31}$/, "must be a character set, such as utf8mb4");
+const collation = fullName
+  .regex(/^(binary|[a-z0-9]+_\w{1,50})$/, "must be a collation's full name, such as utf8mb4_bin")
   .refine((name) => name !== "utf8mb4_esperanto_ci", "is reserved for the operator"); // See MARKER_COLLATION.
 
 /** The parameters that `allowed.parameters` can list. */

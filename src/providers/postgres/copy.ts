@@ -26,7 +26,8 @@ import { type Connection, copyProgram, routeTo } from "./copy_program.ts";
 import { completeSteps } from "./create.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
-import { copyLoginName, ownRoles, requireConfined } from "./login.ts";
+import { requireConfined } from "./imported.ts";
+import { copyLoginName, ownRoles } from "./login.ts";
 import { drop } from "./remove.ts";
 import { type CatalogEntry, keyOf } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
@@ -95,7 +96,7 @@ async function openSource(step: Step, login: CopyLogin) {
   const { session } = step;
   const found = await step.read();
   requireState(found, login.owner, found.database.state === "Available");
-  await requireConfined(session, found, "restoreFrom.database");
+  await requireConfined(session, found);
   const roles = [found.owner, ...(await ownRoles(session, found.key)).map(({ name }) => name)];
   const inspected = await visit(session, found, async (inner) => ({
     notices: await checkSource(inner, roles),

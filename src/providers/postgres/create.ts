@@ -15,7 +15,7 @@ import { type CreateRequest, type Database, isUnfinished, ProviderError } from "
 import type { Call } from "../sql/call.ts";
 import { force } from "./access.ts";
 import { classifySqlState, isStatementError, lockedByAnother, sqlState } from "./errors.ts";
-import { installExtensions, requireTrusted } from "./extensions.ts";
+import { installExtensions, NeedsSuperuser } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
 import { checkSize, requestDigest } from "../sql/requests.ts";
 import type { DatabaseRecord } from "./record.ts";
@@ -41,12 +41,9 @@ import {
   saveRecord,
   setPassword,
   STORE,
+  SYSTEM_NAME,
 } from "./statements.ts";
 import { formatVersion, satisfies, versionOf } from "./versions.ts";
-
-/** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
-const SYSTEM_NAME =
-  /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
 
 /** Creates a database, or returns the database already created with the same idempotency token. */
 export async function create(
@@ -129,29 +126,29 @@ export async function completeSteps(
     const open = [revokeAccess(name, owner), reopenDatabase(name, owner, null)];
     await session.mutate([...open, saveRecord(entry, record = { ...record, ready: true })].join("; "));
   }
-  if (record.unchecked) {
-    const obstacle = await server.publicSchema.open(session, name, owner, record.template);
-    if (obstacle !== undefined) {
-      if (obstacle !== record.obstacle) await session.mutate(saveRecord(entry, { ...record, obstacle }));
-      return;
-    }
-    record = { ...record, unchecked: undefined, obstacle: undefined };
-    await session.mutate(`${allowLogin(owner, record.copy === undefined)}; ${saveRecord(entry, record)}`);
-  }
-  const { pendingExtensions, ...rest } = record;
-  if (pendingExtensions === undefined) return;
-  const found = await read();
-  if (found?.exists !== true) return;
-  const extensions = await installExtensions(session, found, pendingExtensions)
-    .catch((error: unknown) => {
-      // A refused extension does not fail the create, because the database is usable. The operator later
+  if (!record.unchecked) return;
+  let obstacle = await server.publicSchema.open(session, name, owner, record.template);
+  // The owner cannot log in yet, so it cannot leave code for a superuser's CREATE EXTENSION to run.
+  if (obstacle === undefined && record.pendingExtensions?.length) {
+    const found = await read();
+    if (found?.exists !== true) return;
+    try {
+      record = { ...record, extensions: await installExtensions(session, found, record.pendingExtensions) };
+    } catch (error) {
+      if (error instanceof NeedsSuperuser) obstacle = error.message;
+      // Another refusal does not fail the create, because the database is usable. The operator later
       // detects the missing extension as drift, and reports the error when it tries to install it again.
-      const refused = error instanceof ProviderError
-        ? error.errorClass === "rejected"
-        : isStatementError(error);
-      return refused ? undefined : Promise.reject(error);
-    });
-  await session.mutate(saveRecord(entry, { ...rest, ready: true, extensions }));
+      else if (error instanceof ProviderError ? error.errorClass !== "rejected" : !isStatementError(error)) {
+        throw error;
+      }
+    }
+  }
+  if (obstacle !== undefined) {
+    if (obstacle !== record.obstacle) await session.mutate(saveRecord(entry, { ...record, obstacle }));
+    return;
+  }
+  record = { ...record, unchecked: undefined, obstacle: undefined, pendingExtensions: undefined };
+  await session.mutate(`${allowLogin(owner, record.copy === undefined)}; ${saveRecord(entry, record)}`);
 }
 
 /** SQLSTATEs for an encoding that does not fit the locale. */
@@ -175,7 +172,12 @@ async function copyTemplate(
 }
 
 /** Completes an interrupted create, or closes a database that every tenant can connect to. */
-export function repair(server: Server, id: DatabaseId, call: Call): Promise<Database> {
+export function repair(
+  server: Server,
+  id: DatabaseId,
+  call: Call,
+  extensions?: readonly string[],
+): Promise<Database> {
   return server.run(call, async (session) => {
     if (!await session.lock(id.name)) throw lockedByAnother();
     const read = () => server.get(call, session, id);
@@ -186,7 +188,8 @@ export function repair(server: Server, id: DatabaseId, call: Call): Promise<Data
       const statements = [revokeAccess(name, owner), reopenDatabase(name, owner, row.limit), save];
       await force(session, [owner], statements.join("; "));
     } else if (isUnfinished(database)) {
-      await completeSteps(server, session, { ...found, record: record! }, read);
+      const pendingExtensions = record!.copy ? undefined : extensions ?? record!.pendingExtensions;
+      await completeSteps(server, session, { ...found, record: { ...record!, pendingExtensions } }, read);
     }
     return (await read()).database;
   });
@@ -260,9 +263,6 @@ async function firstRecord(
   if (databaseName !== undefined && (await session.query(NAME_IN_USE, [databaseName])).length > 0) {
     throw nameTaken(databaseName);
   }
-  // Skip this check if the class has a template, which may already contain extensions that the operator is
-  // not allowed to install.
-  if (template === undefined && !isCopy) await requireTrusted(session, extensions);
   return {
     name,
     sizeGb,

@@ -9,34 +9,52 @@
  */
 import { printable } from "../classify.ts";
 import { ProviderError } from "../provider.ts";
+import { askToRun } from "../sql/servers.ts";
 import { UNTRACKED } from "./record.ts";
 import type { CatalogEntry } from "./rows.ts";
 import type { Session } from "./session.ts";
-import { createExtensions } from "./statements.ts";
+import { createExtensions, identifier } from "./statements.ts";
 import { visit } from "./visit.ts";
 
-/** Throws `rejected` unless the server has all of these extensions and marks them as trusted. */
-export async function requireTrusted(session: Session, names: readonly string[]): Promise<void> {
-  if (names.length === 0) return;
+/** The error for extensions that only a superuser can install. Its message has the statements. */
+export class NeedsSuperuser extends ProviderError {}
+
+/** Throws {@linkcode NeedsSuperuser} unless the server has all of these extensions and marks them as trusted. */
+async function requireTrusted(session: Session, found: CatalogEntry, names: readonly string[]) {
   const trusted = await session.query<{ name: string }>(
     `SELECT name FROM pg_available_extensions JOIN pg_available_extension_versions USING (name)
     WHERE version = default_version AND trusted`,
   );
-  const refused = names.find((name) => !trusted.some((row) => row.name === name));
-  if (refused === undefined) return;
-  throw new ProviderError(
+  const statements = names.filter((name) => !trusted.some((row) => row.name === name))
+    .map((name) =>
+      `CREATE EXTENSION ${/^[a-z_]\w*$/.test(name) ? name : identifier(printable(name))} CASCADE`
+    );
+  if (statements.length === 0) return;
+  throw new NeedsSuperuser(
     "rejected",
-    `spec.extensions has "${printable(refused, 63)}", but the postgres provider ` +
-      "installs only extensions that the server has and marks as trusted. " +
-      "Ask an administrator to install it in the database or the class's template",
+    `Database ${
+      printable(found.name)
+    } on ${found.record?.address} needs extensions that the server lacks or does not ` +
+      `mark as trusted. ${askToRun(statements.join("; "), "as a superuser, in that database")}`,
     { code: "InvalidParameter" },
   );
+}
+
+/** Returns the OIDs of the extensions of the session's database by name, as the record stores them. */
+export async function readExtensions(inner: Session): Promise<Record<string, number>> {
+  // A tenant's trigger may have changed the search path.
+  const rows = await inner.query<{ extname: string; oid: number }>(
+    `SELECT extname, CASE WHEN extowner < 16384 THEN ${UNTRACKED} ELSE oid END AS oid
+    FROM pg_catalog.pg_extension ORDER BY extname`,
+  );
+  return Object.fromEntries(rows.map(({ extname, oid }) => [extname, oid]));
 }
 
 /**
  * Installs the missing extensions among `wanted`, in that order and in one transaction.
  *
  * @returns The OIDs of all the database's extensions by name, to be stored in the operator's metadata.
+ * @throws {NeedsSuperuser} If one is not trusted. Nothing is installed then.
  */
 export function installExtensions(
   session: Session,
@@ -44,19 +62,11 @@ export function installExtensions(
   wanted: readonly string[],
 ): Promise<Record<string, number>> {
   return visit(session, found, async (inner) => {
-    const read = async () => {
-      // A tenant's trigger may have changed the search path.
-      const rows = await inner.query<{ extname: string; oid: number }>(
-        `SELECT extname, CASE WHEN extowner < 16384 THEN ${UNTRACKED} ELSE oid END AS oid
-        FROM pg_catalog.pg_extension ORDER BY extname`,
-      );
-      return Object.fromEntries(rows.map(({ extname, oid }) => [extname, oid]));
-    };
-    const present = await read();
+    const present = await readExtensions(inner);
     const missing = [...new Set(wanted)].filter((extension) => !Object.hasOwn(present, extension));
     if (missing.length === 0) return present;
-    await requireTrusted(inner, missing);
+    await requireTrusted(inner, found, missing);
     await inner.mutate(createExtensions(found.owner, missing));
-    return await read();
+    return await readExtensions(inner);
   });
 }

@@ -18,7 +18,6 @@ import {
   loginsIn,
   noticeOf,
   numberOf,
-  requestingField,
   SLOTS,
   userAt,
   withLogin,
@@ -27,6 +26,7 @@ import {
 import { databaseName, loginName } from "../sql/names.ts";
 import { endAccess, force } from "./access.ts";
 import { HAS_DEPENDENTS, sqlState } from "./errors.ts";
+import { requireConfined } from "./imported.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { excessOf, grantExisting, grantLater, ownersRoutine, reassign, revokeLater } from "./rights.ts";
 import { type CatalogEntry, isCreated, usernameOf } from "./rows.ts";
@@ -49,17 +49,6 @@ import { versionOf } from "./versions.ts";
 import { visit, visitorName } from "./visit.ts";
 
 const GROUPS = { ReadWrite: "rw", ReadOnly: "ro" } as const;
-
-/**
- * Selects a row if role $2 owns database $1 and has no privileges outside it. OIDs below 16384 belong to
- * built-in roles.
- */
-const CONFINED_OWNER = `SELECT 1 FROM pg_database d JOIN pg_roles o ON o.oid = d.datdba
-WHERE d.datname = $1 AND o.rolname = $2 AND o.oid >= 16384
-  AND NOT (o.rolsuper OR o.rolcreaterole OR o.rolcreatedb OR o.rolreplication OR o.rolbypassrls)
-  AND NOT EXISTS (SELECT 1 FROM pg_auth_members WHERE member = o.oid)
-  AND NOT EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = o.oid
-    AND dbid <> d.oid AND (dbid <> 0 OR (classid = 'pg_database'::regclass AND objid <> d.oid)))`;
 
 /** A role that the operator created for a database. */
 export interface OwnRole {
@@ -108,19 +97,6 @@ export function ownRoles(session: Session, key: string): Promise<OwnRole[]> {
   );
 }
 
-/** Throws unless a login that acts as the database's owner would have no privileges outside the database. */
-export async function requireConfined(
-  session: Session,
-  { key, name, owner }: CatalogEntry,
-  field: string,
-): Promise<void> {
-  if (isCreated(key) || (await session.query(CONFINED_OWNER, [name, owner])).length > 0) return;
-  throw unsafe(
-    `the owner role "${printable(owner)}" has privileges outside this database, which applications would ` +
-      `also get. Give the database a dedicated owner, or remove spec.${field}`,
-  );
-}
-
 /**
  * Creates a login and grants it its rights. Fails if someone else created a role with its name.
  *
@@ -137,7 +113,7 @@ export async function prepareLogin(
   const { access } = login;
   // Any tenant can grant something to the owner, which must not stop the rotation of access that already exists.
   if (!isCreated(key) && !ownerLogins(found, await ownRoles(session, key)).some((role) => role.canLogIn)) {
-    await requireConfined(session, found, requestingField(login));
+    await requireConfined(session, found);
   }
   const record = await withLogin(before, login, (slot) => dropSlot(session, key, slot));
   const user = usernameOf(key, numberOf(record, login)!);

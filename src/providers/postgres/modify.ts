@@ -15,9 +15,10 @@ import { appliesLimit, changesHands, checkChange, hasClients, type ModifyRequest
 import { endAccess, otherLogins } from "./access.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
-import { disableLogins, limitLogins, ownRoles, prepareLogin, requireConfined } from "./login.ts";
+import { explainRefusal, inspect, requireConfined } from "./imported.ts";
+import { disableLogins, limitLogins, ownRoles, prepareLogin } from "./login.ts";
 import type { DatabaseRecord } from "./record.ts";
-import { type CatalogEntry, isCreated, usernameOf } from "./rows.ts";
+import { type CatalogEntry, usernameOf } from "./rows.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "./scram.ts";
 import type { Server } from "./servers.ts";
 import type { Session } from "./session.ts";
@@ -50,12 +51,13 @@ export async function modify(
       throw hasClients();
     }
     const newTenant = changesHands(found.database.tags, record.tags, request);
+    const explain = (error: unknown) => explainRefusal(session, found, error);
     if (found.record === undefined || request.unlock !== undefined || newTenant) {
-      record = await handOver(session, found, record);
+      record = await handOver(session, found, record).catch(explain);
     }
     const others = newTenant && { otherLogins: await otherLogins(session, found) };
     if (request.extensions !== undefined) {
-      await requireConfined(session, found, "extensions");
+      await requireConfined(session, found);
       record = { ...record, extensions: await installExtensions(session, found, request.extensions) };
     }
     if (request.disable !== undefined) record = await disableLogins(session, found, record, request.disable);
@@ -65,7 +67,12 @@ export async function modify(
       record = { ...record, connectionLimit };
     }
     let admit: string[] = [];
-    if (verifier !== undefined) [record, admit] = await prepareLogin(session, found, record, login, verifier);
+    if (verifier !== undefined) {
+      [record, admit] = await prepareLogin(session, found, record, login, verifier).catch(explain);
+    }
+    const inspects = verifier !== undefined && login.user === undefined && found.database.handmade;
+    const { warning, ...seen } = inspects ? await inspect(session, found) : {};
+    record = { ...record, ...seen };
     const changed = JSON.stringify(record) !== JSON.stringify(found.record);
     const statements = [
       ...(changed ? [saveRecord(found, { ...record, address: server.label })] : []),
@@ -73,7 +80,7 @@ export async function modify(
     ];
     if (statements.length === 0) return found.database;
     await session.mutate(statements.join("; "));
-    return { ...(await read()).database, ...others };
+    return { ...(await read()).database, ...others, ...(warning && { loginWarning: warning }) };
   });
 }
 
@@ -100,7 +107,7 @@ async function handOver(
   const taken = { ...next, ...formerSlots(next, slots), instance: found.row.instance ?? undefined };
   if (record === undefined) {
     await session.query(asRole(owner, "SELECT")); // Fails unless an administrator granted the owner role.
-    if (found.conflict === undefined) return taken;
+    if (found.conflict === undefined) return { ...taken, logins: [] };
     // The name proves that the lost record belonged to the same resource, whose main user keeps its passwords.
     if (isDerivedFrom(key, clientTokenOf(next.tags))) {
       const enabled = roles.filter((role) => role.canLogIn).map((role) => role.name);
@@ -150,14 +157,14 @@ function applyChange(
       { code: "VersionOfServer" },
     );
   }
-  const record = found.record ?? unmanaged(found, server);
+  const record = found.record ?? unmanaged(found, server, request.quotaGb);
   const after = { ...record, sizeGb: sizeGb ?? record.sizeGb, tags: patched(record.tags, tags) };
   if (found.record === undefined && JSON.stringify(after) === JSON.stringify(record)) return undefined;
   return { ...after, lock };
 }
 
 /** Returns the initial metadata for a database that is being adopted. */
-function unmanaged({ key, name, database }: CatalogEntry, server: Server): DatabaseRecord {
+function unmanaged({ name, database }: CatalogEntry, server: Server, quotaGb?: number): DatabaseRecord {
   if (name === server.address.database || name === server.parameters.template) {
     throw new ProviderError(
       "rejected",
@@ -165,7 +172,5 @@ function unmanaged({ key, name, database }: CatalogEntry, server: Server): Datab
       { code: "InvalidParameter" },
     );
   }
-  // The requested size was lost with the record. The smallest one lets the resource set its own again.
-  const sizeGb = isCreated(key) ? Math.min(1, database.sizeGb) : database.sizeGb;
-  return { name, sizeGb, tags: {}, createdAt: database.createdAt, ready: true };
+  return { name, sizeGb: quotaGb ?? database.sizeGb, tags: {}, createdAt: database.createdAt, ready: true };
 }

@@ -55,6 +55,8 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
         call,
         async (session) => withProgress(session, (await server.get(call, session, id)).database),
       ),
+    named: (server, id, call) =>
+      server.run(call, async (session) => (await server.named(call, session, id)).database),
     modify,
     repair,
     remove,

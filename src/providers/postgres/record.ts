@@ -32,9 +32,9 @@ export const recordSchema = z.looseObject({
   template: z.string().optional(),
   /** The encoding and locale to create the database with. */
   locale: localeSchema.loose().optional(),
-  /** Set until the owner is known to be able to create tables. Until then, it cannot log in. */
+  /** Set until the owner is known to be able to create tables, and the extensions are installed. Until then, it cannot log in. */
   unchecked: z.boolean().optional(),
-  /** Why that check last failed. */
+  /** What an administrator must do before that. */
   obstacle: z.string().optional(),
   /** The extensions that must still be installed to finish creating the database. */
   pendingExtensions: z.array(z.string()).readonly().optional(),

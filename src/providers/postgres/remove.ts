@@ -55,7 +55,7 @@ export function lock(server: Server, id: DatabaseId, call: Call, request: LockRe
     const others = [...new Set([...left, ...await otherLogins(session, found)])];
     await session.mutate(saveRecord(found, {
       ...record,
-      ...(found.exists ? { ready: true, pendingExtensions: undefined, deleting: undefined } : {}),
+      ...(found.exists ? { ready: true, deleting: undefined } : {}),
       logins: [],
       instance: record.lock === undefined ? row.instance ?? undefined : record.instance,
       lock: newLock(record.lock, request, others, row.now.getTime()),

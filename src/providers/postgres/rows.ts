@@ -14,7 +14,16 @@ import { describeLock } from "../sql/recovery.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "./record.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
-import { GENERATED, HALF_DROPPED, identifier, literal, RECORDS, STORE, STORES } from "./statements.ts";
+import {
+  GENERATED,
+  HALF_DROPPED,
+  identifier,
+  literal,
+  RECORDS,
+  STORE,
+  STORES,
+  SYSTEM_NAME,
+} from "./statements.ts";
 import { NO_RECORDS, type SetupRow, setupSql } from "./store.ts";
 import { formatVersion, versionOf } from "./versions.ts";
 
@@ -195,6 +204,8 @@ export interface RowOrigin {
   readonly endpoint: string;
   readonly tls?: Pick<NonNullable<Database["access"]>, "sslmode" | "caCert">;
   readonly connectionLimit?: number | undefined;
+  /** The databases that the operator connects to or uses as a template. */
+  readonly reserved?: readonly (string | undefined)[];
 }
 
 /** Returns the id of a row's database, even if its metadata is invalid. */
@@ -230,6 +241,9 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       "or to allow adopting this database again."
     : undefined;
   const provisioned = record === undefined || (record.ready && !record.unchecked && !record.copy);
+  // Without its record, only its owner role or its login shows that the operator knew a database.
+  const handmade = !created && !isCreated(owner) && conflict === undefined && !row.template &&
+    !SYSTEM_NAME.test(name) && !origin.reserved?.includes(name);
   return {
     key,
     name,
@@ -242,6 +256,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       id: formatId(idOfRow(row, origin.identity)),
       original: isOriginal(row, record, origin),
       databaseName: name,
+      ...(handmade ? { handmade } : {}),
       engine: "postgres",
       version: formatVersion(versionOf(row.version)),
       sizeGb: record?.sizeGb ?? Math.ceil((row.size ?? 0) / GIB),
@@ -249,7 +264,10 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       ...(record === undefined || row.size === null ? {} : { usedBytes: row.size }),
       ...(conflict === undefined ? {} : { problem: { kind: "Conflict", message: conflict } }),
       configuration: {
-        extensions: record && installedExtensions(record, row.extensions ?? []),
+        // The extensions of an imported database are unknown until the operator has connected to it.
+        extensions: handmade && !record?.extensions
+          ? undefined
+          : record && installedExtensions(record, row.extensions ?? []),
         ...configurationOf(record, origin.connectionLimit),
         settings: exists && row.settings ? immutableSettings(row.settings) : undefined,
       },
@@ -341,7 +359,7 @@ function stateOf(
   if (record?.ready === false && found === "own" && row.connectable === true) {
     return { state: "Failed", providerState: NOT_EMPTY, mayHoldData: true };
   }
-  if (record?.ready === false || ((record?.unchecked || record?.pendingExtensions) && found === "own")) {
+  if (record?.ready === false || (record?.unchecked && found === "own")) {
     const problem = record.obstacle ? { kind: "Blocked", message: record.obstacle } as const : undefined;
     if (row.locked === true) return { state: "Provisioning", providerState: "Provisioning", problem };
     // Someone else took the name before the operator created the database.

@@ -31,6 +31,7 @@ import { PublicSchema } from "./public_schema.ts";
 import type { ServerPool, Session } from "./session.ts";
 import type { Locale } from "./settings.ts";
 import { Sizes } from "./sizes.ts";
+import { RECORDS } from "./statements.ts";
 import { hasTable, inspectStore, storeProblem, templateProblem } from "./store.ts";
 import { formatVersion, type ServerVersion, versionOf } from "./versions.ts";
 
@@ -161,8 +162,9 @@ export class Server extends SqlServer<ServerInfo> {
    * be a clone of an unreachable server.
    */
   parse(row: CatalogRow, identity: string): CatalogEntry | undefined {
-    const { endpoint, clientTls: tls, parameters: { connectionLimit } } = this;
-    const found = toEntry(row, { identity, endpoint, tls, connectionLimit });
+    const { endpoint, clientTls: tls, parameters: { connectionLimit, template } } = this;
+    const reserved = [this.address.database, template];
+    const found = toEntry(row, { identity, endpoint, tls, connectionLimit, reserved });
     this.refuseCopy(found?.record?.address);
     return found;
   }
@@ -175,6 +177,13 @@ export class Server extends SqlServer<ServerInfo> {
     const found = await this.read(call, session, id);
     if (found?.database.id === formatId(id) && found.database.providerState !== DROPPED) return found;
     throw absent(id);
+  }
+
+  /** Like {@linkcode get}, but reads whichever database has the id's name. */
+  async named(call: Call, session: Session, id: DatabaseId): Promise<CatalogEntry> {
+    const query = `SELECT key FROM ${RECORDS} WHERE database = $1 AND key <> $1`;
+    const [row] = session.inStore ? await session.query<{ key: string }>(query, [id.name]) : [];
+    return await this.get(call, session, { ...id, derived: row?.key });
   }
 
   /**

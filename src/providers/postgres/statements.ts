@@ -17,6 +17,10 @@ export const STORES = `^${STORE}(_[a-z0-9_]*_[a-z2-7]{20})?$`;
 /** The table of records. */
 export const RECORDS = `${STORE}.records`;
 
+/** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
+export const SYSTEM_NAME =
+  /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
+
 /** A regular expression for the names that the operator generates for roles and databases. */
 export const GENERATED = "^db_[a-z0-9_]*_[a-z2-7]{20}$";
 

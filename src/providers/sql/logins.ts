@@ -170,8 +170,3 @@ export function noticeOf([finding]: readonly string[]): LoginRecord {
       "Review what that user created and granted, and then rotate the passwords to clear this message.",
   };
 }
-
-/** Returns the spec field that makes the operator create this login. */
-export function requestingField({ user }: Login): string {
-  return user === undefined ? "connectionSecretRef" : "users";
-}

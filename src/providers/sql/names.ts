@@ -21,6 +21,7 @@ export const MAX_NAME_BYTES = 63;
 /** The default prefix of derived names. */
 export const DEFAULT_PREFIX = "db_";
 
+const OTHER_NAME = "Choose another name or, to import an existing database, put its name in spec.providerId";
 const DIGEST_CHARS = 20;
 const ALPHABET = "abcdefghijklmnopqrstuvwxyz234567";
 
@@ -59,7 +60,7 @@ export function checkChosenName(provider: string, name: string, problem: string 
       "rejected",
       `spec.databaseName "${
         printable(name, 63)
-      }" is not valid for the ${provider} provider: ${why}. Choose another name`,
+      }" is not valid for the ${provider} provider: ${why}. ${OTHER_NAME}`,
       { code: "InvalidParameter" },
     );
   }
@@ -73,11 +74,9 @@ export function checkChosenName(provider: string, name: string, problem: string 
  * Returns the error for a `spec.databaseName` that is in use. The message does not reveal who uses the name.
  */
 export function nameTaken(name: string, why = "is taken on the server"): ProviderError {
-  return new ProviderError(
-    "rejected",
-    `spec.databaseName "${name}" ${why}. Choose another name`,
-    { code: "NameTaken" },
-  );
+  return new ProviderError("rejected", `spec.databaseName "${name}" ${why}. ${OTHER_NAME}`, {
+    code: "NameTaken",
+  });
 }
 
 /**

@@ -11,6 +11,7 @@ import { type CallVerb, printable } from "../classify.ts";
 import type * as api from "../provider.ts";
 import { type CallOptions, type Database, ProviderError } from "../provider.ts";
 import { type Call, IDLE_SECONDS } from "./call.ts";
+import { findByName } from "./find.ts";
 import { listPage, type PageReader } from "./list.ts";
 import { type DatabaseId, parseId } from "./names.ts";
 import type { ModifyRequest } from "./requests.ts";
@@ -29,8 +30,10 @@ export interface SqlEngine<S extends SqlServer> extends Pick<api.ProviderInfo, "
   readonly checkName: (name: string) => void;
   readonly create: (request: api.CreateRequest, call: Call) => Promise<Database>;
   readonly get: Operation<S, Database>;
+  /** Like `get` for an ID without `derived`, but returns whichever database has the name. */
+  readonly named: Operation<S, Database>;
   readonly modify: Operation<S, api.Tagged, ModifyRequest>;
-  readonly repair: Operation<S, Database>;
+  readonly repair: Operation<S, Database, api.CreateRequest["extensions"]>;
   readonly remove: Operation<S, void>;
   readonly lock: Operation<S, Database, api.LockRequest>;
   readonly purge: Operation<S, void, api.PurgeRequest>;
@@ -46,17 +49,18 @@ export type SqlProvider = api.DatabaseProvider & Required<Pick<api.DatabaseProvi
 /** Returns the provider, and `method`, which makes further methods. Neither performs I/O until the first call. */
 export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: SqlEngine<S>) {
   const { name, fields, settings } = engine;
+  async function onServer<T, R>(operation: Operation<S, T, R>, text: string, call: Call, request: R) {
+    const id = parseId(text);
+    if (id !== undefined && engine.isManageable?.(id.name) !== false) {
+      return await operation(await servers.byIdentity(call, id.server), id, call, request);
+    }
+    const why = "does not have the form server/database, or names a system database";
+    throw new ProviderError("absent", `The ID "${printable(text, 253)}" ${why}`, { code: "NotFound" });
+  }
   const method =
     <T, R>(verb: CallVerb, operation: Operation<S, T, R>) =>
     (text: string, request: R, options: CallOptions) =>
-      servers.perform(verb, options, async (call) => {
-        const id = parseId(text);
-        if (id !== undefined && engine.isManageable?.(id.name) !== false) {
-          return await operation(await servers.byIdentity(call, id.server), id, call, request);
-        }
-        const why = "does not have the form server/database, or names a system database";
-        throw new ProviderError("absent", `The ID "${printable(text, 253)}" ${why}`, { code: "NotFound" });
-      });
+      servers.perform(verb, options, (call) => onServer(operation, text, call, request));
   const modify = method("modify", engine.modify);
   const provider: SqlProvider = {
     name,
@@ -71,13 +75,22 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
         fields: ["databaseName", "users", "rotation.overlap", "recoveryWindow", ...fields ?? []],
         settings,
       })),
-    get: (id, options) => method("get", engine.get)(id, undefined, options),
+    get: (text, options) =>
+      servers.perform(
+        "get",
+        options,
+        (call) =>
+          text.includes("/")
+            ? onServer(engine.get, text, call, undefined)
+            : findByName(servers, call, text, (id) => onServer(engine.named, id, call, undefined)),
+      ),
     list: (options) =>
       servers.perform("list", options, (call) => listPage(servers, call, options, engine.page)),
     create: (request, options) => servers.perform("create", options, (call) => engine.create(request, call)),
     update: modify,
-    tag: (id, tags, options) => modify(id, { tags, handover: options.handover }, options),
-    repair: (id, options) => method("modify", engine.repair)(id, undefined, options),
+    tag: (id, tags, options) =>
+      modify(id, { tags, handover: options.handover, quotaGb: options.quotaGb }, options),
+    repair: (id, options) => method("modify", engine.repair)(id, options.extensions, options),
     async delete(id, options) {
       if (options.finalSnapshot === undefined) {
         return await method("delete", engine.remove)(id, undefined, options);

@@ -12,6 +12,8 @@ import type { DisableRequest, PasswordRequest, TagPatch, UnlockRequest, UpdateRe
 export interface ModifyRequest extends UpdateRequest, Partial<PasswordRequest> {
   readonly tags?: TagPatch | undefined;
   readonly handover?: UnlockRequest["handover"];
+  /** The quota of a database that has no record yet. */
+  readonly quotaGb?: number | undefined;
   readonly disable?: DisableRequest;
   readonly unlock?: UnlockRequest["lock"];
   readonly postponePurgeSeconds?: number;

@@ -139,7 +139,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   ProvisioningBlocked: {
     actionBy: "user",
-    means: "The new database is not usable yet, for example because its owner cannot create tables.",
+    means: "The new database is not usable yet, for example because an extension needs a superuser.",
     operator: "Withholds the connection Secret and checks again.",
     user: "Ask an administrator to apply the fix in the message.",
   },

@@ -5,14 +5,28 @@
  * @module
  */
 import type { ClassSpec, LabelSelector } from "../../api/class_schema.ts";
+import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
 import type { View } from "../view.ts";
 
-/** Returns whether the class's `spec.adoption` allows the namespace to use an existing database or snapshot. */
-export function isGranted(namespace: string, { id }: Pick<Database, "id">, view: View): boolean {
+/**
+ * Returns whether the class's `spec.adoption` allows the namespace to use an existing database or snapshot.
+ *
+ * A plain name selects only a database that the operator did not create and has not recorded for another namespace.
+ * Otherwise, a forgotten grant would cover any database that takes the name later.
+ */
+export function isGranted(
+  namespace: string,
+  { id, tags, handmade, databaseName }: Pick<Database, "id" | "tags" | "handmade" | "databaseName">,
+  view: View,
+): boolean {
+  const isOurs = (tags[TAG.namespace] ?? namespace) === namespace &&
+    (tags[TAG.cluster] ?? view.clusterId) === view.clusterId;
+  // A name with a slash could pass for the ID of another database.
+  const name = handmade && isOurs && !databaseName?.includes("/") ? databaseName : undefined;
   return (view.class.adoption ?? []).some((grant) =>
-    grant.namespace === namespace && grant.providerIds.includes(id)
+    grant.namespace === namespace && grant.providerIds.some((each) => each === id || each === name)
   );
 }
 

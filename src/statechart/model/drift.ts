@@ -159,6 +159,8 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
   sizeGb: {
     observed: (database) => database.sizeGb,
     compare: ({ sizeGb }, database) => {
+      // A database on a SQL server has no quota until it is imported.
+      if (database.handmade && !database.configuration?.sizeIsQuota) return undefined;
       if (database.sizeGb > sizeGb && database.configuration?.sizeIsQuota) return { change: { sizeGb } };
       if (database.sizeGb >= sizeGb) {
         return unwanted("sizeGb", database.sizeGb, database.updates?.pending?.sizeGb, database);

@@ -58,8 +58,10 @@ export function needsSecret(ctx: Context): boolean | undefined {
   if (user !== undefined) return false;
   const database = presentDatabase(ctx);
   const binding = object.status?.binding;
-  // Resetting the password of a database that was created by hand would lock out its clients.
-  if (isAdopted(object) && binding?.id === undefined && !database?.tags[TAG.provisioned]) return false;
+  // Resetting the password of a database that was created by hand would lock out its clients. On a SQL server,
+  // such a database gets a login of its own instead.
+  const hasOwnLogin = database?.handmade || database?.tags[TAG.provisioned];
+  if (isAdopted(object) && binding?.id === undefined && !hasOwnLogin) return false;
   if (ctx.view.provider === undefined) return undefined;
   const passwords = passwordSupport(ctx);
   if (passwords === undefined && binding !== undefined && !database?.configuration?.managedPassword) {

@@ -165,7 +165,8 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
 
   await t.step("fails as absent for unknown ids", async () => {
     const { id } = shared;
-    for (const unknown of ["db-unknown", "a/b", "%2F", "ü ?#&", `${id}x`, id.slice(0, -1)]) {
+    // With the prefix, a MySQL server lets the operator see that no database has the name.
+    for (const unknown of ["db_unknown", "a/b", "db_%2F", "db_ü ?#&", `${id}x`, id.slice(0, -1)]) {
       assertEquals(await classOf(provider.get(unknown, CALL)), "absent", unknown);
       assertEquals(await classOf(provider.update(unknown, { sizeGb: 50 }, CALL)), "absent", unknown);
       assertEquals(await classOf(provider.delete(unknown, CALL)), "absent", unknown);

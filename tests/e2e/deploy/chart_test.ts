@@ -22,15 +22,11 @@ const everything = await renderChart(exampleValues("everything"));
 Deno.test("the Deployment and the image use the same restricted Deno permissions", async () => {
   const dockerfile = read(`${ROOT}Dockerfile`).replaceAll("\\\n", "");
   const entry: string[] = JSON.parse(/^ENTRYPOINT (\[.*\])$/m.exec(dockerfile)![1]!.replace(/,\s+/g, ","));
-  const [{ command, env }] = podOf(await renderChart()).containers;
-  const hosts = env.find((v: Manifest) => v.name === "ALLOWED_HOSTS").value;
-  assertEquals(
-    command.map((flag: string) => flag.replace("$(ALLOWED_HOSTS)", hosts)),
-    entry,
-  );
+  assertEquals(podOf(await renderChart()).containers[0].command, entry);
+  assert(podOf(everything).containers[0].command.includes("--allow-net=$(ALLOWED_HOSTS),[::]:8080"));
   assert(entry.includes("--cached-only") && entry.includes("--no-prompt"));
   for (const flag of entry.filter((arg) => arg.startsWith("-"))) {
-    assertMatch(flag, /^--(cached-only|no-prompt|ignore-env|(v8-flags|allow-(env|read|net))=.+)$/);
+    assertMatch(flag, /^--(cached-only|no-prompt|ignore-env|allow-net|(v8-flags|allow-(env|read))=.+)$/);
   }
 });
 
@@ -85,12 +81,14 @@ Deno.test("optional values appear in the rendered objects", () => {
 });
 
 Deno.test("the http provider gets its credentials and access to its host", async () => {
-  const { containers: [{ env, volumeMounts }], volumes } = podOf(await renderChart(exampleValues("http")));
+  const { containers: [{ env, volumeMounts }], volumes } = podOf(
+    await renderChart(exampleValues("http"), "--set=allowNet={db:5432}"),
+  );
   const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
   const { name, items } = volumes[0].projected.sources[0].secret;
   assertEquals(name, "externaldatabase-cloud");
   assertEquals(variables.EDB_CLOUD_TOKEN_FILE, `${volumeMounts[0].mountPath}/${items[0].path}`);
-  assertEquals(variables.ALLOWED_HOSTS, "kubernetes.default.svc:443,0.0.0.0:8080,cloud.example:443");
+  assertEquals(variables.ALLOWED_HOSTS, "kubernetes.default.svc:443,0.0.0.0:8080,cloud.example:443,db:5432");
 });
 
 Deno.test("the ServiceAccount gets its IAM role", async () => {

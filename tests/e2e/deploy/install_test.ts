@@ -44,15 +44,14 @@ function monitoringCrd(kind: string) {
   };
 }
 
-/** Asserts that the Deployment has the image and host that the examples in docs/install.md set. */
+/** Asserts that the Deployment has the image that the examples in docs/install.md set. */
 async function assertDocumentedSettings(
   kube: Kube,
   tag = OPERATOR_VERSION,
 ): Promise<void> {
   const { items } = JSON.parse(await client(kube).ok(`get deployments -n ${SYSTEM} -o json`));
-  const [{ image, env }] = items[0].spec.template.spec.containers;
+  const [{ image }] = items[0].spec.template.spec.containers;
   assertEquals(image, `registry.example/${NAME}:${tag}`);
-  assertMatch(env[0].value, /,db\.example\.com:5432$/);
 }
 
 Deno.test("installing with kubectl", async (t) => {

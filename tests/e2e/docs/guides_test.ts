@@ -176,9 +176,7 @@ async function startCluster(stack: AsyncDisposableStack, directory: string, clas
   await Deno.writeTextFile(`${directory}/install.yaml`, await installManifest());
   await kubectl(kube, "apply", "-f", `${directory}/install.yaml`);
   await kubectl(kube, "wait", "--for=condition=Established", "crd", "--all", "--timeout=30s");
-  const hosts = ["kubernetes.default.svc:443", "0.0.0.0:8080"];
   for (const [name, url] of Object.entries(classes)) {
-    hosts.push(new URL(url).host);
     const stdin = JSON.stringify({
       apiVersion: "crd.my.domain/v1",
       kind: "ExternalDatabaseClass",
@@ -188,7 +186,6 @@ async function startCluster(stack: AsyncDisposableStack, directory: string, clas
     });
     assertEquals((await kube.kubectlWith({ stdin }, "apply", "-f", "-")).code, 0);
   }
-  await kubectl(kube, "set", "env", `deployment/${NAME}`, "-n", SYSTEM, `ALLOWED_HOSTS=${hosts.join(",")}`);
   stack.use(await startDeployed(kube, SYSTEM, NAME));
   return kube;
 }

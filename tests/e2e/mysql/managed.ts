@@ -1,6 +1,7 @@
 /** Managed and hardened servers, the checks of a server, and the collation of new databases. @module */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
+import { settingProblem } from "../../../src/api/settings.ts";
 import { mysql } from "../../../src/providers/mysql/definition.ts";
 import { grantPattern } from "../../../src/providers/mysql/record.ts";
 import { systemClock } from "../../../src/util/clock.ts";
@@ -120,7 +121,7 @@ onEachEngine("the class names the GRANT for each privilege that the operator lac
     await runFix(server, (await findings(other)).closed);
     await other.delete((await other.create(f.request(), CALL)).id, CALL);
   } finally {
-    await server.sql(`DROP USER edb_operator; ${await setupSql(server.engine)}`);
+    await server.sql(`DROP USER edb_operator; ${await setupSql()}`);
   }
 });
 
@@ -136,6 +137,8 @@ onEachEngine(
       ["latin1_bin", { encoding: "latin1" }, {}, /^latin1_bin$/],
       ["utf8mb4_bin", { collation: "utf8mb4_unicode_ci" }, {}, /^utf8mb4_unicode_ci$/],
       ["utf8mb4_bin", { collation: "utf8mb4_unicode_ci" }, { encoding: "latin1" }, /^latin1_swedish_ci$/],
+      ["utf8mb4_bin", { collation: "utf8mb3_general_ci" }, {}, /^utf8mb3_general_ci$/],
+      ["utf8mb4_bin", {}, { collation: "utf8_general_ci" }, /^utf8mb3_general_ci$/],
       ["utf8mb4_bin", { encoding: "utf8mb4" }, { collation: "ascii_bin" }, /^ascii_bin$/],
     ] as const;
     try {
@@ -179,6 +182,10 @@ onEachEngine(
       }
     }
     assertEquals(await objectsOn(f.server), []);
+    assertStringIncludes(
+      settingProblem(mysql.settings, "collation", "utf8_general_ci")!,
+      "utf8mb3_general_ci",
+    );
     await using provider = providerOn(f.server.url(), { encoding: "latin1", collation: "utf8mb4_bin" });
     assertStringIncludes((await findings(provider)).closed!, "utf8mb4_bin");
   },

@@ -37,7 +37,7 @@ export async function temporarily({ server }: Fixture, now: string, later: strin
 
 /** Gives the operator the optional grants of docs/providers/mysql.md. */
 export async function optionalGrants(f: Fixture): Promise<AsyncDisposable> {
-  const grants = await setupSql(f.server.engine, true);
+  const grants = await setupSql(true);
   return await temporarily(f, grants, grants.replaceAll("GRANT", "REVOKE").replaceAll(" TO ", " FROM "));
 }
 

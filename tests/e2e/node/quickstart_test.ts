@@ -1,9 +1,8 @@
 /** Follows the quickstart and the upgrade guide in real pods. The images are already loaded, which replaces `docker build`. */
 import { assert, assertEquals, assertNotEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
-import { readFile } from "../../../tools/release/packages.ts";
 import { LONG } from "../../support/long.ts";
 import { client, documentedCommands, shell } from "../deploy/support.ts";
-import { applyAll, helm, type Manifest, renderChart, ROOT, succeeds } from "../support/helm.ts";
+import { applyAll, helm, type Manifest, renderChart, succeeds } from "../support/helm.ts";
 import { NAME, PERMISSION_ERROR, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
@@ -54,10 +53,6 @@ async function assertReachesLeader(kube: Kube, text: string): Promise<void> {
     await stopBackground(kube.dir, "port-forward");
   }
 }
-
-Deno.test("the quickstart shows the file that it applies", () => {
-  assertStringIncludes(readFile("docs/quickstart.md"), readFile("examples/quickstart/database.yaml"));
-});
 
 Deno.test("the quickstart", async (t) => {
   const step = inOrder(t);
@@ -147,8 +142,7 @@ Deno.test({
 }, async () => {
   await using kube = await connect();
   await uninstall(kube);
-  const values = `--values=${ROOT}examples/quickstart/values.yaml`;
-  await applyAll(kube, await renderChart(values, "--set=renderNamespace=true"));
+  await applyAll(kube, await renderChart("--set=renderNamespace=true"));
   await follow(kube, `rollout status deployment/${NAME}`, "app.yaml");
   // Helm refuses to install over these objects.
   await uninstall(kube);

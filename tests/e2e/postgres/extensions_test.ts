@@ -1,10 +1,11 @@
 /** Tests of `spec.extensions` and of the class parameters `template` and `connectionLimit`. */
 // @ts-types="@types/pg"
 import pg from "pg";
-import { assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Database } from "../../../src/providers/provider.ts";
 import { enable, READER } from "../../support/logins.ts";
 import { CALL, failure, listAll } from "../../support/provider_calls.ts";
+import { runDocumented } from "../providers/users.ts";
 import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql } from "./support.ts";
 
 const password = "tenant-0123456789";
@@ -47,10 +48,9 @@ Deno.test("hostile and untrusted extensions change nothing, even if the operator
   for (const name of [...HOSTILE, "file_fdw", "dblink"]) {
     const extensions = ["citext", name];
     assertEquals((await failure(provider.update(made.id, { extensions }, CALL))).code, "InvalidParameter");
-    assertEquals(
-      (await failure(provider.create(requestFor(server, { extensions }), CALL))).code,
-      "InvalidParameter",
-    );
+    const waiting = await provider.create(requestFor(server, { extensions }), CALL);
+    assertEquals([waiting.problem?.kind, waiting.configuration?.extensions], ["Blocked", []]);
+    await provider.delete(waiting.id, CALL);
   }
   assertEquals(await sql(server, "SELECT extname FROM pg_extension", tenantOf(made)), [{
     extname: "plpgsql",
@@ -60,7 +60,7 @@ Deno.test("hostile and untrusted extensions change nothing, even if the operator
 });
 
 Deno.test("a template supplies untrusted extensions, and its name injects nothing", async () => {
-  const server = await sharedServer(18);
+  const server = await sharedServer(15); // An older pg_dump cannot dump a newer server.
   const template = `t" OWNER admin --'\\`;
   const quoted = pg.escapeIdentifier(template);
   await using provider = providerOn(server.urlOf(OPERATOR), { template });
@@ -78,12 +78,20 @@ Deno.test("a template supplies untrusted extensions, and its name injects nothin
   const user = await enable(provider, made.id, READER, password);
   await sql(server, "TABLE seeded", { ...tenantOf(made), user });
   assertEquals(made.configuration?.extensions, ["citext", "pageinspect", "plpgsql"]);
+  // The documented commands restore a dump, although the tenant does not own the extension.
+  const restored = await create(["pageinspect"]);
+  await sql(server, "DROP TABLE seeded", tenantOf(restored));
+  await sql(server, "DROP TABLE seeded; CREATE TABLE kept AS SELECT 1 AS n", tenantOf(made));
+  for (const [command, database] of [["pg_dump", made], ["pg_restore", restored]] as const) {
+    assert(await runDocumented(command, server.dir, { URI: server.urlOf(tenantOf(database)) }), command);
+  }
+  assertEquals(await sql(server, "TABLE kept", tenantOf(restored)), [{ n: 1 }]);
   // A create succeeds even if an extension cannot be installed, because the database is usable without it.
   // The operator later handles the missing extension as drift.
-  const partial = await create([HOSTILE[0]!]);
+  const partial = await create(["bool_plperl"]); // It is trusted, but needs plperl.
   assertEquals([partial.state, partial.configuration?.extensions], ["Available", []]);
 
-  for (const { id } of [made, partial]) await provider.delete(id, CALL);
+  for (const { id } of [made, restored, partial]) await provider.delete(id, CALL);
   await sql(server, `ALTER DATABASE ${quoted} IS_TEMPLATE false`);
   await sql(server, `DROP DATABASE ${quoted}`);
   assertEquals(await leftovers(server), []);

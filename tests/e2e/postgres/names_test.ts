@@ -144,6 +144,7 @@ Deno.test("the operator runs examples/postgres.yaml, and reports taken names, re
     data,
   });
   const [databaseClass, database] = parseManifests(await Deno.readTextFile(`${ROOT}examples/postgres.yaml`));
+  databaseClass!.spec.parameters.template = "app_template";
   await cluster.request("POST", CLASSES, databaseClass);
   const spec = { ...database!.spec, version: "18", databaseName: "orders" };
   await cluster.request("POST", RESOURCES, { ...database, metadata: { name: "orders" }, spec });

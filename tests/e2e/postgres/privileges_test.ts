@@ -7,6 +7,7 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
 import { CALL, classOf, listAll } from "../../support/provider_calls.ts";
 import { startPostgres } from "../support/postgres.ts";
 import {
@@ -227,10 +228,13 @@ Deno.test("an interrupted create stays unfinished while the server rejects the r
 
 const PASSWORD = "operator-0123456789";
 
-/** Returns the SQL blocks of docs/providers/postgres.md. */
+/** Returns the required and the optional SQL that sets up a server. */
 async function documented(): Promise<string[]> {
-  const text = await Deno.readTextFile(new URL("../../../docs/providers/postgres.md", import.meta.url));
-  return [...text.matchAll(/^ *```sql\n(.*?)^ *```$/gms)].map(([, block]) => block!);
+  const sqlIn = async (page: string) =>
+    codeBlocks(await read(page)).filter(({ language }) => language === "sql");
+  return [(await sqlIn("docs/setup.md"))[0]!, ...await sqlIn("docs/providers/postgres.md")].map(({ text }) =>
+    text
+  );
 }
 
 for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
@@ -240,7 +244,6 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
     await using server = await startPostgres(major);
     const operator = { user: "edb_operator", password: PASSWORD };
     await using provider = providerOn(server.urlOf(operator));
-    await sql(server, "CREATE ROLE legacy_owner");
     for (const block of blocks) await sql(server, block.replaceAll("'…'", `'${PASSWORD}'`));
     const made = await provider.create(requestFor(server, { password: "tenant-0123456789" }), CALL);
     const tenant = { user: made.access!.username, password: "tenant-0123456789" };
@@ -263,7 +266,7 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
     await provider.delete(made.id, CALL);
     await guest.ended;
     await guest.close();
-    await sql(server, "DROP ROLE legacy_owner, guest");
+    await sql(server, "DROP ROLE guest");
     assertEquals(await leftovers(server), ["role edb_operator"]);
   });
 }

@@ -1,5 +1,6 @@
-/** Starts MySQL and MariaDB servers on loopback, and prepares them with the SQL in docs/providers/mysql.md. */
+/** Starts MySQL and MariaDB servers on loopback, and prepares them with the SQL in docs/setup.md. */
 import mysql, { type ConnectionOptions } from "mysql2/promise";
+import { codeBlocks, read } from "../../docs/support.ts";
 import { waitFor } from "../../support/provider_calls.ts";
 import { makeCertificates } from "./certificates.ts";
 import { prepared } from "./prepared.ts";
@@ -29,14 +30,10 @@ export async function connect(options: ConnectionOptions) {
 }
 
 /** Returns the documented statements that are required, or those that are optional. */
-export async function setupSql(engine: Engine, optional = false): Promise<string> {
-  const page = await Deno.readTextFile(new URL("../../../docs/providers/mysql.md", import.meta.url));
-  const [, block] = /```sql(.*?)```/s.exec(page)!;
-  const other = engine === "mysql" ? "-- MariaDB only" : "-- MySQL only";
-  return block!.split("\n").filter((line) =>
-    !line.endsWith(other) && line.endsWith("-- Optional") === optional
-  )
-    .join("\n").replace("…", OPERATOR_PASSWORD);
+export async function setupSql(optional = false): Promise<string> {
+  const block = codeBlocks(await read(optional ? "docs/providers/mysql.md" : "docs/setup.md"))
+    .find(({ language, text }) => language === "sql" && text.startsWith(optional ? "GRANT" : "CREATE USER"));
+  return block!.text.replace("…", OPERATOR_PASSWORD);
 }
 
 function serverProgram(engine: Engine): string {
@@ -96,7 +93,7 @@ export async function startMysql(engine: Engine, extra: readonly string[] = []) 
     });
   };
   const [row] = await start();
-  await sql(await setupSql(engine));
+  await sql(await setupSql());
   return {
     engine,
     port,

@@ -1,4 +1,4 @@
-# Uses the classes in examples/classes.yaml, and can read only the Secrets they reference.
+# Can reach only the hosts of an http and an aws-rds class, and can read only their Secrets.
 allowNet:
   - db.cloud.example:443
   - rds.eu-west-1.amazonaws.com:443

@@ -63,7 +63,7 @@ matchConditions:
 {{- end -}}
 {{- end -}}
 
-{{/* Every host:port that the operator can connect to or listen on. */}}
+{{/* Every host:port that the operator can connect to or listen on, if allowNet is set. */}}
 {{- define "edb.allowedHosts" -}}
 {{- $hosts := list "kubernetes.default.svc:443" "0.0.0.0:8080" -}}
 {{- if eq .Values.provider "http" -}}

@@ -98,7 +98,7 @@ spec:
             - --allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE
             - --ignore-env
             - --allow-read={{ join "," $read }}
-            - --allow-net=$(ALLOWED_HOSTS),[::]:8080
+            - --allow-net{{ if .Values.allowNet }}=$(ALLOWED_HOSTS),[::]:8080{{ end }}
             - main.ts
           args:
             - start
@@ -115,10 +115,12 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
           env:
+            {{- if .Values.allowNet }}
             # Every host:port that the operator can connect to or listen on.
             - name: ALLOWED_HOSTS
               value: {{ include "edb.allowedHosts" . | quote }}
-            # Replaces the cluster-specific IP address with a name that ALLOWED_HOSTS can list.
+            {{- end }}
+            # Replaces the cluster-specific IP address with a name that --allow-net can list.
             - name: KUBERNETES_SERVICE_HOST
               value: kubernetes.default.svc
             - name: KUBERNETES_SERVICE_PORT

@@ -40,7 +40,7 @@ spec:
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
-# Restricts traffic by IP address. ALLOWED_HOSTS in the Deployment also restricts it by host name.
+# Restricts traffic by IP address. The value allowNet can also restrict it by host name.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -264,7 +264,7 @@ spec:
                       message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
                       optionalOldSelf: true
                 providerId:
-                  description: ID of an existing database to adopt instead of creating one. On RDS, it can also be the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.
+                  description: ID of an existing database to adopt instead of creating one. On SQL servers, it can also be the database's name, and on RDS, the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.
                   type: string
                   minLength: 1
                   maxLength: 253

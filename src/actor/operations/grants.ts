@@ -1,0 +1,66 @@
+/**
+ * Applies a class's adoption grants to names, and tells a tenant which grant it lacks.
+ *
+ * @module
+ */
+import { type Database, ProviderError } from "../../providers/provider.ts";
+import type { Observation } from "../../statechart/model/database.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
+import { quote } from "../../util/text.ts";
+import type { OperationRun } from "../env.ts";
+import { readById } from "../requests.ts";
+
+/** Returns whether the namespace's grant lists this ID or name. */
+export function isListed({ env, ctx: { object: { metadata } } }: OperationRun, target: string): boolean {
+  const grant = env.view(metadata.uid).class.adoption?.find((each) => each.namespace === metadata.namespace);
+  return grant?.providerIds.includes(target) === true;
+}
+
+/** Reads a database by ID or name. Returns `undefined` in place of any error that reveals something about it. */
+export async function readQuietly(
+  run: OperationRun,
+  target: string,
+): Promise<Observation & { kind: "present" } | undefined> {
+  const read = await readById(run, target).catch((error: unknown) => {
+    if (!(error instanceof ProviderError)) throw error;
+    if (error.errorClass !== "rejected" && error.code !== "InvalidResponse") throw error;
+  });
+  return read?.kind === "present" ? read : undefined;
+}
+
+/**
+ * Returns false if a granted database is granted only by a name that another server has too. A tenant could
+ * otherwise choose either database by its ID.
+ */
+export async function isUnambiguous(run: OperationRun, database: Database): Promise<boolean> {
+  const { id, databaseName: name } = database;
+  const isResolved = run.ctx.object.status?.internal?.resolvedProviderId?.id === id;
+  if (name === undefined || isResolved || isListed(run, id) || !isListed(run, name)) return true;
+  return (await readQuietly(run, name))?.database.id === id;
+}
+
+/**
+ * Returns the error for denied access to the database with this ID or name. The message depends only on the
+ * namespace's grant, so it reveals nothing about the database or its owner.
+ */
+export function accessRefused(run: OperationRun, target: string): OperationError {
+  const { namespace, uid } = run.ctx.object.metadata;
+  const { name, adoption = [] } = run.env.view(uid).class;
+  const refused = `Access to database ${quote(target)} is not authorized. ` +
+    "Check that no other resource owns the database, and ask an administrator to grant";
+  const index = adoption.findIndex((grant) => grant.namespace === namespace);
+  if (isListed(run, target)) {
+    return new OperationError("taken", `${refused} its full ID in the class's spec.adoption`);
+  }
+  const entry = `/spec/adoption/${index}`;
+  const patch = index < 0
+    ? [{ op: "add", path: "/spec/adoption/-", value: { namespace, providerIds: [target] } }]
+    : [
+      { op: "test", path: `${entry}/namespace`, value: namespace },
+      { op: "add", path: `${entry}/providerIds/-`, value: target },
+    ];
+  // An administrator pastes this into a shell, and a tenant chose `target`.
+  const json = JSON.stringify(patch).replaceAll("'", "\\u0027");
+  const command = `kubectl patch edbclass ${name} --type=json -p '${json}';`;
+  return new OperationError("taken", `${refused} access in the class's spec.adoption: ${command}`);
+}

@@ -1,0 +1,52 @@
+/**
+ * Finds a database by its plain name, on whichever server has it.
+ *
+ * @module
+ */
+import { printable } from "../classify.ts";
+import { type Database, ProviderError } from "../provider.ts";
+import type { Call } from "./call.ts";
+import { formatId } from "./names.ts";
+import type { ServerSet, SqlServer } from "./servers.ts";
+
+/**
+ * Returns the only database with this name. Every server must respond, because any of them could have another.
+ *
+ * @param read Reads the database that has the name in this ID, on the server in this ID.
+ * @throws {ProviderError} `absent` if there is none, and `rejected` if there are several.
+ */
+export async function findByName<S extends SqlServer>(
+  servers: ServerSet<S>,
+  call: Call,
+  name: string,
+  read: (id: string) => Promise<Database>,
+): Promise<Database> {
+  const found = new Map<string, Database>();
+  let hidden: ProviderError | undefined;
+  const listed = await servers.current();
+  // If all are standbys, using one reports that.
+  for (const server of listed.some(({ spare }) => !spare) ? listed.filter(({ spare }) => !spare) : listed) {
+    const { identity } = (await servers.use(call, server)).info ?? await server.probe(call);
+    const id = formatId({ server: identity, name });
+    try {
+      found.set(id, await read(id));
+    } catch (error) {
+      if (!(error instanceof ProviderError)) throw error;
+      // MySQL hides a name from an operator without privileges on it. Granting them selects the server.
+      if (error.code === "NotVisible") hidden = error;
+      else if (error.errorClass !== "absent") throw error;
+    }
+  }
+  const [first, second] = found.values();
+  if (first === undefined) {
+    throw hidden ?? new ProviderError("absent", "No server has a database of this name");
+  }
+  if (second === undefined) return first;
+  const ids = [...found].map(([id, { endpoint }]) => endpoint === undefined ? id : `${id} (${endpoint})`);
+  throw new ProviderError(
+    "rejected",
+    `Several servers have a database "${printable(name)}". Set spec.providerId to one of these IDs, ` +
+      `and ask an administrator to grant that ID: ${ids.join(", ")}`,
+    { code: "AmbiguousName" },
+  );
+}

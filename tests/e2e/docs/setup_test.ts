@@ -1,0 +1,270 @@
+/** Runs the set-up page and the import guide with a real API server and real SQL servers. @module */
+import { dirname } from "node:path";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { checkOut, runDocument, shellEnv, startShell } from "../../docs/run.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
+import { sql } from "../postgres/support.ts";
+import { startDeployed } from "../support/deployed.ts";
+import { helmBinary, parseManifests } from "../support/helm.ts";
+import { NAME, SYSTEM } from "../support/installed.ts";
+import { findBinary, startKube } from "../support/kube.ts";
+import { fixIn } from "../support/managed.ts";
+import { connect, OPERATOR_PASSWORD, startMysql } from "../support/mysql.ts";
+import { Namespace, until } from "../support/namespace.ts";
+import { messageOf } from "../support/operator.ts";
+import { startPostgres } from "../support/postgres.ts";
+import { runOrThrow } from "../support/process.ts";
+import { inOrder } from "../support/steps.ts";
+
+const [SETUP, IMPORT] = [await read("docs/setup.md"), await read("docs/how-to/import.md")];
+const blocks = (page: string, wanted: string) =>
+  codeBlocks(page).filter(({ language }) => language === wanted).map(({ text }) => text);
+
+/** What differs between the engines. */
+interface Subject {
+  readonly engine: "postgres" | "mysql";
+  readonly version: string;
+  readonly port: number;
+  admin(text: string, database?: string): Promise<unknown>;
+  query(uri: string, text: string): Promise<unknown>;
+  /** Creates a database with the table `t`, for the login `NAME_owner` with the password `old`. */
+  handmake(name: string): Promise<void>;
+  /** Starts another server that has the database `twin`. Returns its URL. */
+  second(): Promise<string>;
+}
+
+/** Follows both pages, on this machine for PostgreSQL and with Helm for MySQL. */
+async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject: Subject) {
+  const step = inOrder(t);
+  const { engine, version, port, admin, query, handmake } = subject;
+  const isPostgres = engine === "postgres";
+  const own = isPostgres ? "default" : SYSTEM;
+  const kube = stack.use(await startKube());
+  const ns = new Namespace(kube, "default");
+  const directory = stack.adopt(await checkOut(), (path) => Deno.remove(path, { recursive: true }));
+  const path = shellEnv(dirname(await findBinary("kubectl")), dirname(await helmBinary()));
+  const shell = { directory, env: { ...path, KUBECONFIG: kube.kubeconfig, EDB_LISTEN: "127.0.0.1:0" } };
+  const run = (script: string) => runDocument("commands", ["```sh", script, "```", ""].join("\n"), shell);
+  const adapt = (page: string) =>
+    page.replaceAll("postgres", engine).replace('"16"', `"${version}"`).replace("-n default", `-n ${own}`)
+      .replace("=HOST", `=127.0.0.1 --from-literal=port=${port}`).replace(
+        "=PASSWORD",
+        `=${OPERATOR_PASSWORD}`,
+      );
+  const sqlGrant = blocks(IMPORT, "sql")[isPostgres ? 0 : 1]!;
+  const uriOf = async (name: string) => (await ns.secret(`${name}-connection`))!.uri!;
+  const apply = (name: string, spec: object, namespace = ns) =>
+    namespace.apply(name, { engine, version, ...spec });
+  const refusal = async (name: string, reason: string, namespace = ns) =>
+    messageOf(await namespace.reaches(name, "Synced", `False/${reason}`), "Synced");
+  const setClass = (spec: object) =>
+    ns.kubectl(`patch edbclass ${engine} --type=merge -p ${JSON.stringify({ spec })}`);
+  const grant = ({ name }: Namespace, ...providerIds: string[]) =>
+    setClass({ adoption: [{ namespace: name, providerIds }] });
+  async function retry(name: string) {
+    await ns.annotate(name, ANNOTATION.reconcile, crypto.randomUUID());
+    await ns.ready(name);
+  }
+
+  await step("the set-up page gives an application its database", async () => {
+    const [local, withHelm] = blocks(SETUP, "shell");
+    if (isPostgres) {
+      const [crds, start] = local!.split("\n");
+      await run(crds!);
+      stack.use(startShell(start!, shell));
+    } else {
+      await run(withHelm!.replace(/^docker .*/, "").replace("REGISTRY", "registry.example"));
+      stack.use(await startDeployed(kube, SYSTEM, NAME));
+    }
+    await runDocument("docs/setup.md", adapt(SETUP), shell);
+    const { name, key } = parseManifests(blocks(SETUP, "yaml")[0]!)[0]!.env[0].valueFrom.secretKeyRef;
+    await query((await ns.secret(name))![key]!, "CREATE TABLE t (n int)");
+  });
+  await step("the examples work on the same server", async () => {
+    const example = adapt(await read(`examples/${engine}.yaml`)).replace('"9"', `"${version}"`);
+    await run(`kubectl apply -f - <<'EOF'\n${example}EOF`);
+    await ns.ready(isPostgres ? "search" : "shop");
+    if (!isPostgres) return;
+    await run("kubectl apply -f examples/classes.yaml; kubectl wait --for=condition=Ready edbclass --all");
+  });
+  await step("the import guide gives a Secret and no drift, and changes no password", async () => {
+    await handmake("legacy");
+    await admin(sqlGrant);
+    await setClass({ allowed: { extensions: ["citext", "dblink", "pg_trgm"] } });
+    await runDocument("docs/how-to/import.md", adapt(IMPORT), shell);
+    assertEquals((await ns.ready("legacy")).status!.observed!.sizeGb, 20);
+    await query(await uriOf("legacy"), "INSERT INTO t VALUES (1)");
+    await query(`${engine}://legacy_owner:old@127.0.0.1:${port}/legacy`, "SELECT * FROM t");
+    assertEquals(
+      (await ns.events("legacy", "Available")).filter(({ reason }) => reason === "DriftReported"),
+      [],
+    );
+  });
+  await step("each refusal of an import prints its fix", async () => {
+    await handmake("db_old");
+    await handmake("my_app");
+    await apply("old", { databaseName: "db_old" });
+    assertStringIncludes(await refusal("old", "Conflict"), "spec.providerId");
+    for (const [name, providerId] of [["old", "db_old"], ["app", "my_app"]] as const) {
+      await apply(name, { providerId, databaseName: providerId });
+      const refused = await ns.waitFor(name, (each) => messageOf(each, "Synced").includes("kubectl"));
+      await run(/kubectl .*/.exec(messageOf(refused, "Synced"))![0]);
+      // The MySQL operator's own grant covers the prefix db_.
+      if (isPostgres || name === "app") await admin(fixIn(await refusal(name, "CreateFailed")).join("; "));
+      await retry(name);
+      await query(await uriOf(name), "INSERT INTO t VALUES (1)");
+    }
+    assertEquals((await ns.kubectl("get secrets -o name")).match(/.*archive.*/g), null);
+  });
+
+  const other = await Namespace.create(kube);
+  await step("a granted name selects no database that is created, recorded or reserved", async () => {
+    await apply("chosen", { databaseName: "db_chosen", deletionPolicy: "Retain" });
+    const ids = [(await ns.ready("chosen")).status!.providerId!, (await ns.ready("app")).status!.providerId!];
+    await ns.kubectl("delete edb chosen app");
+    const names = ["db_chosen", "my_app", ...isPostgres ? ["postgres"] : []];
+    const absent = ["externaldatabase", isPostgres ? "template1" : "mysql"];
+    await grant(other, ...names, ...absent);
+    for (const [n, providerId] of [...names, ...ids, ...absent].entries()) {
+      await apply(`thief-${n}`, { providerId }, other);
+      await refusal(`thief-${n}`, absent.includes(providerId) ? "CreateFailed" : "Conflict", other);
+    }
+    await other.deleteAll();
+    // Its own namespace needs no grant to name it.
+    await apply("again", { providerId: "db_chosen" });
+    assertEquals((await ns.ready("again")).status!.providerId, ids[0]);
+  });
+  if (isPostgres) {
+    await step(
+      "an import gets a dedicated owner, keeps its extensions and counts unusable objects",
+      async () => {
+        await admin("CREATE DATABASE shared");
+        await admin("CREATE EXTENSION citext; CREATE TABLE audit (id serial)", "shared");
+        await grant(ns, "shared", "bossed");
+        await apply("shared", { providerId: "shared", extensions: ["citext"] });
+        await admin(fixIn(await refusal("shared", "CreateFailed")).join("; "));
+        await retry("shared");
+        assertEquals(await admin("SELECT 1 WHERE pg_has_role('edb_operator', 'admin', 'MEMBER')"), []);
+        const events = await ns.events("shared", "ObjectsInaccessible");
+        const { type, message } = events.find(({ reason }) => reason === "ObjectsInaccessible")!;
+        assertEquals([type, /\d+/.exec(message)?.[0]], ["Warning", "1"]);
+        assert(!events.some(({ reason }) => reason === "DriftReported"));
+        await admin(fixIn(message)[0]!, "shared");
+        await query(await uriOf("shared"), "INSERT INTO audit DEFAULT VALUES");
+      },
+    );
+    await step("an import continues after its privileged owner is replaced", async () => {
+      await admin("CREATE ROLE boss CREATEROLE ADMIN edb_operator");
+      await admin("CREATE DATABASE bossed OWNER boss");
+      await apply("bossed", { providerId: "bossed" });
+      await admin(fixIn(await refusal("bossed", "SecretPending")).join("; "), "externaldatabase");
+      await retry("bossed");
+      await query(await uriOf("bossed"), "CREATE TABLE t ()");
+    });
+    await step("a database waits without a login for an extension that needs a superuser", async () => {
+      for (const name of ["waits", "quits"]) {
+        await apply(name, { databaseName: name, extensions: ["dblink", "citext"] });
+      }
+      const fix = fixIn(await refusal("waits", "ProvisioningBlocked"));
+      await refusal("quits", "ProvisioningBlocked");
+      assertEquals(await ns.secret("waits-connection"), undefined);
+      const login =
+        "SELECT rolcanlogin FROM pg_roles r JOIN pg_database ON datdba = r.oid WHERE datname = 'waits'";
+      assertEquals(await admin(login), [{ rolcanlogin: false }]);
+      await admin(fix.join("; "), "waits");
+      await ns.patch("quits", { spec: { extensions: ["citext"] } });
+      for (const name of ["waits", "quits"]) await ns.ready(name);
+      await query(await uriOf("waits"), "SELECT dblink_get_connections(), 'a'::citext");
+      await query(await uriOf("quits"), "SELECT 'a'::citext");
+    });
+  }
+  await step("a name on two servers is refused, and only a tenant with a grant learns that", async () => {
+    await handmake("twin");
+    await admin(sqlGrant.replace("legacy", "twin"));
+    const servers = `${engine}://edb_operator:${OPERATOR_PASSWORD}@127.0.0.1:${port}\n${await subject
+      .second()}`;
+    const data = JSON.stringify({ data: { servers: btoa(servers) } });
+    await new Namespace(kube, own).kubectl(`patch secret ${engine}-servers -p ${data}`);
+    const reachable = () => ns.kubectl(`get edbclass ${engine} -o jsonpath={.status.servers[*].reachable}`);
+    await until("both servers are listed", async () => await reachable() === "true true", 90_000);
+    await grant(other, "db_watched");
+    await handmake("db_watched");
+    await apply("observer", { providerId: "db_watched", managementPolicy: "ObserveOnly" }, other);
+    await other.ready("observer"); // A name on one of the servers works, and a missing quota is not drift.
+
+    const server = (await ns.get("legacy"))!.status!.providerId!.split("/")[0];
+    const messages = new Set<string>();
+    for (
+      const [n, providerId] of ["twin", "legacy", "absent", `${server}/twin`, `${server}/absent`].entries()
+    ) {
+      await apply(`guess-${n}`, { providerId, ...n % 2 === 1 && { managementPolicy: "ObserveOnly" } }, other);
+      messages.add((await refusal(`guess-${n}`, "Conflict", other)).replaceAll(providerId, ""));
+    }
+    assertEquals(messages.size, 1, [...messages].join("\n"));
+    await grant(other, "twin");
+    assertStringIncludes(await refusal("guess-0", "CreateFailed", other), `${server}/twin`);
+    await apply("by-id", { providerId: `${server}/twin` }, other);
+    await refusal("by-id", "Conflict", other);
+
+    // The administrator's shell must not run what a tenant puts in the name.
+    const hostile = "x'; exit 1; '$(exit 1)";
+    await apply("hostile", { providerId: hostile }, other);
+    await run(/kubectl .*/.exec(await refusal("hostile", "Conflict", other))![0]);
+    assertStringIncludes(await ns.kubectl(`get edbclass ${engine} -o jsonpath={.spec.adoption}`), hostile);
+  });
+}
+
+Deno.test("an administrator sets up PostgreSQL with the operator on their machine", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const start = async () => {
+    const server = stack.use(await startPostgres(16));
+    await sql(server, blocks(SETUP, "sql")[0]!.replace("…", OPERATOR_PASSWORD));
+    return server;
+  };
+  const server = await start();
+  await follow(t, stack, {
+    engine: "postgres",
+    version: "16",
+    port: server.port,
+    admin: (text, database) => sql(server, text, { database }),
+    query: (uri, text) => runOrThrow("psql", ["-Xwc", text, uri]),
+    async handmake(name) {
+      await sql(
+        server,
+        `CREATE ROLE ${name}_owner LOGIN PASSWORD 'old' ${name === "my_app" ? "CREATEDB" : ""}`,
+      );
+      await sql(server, `CREATE DATABASE ${name} OWNER ${name}_owner`);
+      await sql(server, "CREATE TABLE t (n int)", { user: `${name}_owner`, password: "old", database: name });
+    },
+    async second() {
+      const second = await start();
+      await sql(second, "CREATE DATABASE twin");
+      return second.urlOf({ user: "edb_operator", password: OPERATOR_PASSWORD });
+    },
+  });
+});
+
+Deno.test("an administrator sets up MySQL with Helm", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const server = stack.use(await startMysql("mysql")); // This runs the page's SQL.
+  await follow(t, stack, {
+    engine: "mysql",
+    version: server.version,
+    port: server.port,
+    admin: server.sql,
+    async query(uri, text) {
+      using session = await connect({ uri, ssl: { rejectUnauthorized: false } });
+      return await session.sql(text);
+    },
+    async handmake(name) {
+      await server.sql(`CREATE DATABASE ${name}; CREATE TABLE ${name}.t (n int);
+        CREATE USER ${name}_owner IDENTIFIED BY 'old'; GRANT ALL ON ${name}.* TO ${name}_owner`);
+    },
+    async second() {
+      const second = stack.use(await startMysql("mariadb"));
+      await second.sql("CREATE DATABASE twin; GRANT ALL ON twin.* TO edb_operator WITH GRANT OPTION");
+      return second.url();
+    },
+  });
+});
