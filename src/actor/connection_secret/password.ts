@@ -119,6 +119,8 @@ export function setPassword(run: OperationRun): Promise<void> {
     const { username } = chosenNames(ctx.object.spec).find(({ user }) => user === secret.user) ?? {};
     const request = { password, ...(login && { login }), ...(username && !alternate && { username }) };
     const updated = await mutation.setPassword(id, request);
+    const note = updated.loginWarning;
+    if (note) emit(env, ctx.object, { type: "Warning", reason: "ObjectsInaccessible", action: "Bind", note });
     if (ctx.secret.suspect && !rotates) {
       const refusal = await refusalOf(run, stored, priority);
       if (refusal !== undefined) {

@@ -7,12 +7,13 @@ import { TAG } from "../../api/constants.ts";
 import { mayRebuildRecord } from "../../statechart/guards/drift.ts";
 import { originalTag } from "../../statechart/model/ownership.ts";
 import { isAdopted } from "../../statechart/model/policies.ts";
+import { OperationError } from "../../statechart/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
 import { type OperationRun, precondition } from "../env.ts";
 import { guardedMutation } from "../guarded_mutation.ts";
 import { readRecorded } from "../requests.ts";
 import { emit } from "../status/events.ts";
-import { accessRefused, authorizeNamespace } from "./authorize.ts";
+import { authorizeNamespace } from "./authorize.ts";
 import { createRequestOf } from "./create.ts";
 
 /** Writes the resource's tags again, unless another resource records the same database. */
@@ -24,7 +25,7 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
     precondition(database);
     const recorders = await env.recordedBy(database.id, signal);
     if (recorders.some(({ metadata }) => metadata.uid !== object.metadata.uid)) {
-      throw accessRefused(database.id);
+      throw new OperationError("taken", `Another resource also records database ${quote(database.id)}`);
     }
     await mutation.tag("adopt", database, {
       ...createRequestOf(object, env.clusterId(), namespace.uid, true).tags,

@@ -14,9 +14,17 @@ import { describeLock } from "../sql/recovery.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { LACKS_GRANT } from "./connect_roles.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "./record.ts";
-import { CHOSEN, GENERATED } from "./role_names.ts";
+import { CHOSEN, GENERATED, IS_CREATED } from "./role_names.ts";
 import { IS_DIRECT, LOCK_CLASS } from "./session.ts";
-import { deleteRecord, HALF_DROPPED, identifier, literal, RECORDS, STORES } from "./statements.ts";
+import {
+  deleteRecord,
+  HALF_DROPPED,
+  identifier,
+  literal,
+  RECORDS,
+  STORES,
+  SYSTEM_NAME,
+} from "./statements.ts";
 import { hasMissed, STAMP, STEP } from "./stamp.ts";
 import { NO_RECORDS, type SetupRow, setupSql, type StoreOptions } from "./store.ts";
 import { formatVersion, versionOf } from "./versions.ts";
@@ -44,6 +52,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly recorded_owner: string | null;
   /** The chosen names of the database's logins, by their number. */
   readonly usernames?: Readonly<Record<number, string | undefined>> | null;
+  /** Whether the operator created the role that owns the database. */
+  readonly owner_created?: boolean | null;
   /** Whether the role that should own the database exists. */
   readonly has_role: boolean;
   /** The stamp of the database's owner. See `stamp.ts`. */
@@ -99,6 +109,7 @@ LEFT JOIN (SELECT key, json_object_agg(n, username) AS usernames FROM ${CHOSEN} 
 const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames,
   EXISTS (SELECT 1 FROM pg_roles WHERE rolname = CASE WHEN n.key ~ '${GENERATED}'
     THEN coalesce(c.usernames ->> '0', n.key) ELSE coalesce(r.owner, n.key) END::name) AS has_role,
+  ${IS_CREATED("pg_get_userbyid(d.datdba)")} AS owner_created,
   ${STAMP("d.datdba")} AS stamp, ${LACKS_GRANT("f.connect_roles")} AS lacks_grant,
   pg_get_userbyid(d.datdba)::text AS owner, ${STORE_OID} || '/' || d.oid AS instance,
   has_database_privilege('public', d.oid, 'CONNECT') AS public, d.datacl IS NULL AS pristine,
@@ -219,6 +230,8 @@ export interface RowOrigin {
   readonly endpoint: string;
   readonly tls?: Pick<NonNullable<Database["access"]>, "sslmode" | "caCert">;
   readonly connectionLimit?: number | undefined;
+  /** The databases that the operator connects to or uses as a template. */
+  readonly reserved?: readonly (string | undefined)[];
 }
 
 /** Returns the id of a row's database, even if its metadata is invalid. */
@@ -267,6 +280,9 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
   const needsGrants = settled &&
     (row.lacks_grant || `${record.connectRoles ?? []}` !== `${row.connect_roles ?? []}`);
   const provisioned = record === undefined || (record.ready && !record.unchecked && !record.copy);
+  // Without its record, only its owner role or its login shows that the operator knew a database.
+  const handmade = !created && !row.owner_created && conflict === undefined && !row.template &&
+    !SYSTEM_NAME.test(name) && !origin.reserved?.includes(name);
   return {
     key,
     name,
@@ -280,6 +296,7 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       id: formatId(idOfRow(row, origin.identity)),
       original: isOriginal(row, record, origin),
       databaseName: name,
+      ...(handmade ? { handmade } : {}),
       engine: "postgres",
       version: formatVersion(versionOf(row.version)),
       sizeGb: record?.sizeGb ?? Math.ceil((row.size ?? 0) / GIB),
@@ -288,7 +305,10 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry | unde
       ...(conflict === undefined ? {} : { problem: { kind: "Conflict", message: conflict } }),
       ...(needsGrants && { needsGrants }),
       configuration: {
-        extensions: record && installedExtensions(record, row.extensions ?? []),
+        // The extensions of an imported database are unknown until the operator has connected to it.
+        extensions: handmade && !record?.extensions
+          ? undefined
+          : record && installedExtensions(record, row.extensions ?? []),
         ...configurationOf(record, origin.connectionLimit),
         settings: exists && row.settings ? immutableSettings(row.settings) : undefined,
       },
@@ -386,7 +406,7 @@ function stateOf(
   if (record?.ready === false && found === "own" && row.connectable === true) {
     return { state: "Failed", providerState: NOT_EMPTY, mayHoldData: true };
   }
-  if (record?.ready === false || ((record?.unchecked || record?.pendingExtensions) && found === "own")) {
+  if (record?.ready === false || (record?.unchecked && found === "own")) {
     const problem = record.obstacle ? { kind: "Blocked", message: record.obstacle } as const : undefined;
     if (row.locked === true) return { state: "Provisioning", providerState: "Provisioning", problem };
     // Someone else took the name before the operator created the database.

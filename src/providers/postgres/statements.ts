@@ -18,6 +18,10 @@ export const STORES = `^${STORE}(_[a-z0-9_]{1,46})?$`;
 /** The table of records. */
 export const RECORDS = `${STORE}.records`;
 
+/** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
+export const SYSTEM_NAME =
+  /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
+
 /** Quotes an identifier. Throws if it contains a NUL character. */
 export function identifier(name: string): string {
   if (name.includes("\0")) throw new Error("A SQL identifier cannot contain a NUL character");
