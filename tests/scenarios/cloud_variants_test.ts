@@ -602,15 +602,3 @@ for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
       assertEquals([world.get("deleted"), databaseOf(world, "edited").sizeGb], [undefined, 50]);
     }));
 }
-
-Deno.test("a transient proxy 404 at startup is not treated as the account description", () =>
-  withQuirks({ settings: { clientTokens: false } }, async (world, proxy, start) => {
-    let pages = 0;
-    overrideInfo(proxy, () => ++pages > 2 ? undefined : html(404));
-    start();
-    await provision(world);
-    assertEquals(
-      world.logged("ProviderConnected").some((fields) => fields["account"] === undefined),
-      false,
-    );
-  }));

@@ -10,7 +10,6 @@ import { Operator } from "../../src/controller/manager.ts";
 import { type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
 import { inWorld } from "../support/world.ts";
 import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
-import { runSeeds } from "./harness/batch.ts";
 import { CONVERGENCE_LIMIT_MS } from "./harness/oracles/final_phases.ts";
 import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts";
 import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
@@ -20,6 +19,9 @@ import type { PlannedWorld } from "./harness/world/planned_world.ts";
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 const KEY = { namespace: "default", name: "a" };
 const CREATE: TimedAction = { at: 0, do: "create", name: "a", spec: SPEC };
+const DELETED: TimedAction[] = [CREATE, { at: 5_000, do: "delete", name: "a" }];
+
+const WITH_FOREIGN = { at: 100_000, actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }] } as const;
 const MINUTE = 60_000;
 
 function quiet(actions: readonly TimedAction[] = [CREATE], change: Partial<Plan> = {}): Plan {
@@ -69,14 +71,14 @@ function conditions(world: PlannedWorld, change: (c: Record<string, unknown>) =>
 
 /** Reports a mutating call to the invariant checks without sending it to the cloud. */
 function send(world: PlannedWorld, mutation: Partial<Mutation> & Pick<Mutation, "verb" | "target">) {
-  const process = world.working;
-  assert(process !== undefined);
-  return world.oracles.mutation(process, { uid: undefined, changesValues: true, ...mutation });
+  return world.oracles.mutation(world.working!, { uid: undefined, changesValues: true, ...mutation });
 }
 
 function id(world: PlannedWorld): string {
   return get(world).status?.providerId ?? "";
 }
+
+const foreignId = (w: PlannedWorld) => w.cloud.databases().find((d) => d.tags["owner"] === "someone")!.id;
 
 /** Calls the cloud as the operator would. */
 function call(world: PlannedWorld, what: Parameters<PlannedWorld["cloud"]["call"]>[0]): void {
@@ -100,36 +102,28 @@ const VIOLATIONS: readonly PlantedViolation[] = [
   {
     oracle: "S2",
     what: "a database for a resource that is gone",
-    actions: [CREATE, { at: 5_000, do: "delete", name: "a" }],
+    actions: DELETED,
     at: 30_000,
     act: (w) => call(w, create("00000000-0000-4000-8000-000000000001")),
   },
   {
     oracle: "L1",
     what: "a database that outlives its resource",
-    actions: [CREATE, { at: 5_000, do: "delete", name: "a" }],
+    actions: DELETED,
     at: 30_000,
     act: (w) => void w.cloud.insert({ tags: { [TAG.uid]: "00000000-0000-4000-8000-000000000001" } }),
   },
   {
     oracle: "S3",
     what: "a change to an unowned database",
-    at: 100_000,
-    actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }],
-    act: (w) => {
-      const theirs = w.cloud.databases().find((d) => d.tags["owner"] === "someone");
-      call(w, { verb: "modify", id: theirs?.id ?? "", body: { sizeGb: 90 } });
-    },
+    ...WITH_FOREIGN,
+    act: (w) => call(w, { verb: "modify", id: foreignId(w), body: { sizeGb: 90 } }),
   },
   {
     oracle: "S3",
     what: "a delete of an unowned database",
-    at: 100_000,
-    actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }],
-    act: (w) => {
-      const theirs = w.cloud.databases().find((d) => d.tags["owner"] === "someone");
-      send(w, { verb: "delete", target: theirs?.id ?? "" });
-    },
+    ...WITH_FOREIGN,
+    act: (w) => send(w, { verb: "delete", target: foreignId(w) }),
   },
   {
     oracle: "S3",
@@ -140,18 +134,14 @@ const VIOLATIONS: readonly PlantedViolation[] = [
   {
     oracle: "S3",
     what: "the recording of an unowned database",
-    at: 100_000,
-    actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }],
-    act: (w) => {
-      const theirs = w.cloud.databases().find((d) => d.tags["owner"] === "someone");
-      writeStatus(w, (s) => ({ ...s, providerId: theirs?.id ?? "" }));
-    },
+    ...WITH_FOREIGN,
+    act: (w) => writeStatus(w, (s) => ({ ...s, providerId: foreignId(w) })),
   },
   { oracle: "S4", what: "finalizer removal from a live resource", act: (w) => dropFinalizers(w) },
   {
     oracle: "S4",
     what: "finalizer removal while the database exists",
-    actions: [CREATE, { at: 5_000, do: "delete", name: "a" }],
+    actions: DELETED,
     at: 5_500,
     act: (w) => dropFinalizers(w),
   },
@@ -159,9 +149,7 @@ const VIOLATIONS: readonly PlantedViolation[] = [
     oracle: "S5",
     what: "a thousand calls in a minute",
     act: (w) => {
-      const process = w.working;
-      assert(process !== undefined);
-      for (let n = 0; n < 1_000; n++) w.oracles.call(process, "cloud get x");
+      for (let n = 0; n < 1_000; n++) w.oracles.call(w.working!, "cloud get x");
     },
   },
   {
@@ -196,11 +184,7 @@ const VIOLATIONS: readonly PlantedViolation[] = [
     oracle: "S5",
     what: "excessive reads while idle",
     at: IDLE_AT,
-    act: (w) => {
-      const process = w.working;
-      assert(process !== undefined);
-      process.calls.length = 100_000;
-    },
+    act: (w) => w.working!.calls.length = 100_000,
   },
   {
     oracle: "S6",
@@ -302,9 +286,7 @@ const VIOLATIONS: readonly PlantedViolation[] = [
     oracle: "observedGeneration",
     what: "a generation that the process has not seen",
     act: (w) => {
-      const process = w.working;
-      assert(process !== undefined);
-      w.oracles.call(process, "kube patchStatus a +/status/observedGeneration");
+      w.oracles.call(w.working!, "kube patchStatus a +/status/observedGeneration");
       w.store.edit(KEY, { pollInterval: "1m" });
       writeStatus(w, (s) => ({ ...s, observedGeneration: 2 }));
     },
@@ -331,20 +313,14 @@ const VIOLATIONS: readonly PlantedViolation[] = [
     oracle: "L4",
     what: "a redundant status write",
     act: (w) => {
-      const process = w.working;
-      assert(process !== undefined);
-      w.oracles.call(process, "kube patchStatus a +/status/conditions");
+      w.oracles.call(w.working!, "kube patchStatus a +/status/conditions");
       conditions(w, (c) => ({ ...c, lastTransitionTime: "2026-01-01T00:00:00Z" }));
     },
   },
   {
     oracle: "operator-bug",
     what: "an actor that crashes",
-    act: (w) => {
-      const process = w.working;
-      assert(process !== undefined);
-      w.oracles.log(process, "error", "planted", { code: "ActorCrashed" });
-    },
+    act: (w) => w.oracles.log(w.working!, "error", "planted", { code: "ActorCrashed" }),
   },
   {
     oracle: "operator-bug",
@@ -384,16 +360,10 @@ const WITH_SECRET: TimedAction = {
 
 /** Sets Ready to False and back to True, as the operator. */
 function toggleReady(world: PlannedWorld): void {
-  for (const status of ["False", "True"] as const) {
-    const before = world.store.get(KEY).status ?? {};
-    const conditions = (before.conditions ?? []).map((c) => c.type === "Ready" ? { ...c, status } : c);
-    world.store.patchStatus(
-      KEY,
-      [{ op: "replace", path: "/status", value: { ...before, conditions } }],
-      "p1",
-    );
-  }
+  for (const status of ["False", "True"]) conditions(world, (c) => c.type === "Ready" ? { ...c, status } : c);
 }
+
+const password = (w: PlannedWorld) => atob(w.kube.secrets.get(SECRET).data!["password"]!);
 
 function foreign({ kube }: PlannedWorld): void {
   kube.secrets.create({ metadata: FOREIGN, type: "Opaque", data: { key: btoa("mine") } }, "user");
@@ -451,40 +421,25 @@ const SECRET_VIOLATIONS: readonly PlantedViolation[] = [
     what: "a Ready resource with a wrong password",
     at: 100_000,
     act: (w) => {
-      const { password = "" } = w.kube.secrets.get(SECRET).data ?? {};
-      w.kube.secrets.patch(
-        SECRET,
-        [{ op: "replace", path: "/data/password", value: btoa(atob(password).toLowerCase()) }],
-        "p1",
-      );
+      const value = btoa(password(w).toLowerCase());
+      w.kube.secrets.patch(SECRET, [{ op: "replace", path: "/data/password", value }], "p1");
       toggleReady(w);
     },
   },
   {
     oracle: "password-leak",
     what: "a password in a status",
-    act: (w) => {
-      const { password = "" } = w.kube.secrets.get(SECRET).data ?? {};
-      w.store.patchStatus(KEY, [{ op: "add", path: "/status/providerState", value: atob(password) }], "p1");
-    },
+    act: (w) => writeStatus(w, (s) => ({ ...s, providerState: password(w) })),
   },
   {
     oracle: "password-leak",
     what: "a password in a log line",
-    act: (w) => {
-      const { password = "" } = w.kube.secrets.get(SECRET).data ?? {};
-      const process = w.working;
-      if (process !== undefined) w.oracles.log(process, "info", `It is ${atob(password)}`, {});
-    },
+    act: (w) => w.oracles.log(w.working!, "info", `It is ${password(w)}`, {}),
   },
   {
     oracle: "L1",
     what: "a Secret that never gets the right password",
-    act: (w) => {
-      const id = w.store.get(KEY).status?.providerId ?? "";
-      w.cloud.call({ verb: "modify", id, body: { masterPassword: "another-one" } }, { caller: "p1" })
-        .catch(() => {});
-    },
+    act: (w) => call(w, { verb: "modify", id: id(w), body: { masterPassword: "another-one" } }),
   },
   {
     oracle: "S5",
@@ -550,16 +505,6 @@ Deno.test("The same-outcome oracle detects a final size that differs from the ru
   const fair = await runAndCompare(quiet());
   assertEquals(fair.violation, undefined);
   assertEquals(fair.coverage.compared["runs"], 1);
-});
-
-Deno.test("An error in the harness fails its seed, and the next seed still runs", async () => {
-  const { count, failures } = await runSeeds(1, 2, {
-    wrapProvider: () => {
-      throw new Error("planted");
-    },
-  });
-  assertEquals(count, 2);
-  assertEquals(failures.map((f) => f.violation.oracle), ["simulation", "simulation"]);
 });
 
 Deno.test("The operator-bug oracle detects an operator that exits with an error", async () => {

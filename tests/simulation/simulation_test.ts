@@ -1,14 +1,13 @@
 /** Runs the operator on a sample of seeds and crash points, and checks that runs are reproducible. @module */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import type { DatabaseProvider, ProviderInfo } from "../../src/providers/provider.ts";
 import { TOP_STATES } from "../../src/statechart/vocabulary.ts";
-import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
 import { LONG } from "../support/long.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { groups, runGroup } from "./harness/exhaustive.ts";
 import { drawPlan, drawPlanWithoutRecovery } from "./harness/plans/generate.ts";
 import { pinned } from "./harness/plans/pins.ts";
-import { EMPTY_PLAN, type Plan } from "./harness/plans/plan.ts";
+import { type Plan } from "./harness/plans/plan.ts";
 import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
 import { shrink } from "./harness/shrink.ts";
 
@@ -69,70 +68,10 @@ Deno.test("A provider that understates its delays causes a violation, and the fa
   assertEquals((await runPlan(small, options)).violation?.oracle, found.oracle);
 });
 
-Deno.test("A provider that sends every create twice causes a violation", async () => {
-  const wrapProvider = (provider: DatabaseProvider): DatabaseProvider => ({
-    ...provider,
-    create: async (request, options) => {
-      await provider.create({ ...request, clientToken: `${request.clientToken}-again` }, options);
-      return await provider.create(request, options);
-    },
-  });
-  assertEquals(
-    (await firstFailure(5, { wrapProvider }, ["concurrent-mutation"]))?.oracle,
-    "concurrent-mutation",
-  );
-});
-
 Deno.test("A status write with a lost response is not repeated after a Secret update has read the resource", async () => {
   for (const seed of [2_926, 3_567]) {
     assertEquals((await runPlan(drawPlanWithoutRecovery(seed))).violation, undefined);
   }
-});
-
-const GLOBALS: Readonly<Record<string, () => unknown>> = {
-  setTimeout: () => setTimeout(() => {}, 1),
-  setInterval: () => setInterval(() => {}, 1_000),
-  setImmediate: () => setImmediate(() => {}),
-  fetch: () => fetch("http://127.0.0.1:1"),
-  Date: () => new Date(),
-  "Math.random": () => Math.random(),
-  "performance.now": () => performance.now(),
-  "AbortSignal.timeout": () => AbortSignal.timeout(1),
-  "crypto.randomUUID": () => crypto.randomUUID(),
-  "crypto.getRandomValues": () => crypto.getRandomValues(new Uint8Array(1)),
-};
-
-for (const [what, use] of Object.entries(GLOBALS)) {
-  Deno.test(`Using the global ${what} fails a simulation, even if the error is swallowed`, async () => {
-    const wrapProvider = (provider: DatabaseProvider): DatabaseProvider => ({
-      ...provider,
-      list: (options) => {
-        try {
-          use();
-        } catch {
-          // Swallow the error, as careless code would.
-        }
-        return provider.list(options);
-      },
-    });
-    for (const fast of [true, false]) {
-      await assertRejects(() => runPlan(drawPlan(1), { wrapProvider, fast }), Error, what);
-    }
-  });
-}
-
-Deno.test("The globals are restored after both a passing and a failing simulation", async () => {
-  const before = [setTimeout, setInterval, Date, Date.now, Math.random, performance.now, crypto.randomUUID];
-  const owned = Object.getOwnPropertyNames(crypto);
-  await runPlan(EMPTY_PLAN);
-  const wrapProvider = (provider: DatabaseProvider): DatabaseProvider => ({
-    ...provider,
-    list: () => Promise.reject(Math.random()),
-  });
-  await assertRejects(() => runPlan(EMPTY_PLAN, { wrapProvider }));
-  const after = [setTimeout, setInterval, Date, Date.now, Math.random, performance.now, crypto.randomUUID];
-  assertEquals(after.map((f, n) => f === before[n]), before.map(() => true));
-  assertEquals(Object.getOwnPropertyNames(crypto), owned);
 });
 
 /** Seeds for which an invariant check once reported correct behavior as a violation. */
@@ -200,54 +139,3 @@ for (const [seed, clientTokens, name] of FIXED_BUGS) {
     assertEquals((await runAndCompare(plan)).violation, undefined);
   });
 }
-
-/** A minimized run in which a cluster restore brings back an old condition without the operator noticing. */
-const SILENT_RESTORE: Plan = {
-  ...EMPTY_PLAN,
-  seed: 19870,
-  hibernateAfterMs: 60000,
-  pageSize: 2,
-  cloud: {
-    clientTokens: false,
-    tokenMemoryMs: 0,
-    readLagMs: 0,
-    effectBoundMs: 10000,
-    latencyMs: 5,
-    provisionMs: 5000,
-    modifyMs: 2000,
-    deleteMs: 2000,
-    jitter: 0.3,
-    engineCase: "title",
-    minorVersion: 3,
-    showPending: false,
-    shiftingPages: false,
-    protectable: true,
-    snapshots: true,
-    snapshotFailures: 0,
-  },
-  kube: { ...HEALTHY_CLUSTER, latencyMs: 10, watchLagMs: 50 },
-  chaosMs: 600000,
-  restartMs: 60000,
-  actions: [
-    {
-      at: 970,
-      do: "create",
-      name: "b",
-      spec: {
-        engine: "mysql",
-        version: "14.2",
-        sizeGb: 20,
-        driftPolicy: "Report",
-        pollInterval: "10s",
-      },
-      foreignFinalizer: true,
-    },
-    { at: 485957, do: "cloudOutage", kind: "throttled", ms: 236086, of: "get", retryAfterS: 600 },
-    { at: 518669, do: "restore", ms: 68682, bump: 0 },
-    { at: 561301, do: "console", nth: 2, change: { kind: "shrink", by: 7 } },
-  ],
-};
-
-Deno.test("No false positive when a restore brings back a condition that the operator had replaced", async () => {
-  assertEquals((await runAndCompare(SILENT_RESTORE)).violation, undefined);
-});

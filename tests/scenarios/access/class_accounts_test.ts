@@ -50,24 +50,6 @@ Deno.test("rotated class credentials are used immediately, even during backoff",
     }
   }));
 
-Deno.test("invalid class parameters are reported until they are fixed", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
-    classes.apply("gold", { provider: "simulated" });
-    accounts.start();
-    world.cluster.create("default", "a", { className: "gold" });
-    await world.waitFor(() => classes.condition("gold", "Accepted") === "False/Invalid", 10_000);
-    assertMatch(classes.get("gold")?.status?.conditions?.[0]?.message ?? "", /parameters\.cloud is missing/);
-    await world.reaches("a", "Synced", "False/ClassMissing");
-    assertMatch(message(world, "a"), /parameters\.cloud is missing/);
-    classes.apply("gold", GOLD);
-    await world.available("a");
-    await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 20_000);
-    const writes = classes.writes.length;
-    await world.run(300_000);
-    assertEquals(classes.writes.length, writes, "an idle class must not be written");
-  }));
-
 Deno.test("pointing a class at another account causes conflicts and no mutations", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
@@ -99,23 +81,25 @@ Deno.test("orphans are detected in class accounts", () =>
     assertEquals(accounts.names("gold"), ["a"]);
   }));
 
-Deno.test("without a default class, a resource waits for a class and can be deleted", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
-    classes.apply("gold", GOLD);
-    accounts.start({ provider: undefined });
-    for (const name of ["a", "deleted"]) world.cluster.create("default", name);
-    await provision(world, "b", { className: "gold" });
-    await world.reaches("a", "Synced", "False/ClassMissing");
-    assertMatch(message(world, "a"), /spec\.className/);
-    assertEquals(world.get("a")?.status?.className, undefined);
-    await world.delete("deleted", 5_000);
-    assertEquals(world.get("a")?.metadata.finalizers ?? [], []);
-    classes.apply("gold", GOLD, { isDefault: true });
-    await world.available("a");
-    assertEquals([accounts.names("gold"), world.cloud.databases()], [["a", "b"], []]);
-    assertEquals(world.logged("ProviderUnreachable"), []);
-  }));
+for (const className of [undefined, "gold"]) {
+  Deno.test(`a resource waits for ${className ? "its" : "a default"} class, and can be deleted meanwhile`, () =>
+    withAccounts(async (accounts) => {
+      const { world, classes } = accounts;
+      classes.apply("silver", SILVER);
+      accounts.start({ provider: undefined });
+      for (const name of ["a", "deleted"]) world.cluster.create("default", name, { className });
+      await provision(world, "b", { className: "silver" });
+      await world.reaches("a", "Synced", "False/ClassMissing");
+      assertMatch(message(world, "a"), className ? /gold/ : /spec\.className/);
+      assertEquals(world.get("a")?.status?.className, undefined);
+      await world.delete("deleted", 5_000);
+      assertEquals(world.get("a")?.metadata.finalizers ?? [], []);
+      classes.apply("gold", GOLD, { isDefault: className === undefined });
+      await world.available("a");
+      assertEquals([accounts.names("gold"), world.cloud.databases()], [["a"], []]);
+      assertEquals(world.logged("ProviderUnreachable"), []);
+    }));
+}
 
 Deno.test("after a class changes, mutations wait until its account is verified", () =>
   withAccounts(async (accounts) => {

@@ -71,23 +71,6 @@ Deno.test("the newest default class wins, and changing the default moves no data
     assertEquals(world.cloud.databases(), []);
   }));
 
-Deno.test("a database stays in its class if the default changes during an interrupted create", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
-    classes.apply("gold", GOLD, { isDefault: true });
-    accounts.cloud("gold").configure({ latencyMs: 3_000 });
-    const process = accounts.start();
-    world.cluster.create("default", "a");
-    await world.waitFor(() => accounts.names("gold").length === 1);
-    assertEquals(world.get("a")?.status?.providerId, undefined, "the create must still be in flight");
-    process.crash();
-    classes.apply("silver", SILVER, { isDefault: true });
-    accounts.start();
-    await world.available("a");
-    assertEquals([accounts.names("gold"), accounts.names("silver")], [["a"], []]);
-    assertEquals(world.get("a")?.status?.className, "gold");
-  }));
-
 Deno.test("databases stay in their accounts if the default class changes and the operator crashes at any write", async () => {
   for (let n = 1, crashed = true; crashed; n++) {
     await withAccounts(async (accounts) => {
@@ -143,20 +126,6 @@ Deno.test("changing spec.className during a create is reported as a conflict", (
     assertMatch(message(world, "a"), /gold/);
     assertEquals(accounts.names("silver"), []);
     world.cluster.edit("default", "a", { className: "gold" });
-    await world.available("a");
-    assertEquals(accounts.names("gold"), ["a"]);
-  }));
-
-Deno.test("a resource waits for a missing class and can be deleted meanwhile", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
-    accounts.start();
-    world.cluster.create("default", "a", { className: "gold" });
-    world.cluster.create("default", "b", { className: "gold" });
-    await world.reaches("a", "Synced", "False/ClassMissing");
-    assertEquals(world.get("a")?.metadata.finalizers ?? [], []);
-    await world.delete("b", 5_000);
-    classes.apply("gold", GOLD);
     await world.available("a");
     assertEquals(accounts.names("gold"), ["a"]);
   }));
@@ -331,6 +300,7 @@ const INVALID_CLASSES: readonly (readonly [string, Record<string, unknown>, RegE
     { allowed: { engines: "postgres" } },
     /spec\.allowed\.engines/,
   ],
+  ["parameters that the provider rejects", { parameters: {} }, /parameters\.cloud is missing/],
   ["malformed parameters", { parameters: 3 }, /spec\.parameters/],
 ];
 
@@ -352,6 +322,10 @@ for (const [what, fault, field] of INVALID_CLASSES) {
       assertEquals(accounts.names("gold"), []);
       classes.apply("gold", GOLD);
       await world.available("orders");
+      await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 20_000);
+      const writes = classes.writes.length;
+      await world.run(300_000);
+      assertEquals(classes.writes.length, writes, "an idle class must not be written");
     }));
 }
 

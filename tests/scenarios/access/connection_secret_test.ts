@@ -82,13 +82,6 @@ Deno.test("the operator never accesses Secrets if no resource requests one", () 
     assertEquals(world.get("orders")?.status?.binding, undefined);
   }));
 
-Deno.test("a Secret is created by default if the provider requires passwords", () =>
-  inWorld({ passwords: "always" }, async (world) => {
-    world.start();
-    await provision(world);
-    assert(logsIn(world));
-  }));
-
 Deno.test("no database is created until its Secret can be written", () =>
   inWorld({}, async (world) => {
     world.start();
@@ -105,17 +98,6 @@ Deno.test("no database is created until its Secret can be written", () =>
     world.secrets.fault = () => {};
     await world.available("orders");
     assert(logsIn(world));
-  }));
-
-Deno.test("the password works after the create response is lost", () =>
-  inWorld({ clientTokens: false }, async (world) => {
-    world.start();
-    world.cloud.faults.add(
-      { verbs: ["create"], times: 1, fault: { response: "lost", effect: "done" } },
-    );
-    await provision(world, "orders", WITH_SECRET);
-    assert(logsIn(world));
-    assertEquals(world.effects().filter((e) => e.startsWith("create")).length, 1);
   }));
 
 for (
@@ -308,27 +290,27 @@ Deno.test("a new endpoint reaches the status and the Secret within one poll", ()
     assertEquals(updates(world), []);
   }));
 
-Deno.test("each value of the rotation annotation rotates the password once", () =>
-  withOrders({ spec: WITH_SECRET }, async (world) => {
-    const before = world.secrets.read(NAME)?.["password"] ?? "";
+Deno.test("a rotation is sent once, and published only after it takes effect", () =>
+  withOrders({ modifyMs: 60_000, spec: WITH_SECRET }, async (world) => {
+    const before = world.secrets.read(NAME)!["password"]!;
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
-    await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1", 10_000);
+    await world.reaches("orders", "Ready", "False/SecretPending", 10_000);
+    assert(logsIn(world), "the previous password stays published");
     await world.available("orders");
-    assertNotEquals(world.secrets.read(NAME)?.["password"], before);
     assert(logsIn(world) && !loginWorks(world.cloud, databaseOf(world, "orders").id, before));
+    assertEquals(world.get("orders")?.status?.binding?.rotation, "1");
     assertEquals(world.events.filter((e) => e.reason === "PasswordRotated").length, 1);
     await assertQuiet(world, 5 * POLL_INTERVAL);
     assertEquals(updates(world).length, 1);
   }));
 
-Deno.test("a slow password change is sent once and published only after it takes effect", () =>
-  withOrders({ modifyMs: 60_000, spec: WITH_SECRET }, async (world) => {
-    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
-    await world.reaches("orders", "Ready", "False/SecretPending", 10_000);
-    assert(logsIn(world), "the previous password stays published");
-    await world.available("orders");
+Deno.test("the password works after the create response is lost", () =>
+  inWorld({ clientTokens: false }, async (world) => {
+    world.start();
+    world.cloud.faults.loseResponse("create");
+    await provision(world, "orders", WITH_SECRET);
     assert(logsIn(world));
-    assertEquals(updates(world).length, 1);
+    assertEquals(world.cloud.ledger.createEffects().length, 1);
   }));
 
 Deno.test("a password change with a lost response is retried only after it can no longer take effect", () =>

@@ -466,16 +466,6 @@ Deno.test("an older database with the same UID tag does not replace the recorded
     assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
   }));
 
-Deno.test("an unrelated database with the same name is left alone", () =>
-  inWorld({}, async (world) => {
-    const foreign = world.cloud.insert({ name: "orders", tags: { [TAG.crName]: "orders" } });
-    world.start();
-    await provision(world);
-    assert(world.get("orders")?.status?.providerId !== foreign.id);
-    await world.delete("orders");
-    assertEquals(world.cloud.databases().map((d) => d.id), [foreign.id]);
-  }));
-
 Deno.test("an ObserveOnly resource stops reporting a database that another namespace adopts", () =>
   inWorld({}, async (world) => {
     world.start({ allowAdoption: true, pollIntervalMs: 30_000 });

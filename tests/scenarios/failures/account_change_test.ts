@@ -5,12 +5,11 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
-import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
-import { inWorld } from "../../support/world.ts";
+import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("credentials for another account cause a conflict and no mutations", () =>
   inWorld({}, async (world) => {
@@ -44,22 +43,6 @@ Deno.test("nothing is recreated, no matter when the account changes", async () =
       await world.run(POLL_INTERVAL + 90_000);
       assertEquals(world.cloud.ledger.createEffects().length, 2, `changed after ${at} ms`);
       for (const name of ["slow", "quick"]) assertEquals(world.condition(name, "Synced"), "False/Conflict");
-    });
-  }
-});
-
-Deno.test("a deleted resource keeps its finalizer until the original account is back", async () => {
-  for (const wait of [0, 1_000, 20_000, 120_000]) {
-    await withOrders({}, async (world) => {
-      world.cloud.configure({ account: "another" });
-      await world.run(wait);
-      world.cluster.delete("default", "orders");
-      await world.run(2 * POLL_INTERVAL);
-      assertEquals(world.get("orders")?.metadata.finalizers, [FINALIZER], `deleted after ${wait} ms`);
-      assertEquals(world.condition("orders", "Synced"), "False/Conflict");
-      world.cloud.configure({ account: "simulated" });
-      await world.gone("orders", POLL_INTERVAL);
-      assertEquals(world.cloud.databases(), []);
     });
   }
 });
@@ -186,17 +169,19 @@ for (const deleted of [false, true]) {
     }));
 }
 
+/** Crashes the actor of `orders` with a malformed status, which stays in place. */
+async function crashActor(world: World): Promise<void> {
+  world.waive("operator-bug", "The test crashes an actor");
+  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, conditions: 7 as never });
+  world.cluster.edit("default", "orders", { sizeGb: 30 });
+  await world.waitFor(() => world.logged("ActorCrashed").length > 0, 60_000, 10);
+}
+
 Deno.test("an actor crash and a wiped status do not cause a duplicate in another account", () =>
   inWorld({ provisionMs: 500 }, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
     world.start();
     await provision(world);
-    const good = world.get("orders")!.status!;
-    const malformed = { ...good, conditions: 7 } as unknown as ExternalDatabaseStatus;
-    world.cluster.setStatus("default", "orders", malformed);
-    world.cluster.edit("default", "orders", { sizeGb: 30 });
-    const crashed = () => world.logged("ActorCrashed").length > 0;
-    await world.waitFor(crashed, 60_000, 10);
+    await crashActor(world);
     world.cloud.settings.account = "another";
     world.cluster.setStatus("default", "orders", {});
     await world.run(600_000);
@@ -214,11 +199,7 @@ for (const ends of ["actor crashed", "process restarted"] as const) {
       await world.waitFor(() => world.cloud.ledger.createEffects().length > 0, 20_000, 10);
       await world.run(30_000);
       if (ends === "actor crashed") {
-        world.waive("operator-bug", "The test crashes an actor");
-        world.cluster.setStatus("default", "orders", { conditions: 7 } as unknown as ExternalDatabaseStatus);
-        world.cluster.edit("default", "orders", { sizeGb: 30 });
-        const crashed = () => world.logged("ActorCrashed").length > 0;
-        await world.waitFor(crashed, 60_000, 10);
+        await crashActor(world);
         world.cluster.setStatus("default", "orders", {});
       } else {
         first.crash();
@@ -237,22 +218,23 @@ for (const ends of ["actor crashed", "process restarted"] as const) {
     }));
 }
 
-Deno.test("the finalizer stays if the account changes during deletion", async () => {
+Deno.test("the finalizer stays until the original account is back, if it changes before or during a deletion", async () => {
   for (const deleteMs of [2_000, 600_000]) {
-    for (const beforeMs of [0, 30, 1_000]) {
+    // A negative delay changes the account before the deletion.
+    for (const delayMs of [-120_000, -20_000, -1_000, -1, 0, 30, 1_000]) {
       await withOrders({ deleteMs, latencyMs: 20 }, async (world) => {
-        world.cluster.delete("default", "orders");
-        await world.run(beforeMs);
-        world.cloud.configure({ account: "another" });
-        await world.run(300_000);
-        const remaining = world.cloud.databases().length;
+        const remove = () => world.cluster.delete("default", "orders");
+        const change = () => world.cloud.configure({ account: "another" });
+        const [first, second] = delayMs < 0 ? [change, remove] : [remove, change];
+        first();
+        await world.run(Math.abs(delayMs));
+        second();
+        await world.run(2 * POLL_INTERVAL);
         // Even if the delete was accepted, only the original account can confirm that it finished.
-        assert(
-          world.get("orders") !== undefined,
-          `${deleteMs}, ${beforeMs}: finalized under another account with ${remaining} databases left`,
-        );
+        assertEquals(world.get("orders")?.metadata.finalizers, [FINALIZER], `${deleteMs}, ${delayMs}`);
+        assertEquals(world.condition("orders", "Synced"), "False/Conflict");
         world.cloud.configure({ account: "simulated" });
-        await world.gone("orders", 800_000);
+        await world.gone("orders", POLL_INTERVAL + deleteMs);
         assertEquals(world.cloud.databases(), []);
       });
     }

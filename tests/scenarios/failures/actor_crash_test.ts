@@ -75,18 +75,25 @@ Deno.test("a crashing actor restarts with backoff and does not affect other reso
 const statusWrites = (world: World, name: string) =>
   world.cluster.writes.filter((w) => w.verb === "patchStatus" && w.key.name === name).length;
 
+/** Starts an operator with three resources, and makes the actor of the first crash until `fix` is called. */
+async function withDefect(world: World) {
+  world.waive("operator-bug", "The test crashes an actor");
+  const { operator } = world.start();
+  const [bad, other] = await fleet(world, 3);
+  const { uid } = world.get(bad!)!.metadata;
+  const { breaker } = operator.shorthand!;
+  const real = breaker.isBlocked.bind(breaker);
+  breaker.isBlocked = (of) => {
+    if (of === uid) throw new Error("injected defect");
+    return real(of);
+  };
+  world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+  return { operator, bad, other, fix: () => breaker.isBlocked = real };
+}
+
 Deno.test("an actor crash is reported once as ActorFailed and cleared after recovery", () =>
   inWorld({}, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
-    const { operator } = world.start();
-    const [bad, other] = await fleet(world, 2);
-    const { uid } = world.get(bad!)!.metadata;
-    const real = operator.shorthand!.breaker.isBlocked.bind(operator.shorthand!.breaker);
-    operator.shorthand!.breaker.isBlocked = (of) => {
-      if (of === uid) throw new Error("injected defect");
-      return real(of);
-    };
-    world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+    const { bad, other, fix } = await withDefect(world);
     await world.reaches(bad!, "Synced", "Unknown/ActorFailed", 5_000);
     assertMatch(message(world, bad!), /injected defect/);
     assertEquals(world.condition(other!, "Ready"), "True/Available");
@@ -94,7 +101,7 @@ Deno.test("an actor crash is reported once as ActorFailed and cleared after reco
     const writes = statusWrites(world, bad!);
     await world.run(10 * MINUTE);
     assertEquals(statusWrites(world, bad!), writes, "the same crash is not written again");
-    operator.shorthand!.breaker.isBlocked = real;
+    fix();
     await world.reaches(bad!, "Synced", "True/Available", 70_000);
     assertEquals(world.condition(bad!, "Ready"), "True/Available");
     assertEquals(world.get(bad!)?.status?.lastHandledReconcile, "1");
@@ -102,16 +109,7 @@ Deno.test("an actor crash is reported once as ActorFailed and cleared after reco
 
 Deno.test("force-removing a resource stops its crashing actor", () =>
   inWorld({}, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
-    const { operator } = world.start();
-    const [bad] = await fleet(world, 3);
-    const { uid } = world.get(bad!)!.metadata;
-    const real = operator.shorthand!.breaker.isBlocked.bind(operator.shorthand!.breaker);
-    operator.shorthand!.breaker.isBlocked = (of) => {
-      if (of === uid) throw new Error("a defect");
-      return real(of);
-    };
-    world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+    const { operator, bad } = await withDefect(world);
     await world.run(MINUTE);
     world.cluster.meta("default", bad!, { finalizers: [] });
     world.cluster.delete("default", bad!);

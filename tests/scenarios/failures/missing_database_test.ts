@@ -15,7 +15,6 @@ import {
   MINUTE,
   moveDatabasesAway,
   POLL_INTERVAL,
-  provision,
   withOrders,
 } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
@@ -242,8 +241,7 @@ Deno.test("a confirmation given after a mass absence ended does not apply to the
 Deno.test("a database that recovered from failed provisioning is not replaced during a mass absence", () =>
   inWorld({ provisionMs: 500 }, async (world) => {
     world.start();
-    for (let n = 0; n < 10; n++) world.cluster.create("default", `db-${n}`);
-    await world.available(...Array.from({ length: 10 }, (_, n) => `db-${n}`));
+    const names = await fleet(world, 10);
     world.cloud.settings.provisionFailures = 1;
     // The delete request has no effect and its response is lost.
     world.cloud.faults.add({ verbs: ["delete"], times: 1, fault: { response: "lost", effect: "none" } });
@@ -256,17 +254,14 @@ Deno.test("a database that recovered from failed provisioning is not replaced du
     await world.run(120_000); // Long enough that the lost delete can no longer take effect.
     assertEquals(world.condition("orders", "Synced"), "True/Available");
     // Temporarily hide every database in the account.
-    const blind = world.cloud.faults.add({
-      verbs: ["get"],
-      fault: { response: { status: 404, code: "NotFound", message: "no such database" } },
-    });
+    const blind = world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
     const moveBack = moveDatabasesAway(world);
     await world.run(900_000);
-    assertEquals(world.condition("db-0", "Synced"), "False/MassAbsence");
+    assertEquals(world.condition(names[0]!, "Synced"), "False/MassAbsence");
     blind();
     moveBack();
     await world.run(900_000);
-    const others = Array.from({ length: 10 }, (_, n) => world.condition(`db-${n}`, "Synced"));
+    const others = names.map((name) => world.condition(name, "Synced"));
     assertEquals(new Set(others), new Set(["True/Available"]));
     assertEquals(world.get("orders")?.status?.providerId, id, world.describe());
     assertEquals(world.cloud.databases().length, 11);
@@ -388,18 +383,9 @@ Deno.test("a database that the provider is deleting is reported, then replaced o
     world.assertSafe();
   }));
 
-const recordedId = (world: World, name: string) => world.get(name)?.status?.providerId;
-
-/** Creates the resource "orders" and returns the ID of its database. */
-async function createOrders(world: World): Promise<string> {
-  await provision(world, "orders", { deletionPolicy: "Retain" });
-  return recordedId(world, "orders")!;
-}
-
 Deno.test("a missing database is recreated only after the grace period", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 20 * MINUTE });
-    world.cloud.remove(await createOrders(world));
+  withOrders({ operator: { missingGraceMs: 20 * MINUTE } }, async (world) => {
+    world.cloud.remove(databaseOf(world, "orders").id);
     await world.run(19 * MINUTE);
     assertEquals(world.cloud.databases().length, 0);
     await world.run(15 * MINUTE);

@@ -20,15 +20,6 @@ import {
 import { assertCleanLifecycle, assertNothingLeft } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
-Deno.test("a removed finalizer is restored immediately", () =>
-  withOrders({}, async (world) => {
-    const { id } = databaseOf(world, "orders");
-    world.cluster.meta("default", "orders", { finalizers: [] });
-    await world.waitFor(() => world.get("orders")?.metadata.finalizers?.[0] === FINALIZER, 1_000);
-    await assertQuiet(world, 3 * POLL_INTERVAL);
-    assertEquals([databaseOf(world, "orders").id, world.cloud.ledger.createEffects().length], [id, 1]);
-  }));
-
 for (const tokens of [true, false]) {
   for (const running of [true, false]) {
     for (const what of ["status", "finalizer", "finalizer and status"] as const) {
@@ -43,10 +34,8 @@ for (const tokens of [true, false]) {
           if (what !== "finalizer") world.cluster.setStatus("default", "orders", {});
           if (what !== "status") world.cluster.meta("default", "orders", { finalizers: [] });
           if (!running) world.start();
-          await world.waitFor(() => {
-            const { metadata, status } = world.get("orders")!;
-            return status?.providerId === id && metadata.finalizers?.[0] === FINALIZER;
-          });
+          await world.waitFor(() => world.get("orders")?.metadata.finalizers?.[0] === FINALIZER, 1_000);
+          await world.waitFor(() => world.get("orders")?.status?.providerId === id);
           await world.available("orders");
           assertEquals(world.cloud.ledger.createEffects().length, 1);
           assertEquals(acquisitions(world), what === "finalizer" ? ["Created"] : ["Created", "Recorded"]);
@@ -160,21 +149,11 @@ for (const lost of [false, true]) {
 async function replacedJustNow(world: World): Promise<{ first: string; then: ExternalDatabaseStatus }> {
   world.cloud.settings.provisionFailures = 1;
   world.cluster.create("default", "orders");
-  await world.waitFor(
-    () => world.get("orders")?.status?.internal?.deletingProviderId !== undefined,
-    60_000,
-    10,
-  );
+  const status = () => world.get("orders")?.status;
+  await world.waitFor(() => status()?.internal?.deletingProviderId !== undefined, 60_000, 10);
   world.cloud.settings.provisionFailures = 0;
-  const first = world.get("orders")!.status!.providerId!;
-  await world.waitFor(
-    () => {
-      const id = world.get("orders")?.status?.providerId;
-      return id !== undefined && id !== first;
-    },
-    300_000,
-    10,
-  );
+  const first = status()!.providerId!;
+  await world.waitFor(() => (status()?.providerId ?? first) !== first, 300_000, 10);
   await world.run(1_000);
   return { first, then: world.get("orders")!.status! };
 }

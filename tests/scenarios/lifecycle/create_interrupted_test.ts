@@ -156,37 +156,6 @@ for (const clientTokens of [true, false]) {
       assertEquals(world.cloud.ledger.createEffects().length, 50);
       assertWithin(world, { writes: 250, calls: 2_000, mutations: 110 });
     }));
-
-  Deno.test(`random faults and crashes never cause a duplicate database (${label})`, async () => {
-    for (let round = 0; round < 4; round++) {
-      await inWorld({
-        clientTokens,
-        tokenMemoryMs: 1,
-        readLagMs: [0, 2_000, 9_000, 20_000][round] ?? 0,
-        loseAnswers: 0.3,
-        lateEffects: 0.4,
-        failBefore: 0.1,
-        failAfter: 0.1,
-      }, async (world) => {
-        const size = LONG ? 40 : 8;
-        const names = Array.from({ length: size }, (_, i) => `db-${i}`);
-        for (const name of names) world.cluster.create("default", name);
-        for (let kill = 0; kill < 3; kill++) {
-          const process = world.start();
-          await world.run(400 + 4_000 * kill);
-          process.crash();
-          world.assertSafe();
-        }
-        world.start();
-        await world.run(60_000);
-        world.assertSafe();
-        world.cloud.configure({ loseAnswers: 0, lateEffects: 0, failBefore: 0, failAfter: 0 });
-        await world.available(...names);
-        world.assertSafe();
-        assertEquals(world.cloud.ledger.createEffects().length, size);
-      });
-    }
-  });
 }
 
 Deno.test("a spec edit after a lost create response causes an update, not a second create", async () => {

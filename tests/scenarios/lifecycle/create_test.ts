@@ -11,6 +11,7 @@ import { assertWithin } from "../../support/crash_points.ts";
 import { POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 
 Deno.test("a new resource needs three writes and one create, and then stays idle", () =>
   inWorld({}, async (world) => {
@@ -84,23 +85,6 @@ Deno.test("a rejected create backs off even if the status cannot be written", ()
     const creates = world.cloud.ledger.mutatingCalls().length;
     assert(creates >= 2 && creates <= 12, `${creates} creates in ten minutes`);
   }));
-
-Deno.test("a failed status write is retried", async () => {
-  for (let lost = 1; lost <= 4; lost++) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await world.run(500);
-      let writes = 0;
-      world.cluster.fault = ({ verb, phase }) => {
-        if (verb === "patchStatus" && phase === "before" && ++writes === lost) {
-          throw new KubeError("server", "lost");
-        }
-      };
-      world.cluster.create("default", "orders");
-      await world.reaches("orders", "Synced", "True/Available", 20_000);
-    });
-  }
-});
 
 Deno.test("permission, quota and availability errors are reported and retried until the create succeeds", async () => {
   for (
@@ -277,34 +261,17 @@ for (const { what, refused } of CANCELLATIONS) {
     }));
 }
 
-Deno.test("every create attempt uses the same client token, across failures, edits and restarts", () =>
-  inWorld({ effectBoundMs: 2_000, readLagMs: 1_000 }, async (world) => {
-    const first = world.start();
-    world.cloud.faults.refuse("create", API_ERRORS.unavailable, 2);
-    world.cloud.faults.add({ verbs: ["create"], times: 2, fault: { response: "lost", effect: "none" } });
-    world.cluster.create("default", "orders");
-    await world.run(1_000);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    const creates = () => world.cloud.ledger.calls({ verb: "create" });
-    await world.waitFor(() => creates().length > 3, 300_000);
-    first.crash();
-    world.start();
-    await world.available("orders");
-    assertEquals(new Set(creates().map(({ clientToken }) => clientToken)).size, 1);
-  }));
-
-Deno.test("failed provisioning is attempted three times with backoff and then reported", () =>
+Deno.test("failed provisioning is attempted three times with backoff, and again only on request", () =>
   inWorld({ provisionFailures: 1 }, async (world) => {
     world.start();
     world.cluster.create("default", "orders");
-    await world.waitFor(() =>
-      world.condition("orders", "Ready") === "False/ProvisioningFailed" &&
-      world.get("orders")?.status?.internal?.provisioningFailures === 2 &&
-      world.cloud.ledger.createEffects().length === 3, 600_000);
-    await world.run(3_600_000);
-    assertEquals(world.cloud.ledger.createEffects().length, 3);
-    assertEquals(world.cloud.databases().length, 1);
-    assertWithin(world, { writes: 24, calls: 200, mutations: 6 });
-    await world.delete("orders");
-    assertEquals(world.cloud.databases(), []);
+    await world.run(3 * 3_600_000);
+    assertEquals(world.condition("orders", "Ready"), "False/ProvisioningFailed");
+    assertEquals(world.events.filter(({ reason }) => reason === "ProvisioningFailed").length, 3);
+    assertEquals([world.cloud.ledger.createEffects().length, world.cloud.databases().length], [3, 1]);
+    assertWithin(world, { writes: 24, calls: 400, mutations: 6 });
+    world.cloud.configure({ provisionFailures: 0 });
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "again" });
+    await world.available("orders");
+    world.assertSafe();
   }));

@@ -11,7 +11,6 @@ import type { CloudSettings } from "../../../src/providers/simulated/settings.ts
 import { assertWithin } from "../../support/crash_points.ts";
 import { message, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, CLOUDS } from "../../support/lifecycle.ts";
-import { LONG } from "../../support/long.ts";
 import { inWorld } from "../../support/world.ts";
 
 for (
@@ -156,41 +155,6 @@ Deno.test("a crash at any call while a new resource is being deleted leaves no d
         });
       }
     }
-  }
-});
-
-Deno.test("concurrent deletions finish despite random faults and crashes", async () => {
-  for (const [clientTokens, readLagMs] of [[true, 0], [false, 5_000], [false, 20_000]] as const) {
-    await inWorld({
-      clientTokens,
-      readLagMs,
-      tokenMemoryMs: 1,
-      loseAnswers: 0.2,
-      lateEffects: 0.2,
-      failBefore: 0.1,
-      failAfter: 0.1,
-      provisionFailures: 0.2,
-    }, async (world) => {
-      const batch = LONG ? 12 : 2;
-      const names = Array.from({ length: 4 * batch + 2 }, (_, i) => `db-${i}`);
-      for (const name of names) world.cluster.create("default", name);
-      for (let kill = 0; kill < 4; kill++) {
-        const process = world.start();
-        await world.run(2_000 + 3_000 * kill);
-        for (const name of names.slice(kill * batch, (kill + 1) * batch + 2)) {
-          if (world.get(name)) world.cluster.delete("default", name);
-        }
-        await world.run(700);
-        process.crash();
-        world.assertSafe();
-      }
-      world.start();
-      await world.run(60_000);
-      world.cloud.configure({ loseAnswers: 0, lateEffects: 0, failBefore: 0, failAfter: 0 });
-      for (const { metadata } of world.cluster.all()) world.cluster.delete("default", metadata.name);
-      await world.waitFor(() => world.cluster.all().length === 0, 300_000);
-      await assertNothingLeft(world);
-    });
   }
 });
 

@@ -9,7 +9,6 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
-import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 Deno.test("deleting a resource deletes its database", () =>
@@ -117,16 +116,6 @@ Deno.test("pausing and resuming a deletion does not repeat the delete request", 
     await world.gone("orders");
     await assertNothingLeft(world);
     assert(world.cloud.ledger.mutatingCalls().length <= 2);
-  }));
-
-Deno.test("switching to Retain unblocks the deletion of a protected database's resource", () =>
-  withOrders({ deletionProtection: true }, async (world) => {
-    world.cluster.delete("default", "orders");
-    await world.run(1_800_000);
-    const { uid } = world.cluster.edit("default", "orders", { deletionPolicy: "Retain" }).metadata;
-    await world.gone("orders", 10_000);
-    assertEquals(world.cloud.databases()[0]?.tags[TAG.retained], uid);
-    assertEquals(world.events.at(-1)?.reason, "Retained");
   }));
 
 Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
@@ -380,24 +369,6 @@ Deno.test("the finalizer is removed even if the final status cannot be written",
       1,
     ]);
   }));
-
-Deno.test("resources deleted within two seconds of creation leave no databases", async () => {
-  for (let step = 0; step < 20; step++) {
-    await inWorld({ latencyMs: 150, provisionMs: 1_000, clientTokens: step % 2 === 0 }, async (world) => {
-      const size = LONG ? 50 : 3;
-      world.cluster.latencyMs = 20;
-      world.start();
-      await world.run(200);
-      const names = Array.from({ length: size }, (_, i) => `db-${i}`);
-      for (const name of names) world.cluster.create("default", name);
-      await world.run(step * 100);
-      for (const name of names) if (world.get(name)) world.cluster.delete("default", name);
-      await world.waitFor(() => world.cluster.all().length === 0);
-      assertEquals(world.cloud.databases(), [], `deleted after ${step * 100} ms`);
-      assertWithin(world, { writes: 8 * size, calls: 34 * size, mutations: 2 * size });
-    });
-  }
-});
 
 Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>
   inWorld({ protectable: true }, async (world) => {

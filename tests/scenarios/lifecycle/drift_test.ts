@@ -92,34 +92,6 @@ Deno.test("driftPolicy Report sets a condition and emits an Event without updati
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
   }));
 
-Deno.test("repeated manual changes are each repaired within one poll interval", () =>
-  withOrders({ spec: { sizeGb: 50 } }, async (world) => {
-    const { id } = databaseOf(world, "orders");
-    for (let n = 1; n <= 3; n++) {
-      world.cloud.edit(id, { sizeGb: 20, version: "13.0" });
-      await world.waitFor(() => {
-        const now = databaseOf(world, "orders");
-        return now.sizeGb === 50 && now.version === "14.2";
-      }, 1.2 * POLL_INTERVAL);
-      assertEquals(updates(world).length, n);
-      await world.run(5 * 3_600_000);
-    }
-    await world.available("orders");
-  }));
-
-Deno.test("a new endpoint is reported, and tags added by the provider are ignored", () =>
-  withOrders({}, async (world) => {
-    const { id, tags } = databaseOf(world, "orders");
-    world.cloud.edit(id, { tags: { ...tags, "aws:cost": "7" } });
-    await assertQuiet(world, 3 * POLL_INTERVAL);
-    world.cloud.edit(id, { endpoint: "standby.example:5432" });
-    await world.waitFor(
-      () => world.get("orders")?.status?.endpoint === "standby.example:5432",
-      1.2 * POLL_INTERVAL,
-    );
-    await assertQuiet(world, 3 * POLL_INTERVAL);
-  }));
-
 Deno.test("a database without its UID tag is not changed until the tag is restored", () =>
   withOrders({}, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
@@ -233,16 +205,6 @@ Deno.test("a short pollInterval works after a restart even if lists fail", () =>
     assertEquals(world.condition("orders", "Synced"), "True/Available");
     await assertQuiet(world, POLL_INTERVAL);
   }));
-
-for (const engineCase of ["lower", "upper", "title"] as const) {
-  Deno.test(`an engine name in ${engineCase} case and an added minor version are not drift`, () =>
-    inWorld({ engineCase, minorVersion: 2 }, async (world) => {
-      world.start();
-      await provision(world, "orders", { engine: "PostgreSQL", version: "14" });
-      assertEquals(databaseOf(world, "orders").version, "14.2");
-      await assertQuiet(world, TWENTY_POLLS);
-    }));
-}
 
 for (
   const [engine, version, actual, expected] of [

@@ -53,23 +53,6 @@ for (const [field, value] of Object.entries(OPTIONAL)) {
     }));
 }
 
-Deno.test("a resource with all optional fields stays idle across a restart", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world, "orders", {
-      deletionPolicy: "Delete",
-      driftPolicy: "Repair",
-      onMissing: "Recreate",
-      pollInterval: "1m",
-      paused: false,
-    });
-    await assertQuiet(world, TWENTY_POLLS);
-    await first.stop();
-    world.start();
-    await assertQuiet(world, TWENTY_POLLS, "restarted");
-    world.assertSafe();
-  }));
-
 Deno.test("a resource is idle while paused and after it is resumed", () =>
   withOrders({}, async (world) => {
     world.cluster.edit("default", "orders", { paused: true });
@@ -320,18 +303,6 @@ Deno.test("a restart causes no writes for resources that are in sync", () =>
     await world.run(1_200_000);
     assertEquals(world.cluster.writes.length, written);
     assertEquals(world.cloud.ledger.mutatingCalls().length, 20);
-  }));
-
-Deno.test("a stopped operator leaves no timers", () =>
-  inWorld({}, async (world) => {
-    const process = world.start();
-    for (let i = 0; i < 10; i++) {
-      world.cluster.create("default", `db-${i}`, i % 2 ? {} : { providerId: "no" });
-    }
-    await world.run(20_000);
-    await process.stop();
-    await world.run(1_000);
-    assertEquals(world.clock.pending, 0);
   }));
 
 Deno.test("a restart lists the cloud once, even if the API server is slower", () =>

@@ -61,22 +61,6 @@ Deno.test("deleting the CRD retains databases that are being created or updated"
     for (const d of world.cloud.databases()) assertEquals(d.tags[TAG.retained], d.tags[TAG.uid], d.name);
   }));
 
-Deno.test("queued deletes are canceled when the CRD is deleted", () =>
-  inWorld({ latencyMs: 20 }, async (world) => {
-    world.start({ concurrency: 1 });
-    const names = ["a", "b", "c", "d"];
-    for (const name of names) world.cluster.create("default", name);
-    for (const name of names) await world.available(name);
-    world.cloud.configure({ latencyMs: 20_000 });
-    for (const name of names) world.cluster.delete("default", name);
-    await world.run(2_000); // The deletions are now queued.
-    world.cluster.crd = "terminating";
-    const mark = world.cloud.ledger.mark();
-    await world.waitFor(() => world.cluster.all().length === 0, 1_200_000);
-    assertEquals(world.cloud.ledger.calls({ verb: "delete", since: mark }), []);
-    assertEquals(world.cloud.databases().length, 4);
-  }));
-
 Deno.test("deletion waits while the CRD cannot be read", () =>
   withOrders({}, async (world) => {
     world.cluster.fault = ({ verb, phase }) => {

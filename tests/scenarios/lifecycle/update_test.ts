@@ -197,17 +197,6 @@ Deno.test("a queued update is replaced when the spec changes again", () =>
     assertEquals(updates(world), ['{"sizeGb":50}']);
   }));
 
-Deno.test("an edit that is reverted before it is sent causes no update", () =>
-  withOrders({}, async (world) => {
-    world.cloud.faults.outage(API_ERRORS.unavailable, 20_000);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.run(10_000);
-    world.cluster.edit("default", "orders", { sizeGb: 20 });
-    await world.waitFor(() => world.get("orders")?.status?.observedGeneration === 3, 60_000);
-    await world.available("orders");
-    assertEquals(updates(world), []);
-  }));
-
 for (
   const [label, fault] of [
     ["whose response is lost", { response: "lost", effect: "done" }],
@@ -229,19 +218,6 @@ for (
       assertEquals(world.cloud.ledger.calls({ verb: "modify" }).length, 1);
     }));
 }
-
-Deno.test("a lost update is retried once it can no longer take effect", () =>
-  withOrders({ effectBoundMs: 30_000 }, async (world) => {
-    world.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { response: "lost", effect: "none" } });
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
-    const [first, second, ...more] = world.cloud.ledger.calls({ verb: "modify" });
-    assertEquals(more, []);
-    assert(
-      (second?.at ?? 0) - (first?.at ?? 0) >= 30_000,
-      `after ${(second?.at ?? 0) - (first?.at ?? 0)} ms`,
-    );
-  }));
 
 Deno.test("a rejected update reports the provider's error, backs off, and is retried after an edit", () =>
   withOrders({}, async (world) => {

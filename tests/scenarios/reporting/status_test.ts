@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { parseQuantity } from "../../../src/api/quantity.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
@@ -23,25 +23,6 @@ import { inWorld, type World } from "../../support/world.ts";
 const statusWrites = (world: World, name: string) =>
   world.cluster.writes.filter((w) => w.verb === "patchStatus" && w.key.name === name).length;
 
-/** A failure and the condition that reports it. */
-interface Failure {
-  /**
-   * Causes the failure and returns a function that fixes it. The resource `orders` is created before this
-   * runs, or afterward if `fresh` is set.
-   */
-  readonly inject: (world: World) => (() => void) | Promise<() => void>;
-  readonly fresh?: true;
-  readonly shows: readonly [type: "Ready" | "Synced", expected: string];
-  /** A field, value or provider error that the message must include. */
-  readonly mentions?: RegExp;
-  /** For a failure that occurs several times, returns true once the last one has occurred. */
-  readonly isFinal?: (world: World) => boolean;
-  /** Time limits for reporting and clearing the failure, in milliseconds. */
-  readonly within?: readonly [shown: number, cleared: number];
-  /** Number of expected Events. @default 1 */
-  readonly times?: number;
-}
-
 const refused =
   (verbs: readonly ("create" | "modify" | "delete" | "get" | "list")[], text: string) => (world: World) =>
     world.cloud.faults.add({
@@ -49,93 +30,33 @@ const refused =
       fault: { response: { status: 400, code: "InvalidParameter", message: text } },
     });
 
-const FAILURES: Readonly<Record<string, Failure>> = {
-  "an invalid spec": {
-    inject: (w) => {
-      w.cluster.replaceSpec("default", "orders", { ...w.get("orders")!.spec, sizeGb: 0 });
-      return () => void w.cluster.edit("default", "orders", { sizeGb: 20 });
-    },
-    shows: ["Synced", "False/InvalidSpec"],
-    mentions: /spec\.sizeGb/,
-    within: [1_000, 1_000],
-  },
-  "throttling of a new resource": {
-    fresh: true,
-    inject: (w) => {
-      const response = { ...API_ERRORS.throttled, retryAfterSeconds: 20 };
-      return w.cloud.faults.add({ verbs: ["create"], fault: { response } });
-    },
-    shows: ["Ready", "False/Throttled"],
-    mentions: new RegExp(API_ERRORS.throttled.message),
-    within: [2_000, 50_000],
-  },
-  "revoked credentials for a new resource": {
-    fresh: true,
-    inject: (w) => w.cloud.faults.add({ verbs: ["create"], fault: { response: API_ERRORS.forbidden } }),
-    shows: ["Ready", "False/Unauthorized"],
-    mentions: new RegExp(API_ERRORS.forbidden.message),
-    within: [2_000, 70_000],
-  },
-  "an outage during creation": {
-    fresh: true,
-    inject: (w) => w.cloud.faults.outage(API_ERRORS.unavailable),
-    shows: ["Ready", "Unknown/ProviderUnavailable"],
-    mentions: new RegExp(API_ERRORS.unavailable.message),
-    within: [10_000, 70_000],
-  },
-  "repeated provisioning failure": {
-    fresh: true,
-    inject: (w) => {
-      w.cloud.configure({ provisionFailures: 1 });
-      return () => {
-        w.cloud.configure({ provisionFailures: 0 });
-        w.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "again" });
-      };
-    },
-    shows: ["Ready", "False/ProvisioningFailed"],
-    isFinal: (w) => w.cloud.databases()[0]?.state === "Failed" && w.cloud.ledger.createEffects().length === 3,
-    within: [200_000, 60_000],
-    times: 3,
-  },
-};
+const THROTTLED = { ...API_ERRORS.throttled, retryAfterSeconds: 20 };
 
-for (const [label, failure] of Object.entries(FAILURES)) {
-  const { inject, fresh, mentions, isFinal, within = [5_000, 5_000], times = 1 } = failure;
-  const [type, expected] = failure.shows;
-  Deno.test(`${label} is reported in a condition and an Event, and cleared when it ends`, () =>
+for (
+  const [label, verbs, response, expected, withinMs] of [
+    ["throttling", ["create"], THROTTLED, "False/Throttled", 2_000],
+    ["a revoked credential", ["create"], API_ERRORS.forbidden, "False/Unauthorized", 2_000],
+    ["an outage", undefined, API_ERRORS.unavailable, "Unknown/ProviderUnavailable", 10_000],
+  ] as const
+) {
+  Deno.test(`${label} is reported on a new resource in a condition and an Event, and cleared when it ends`, () =>
     inWorld({}, async (world) => {
       world.start();
       await world.run(1_000);
-      if (!fresh) await provision(world);
-      const fix = await inject(world);
-      if (fresh) world.cluster.create("default", "orders");
-      await world.waitFor(
-        () =>
-          world.condition("orders", type) === expected &&
-          (mentions?.test(message(world, "orders", type)) ?? true) && (isFinal?.(world) ?? true),
-        within[0],
-      );
-      const { status, metadata } = world.get("orders")!;
-      assertEquals(status?.observedGeneration, metadata.generation);
-      for (const c of status?.conditions ?? []) {
-        assertEquals(c.observedGeneration, metadata.generation, c.type);
-        assert(c.message.length > 0 && c.reason.length > 0);
-      }
-      const reason = world.get("orders")?.status?.conditions?.find((c) => c.type === "Synced")?.reason;
-      if (reason !== "Creating") {
-        const events = world.events.filter((e) => e.reason === reason);
-        assertEquals(events.length, times, `Events of ${reason}`);
-      }
+      const fix = world.cloud.faults.add({ verbs, fault: { response } });
+      world.cluster.create("default", "orders");
+      await world.reaches("orders", "Ready", expected, withinMs);
+      assertStringIncludes(message(world, "orders", "Ready"), response.message);
+      assertEquals(world.get("orders")?.status?.observedGeneration, 1);
+      assertEquals(world.events.filter((e) => expected.endsWith(e.reason)).length, 1);
       // A persistent failure must not keep rewriting the status.
       await world.run(30 * MINUTE);
       const before = statusWrites(world, "orders");
       await world.run(2 * 60 * MINUTE);
       const more = statusWrites(world, "orders") - before;
       assert(more <= 9, `${more} status writes in two hours`);
-      await fix();
-      await world.waitFor(() =>
-        world.condition("orders", "Ready") === "True/Available" &&
-        world.condition("orders", "Synced") === "True/Available", Math.max(within[1], 600_000 * 1.1));
+      fix();
+      await world.reaches("orders", "Synced", "True/Available", 11 * MINUTE);
       world.assertSafe();
     }));
 }

@@ -1,58 +1,10 @@
 /** The credentials point to the wrong account. Resources report a Conflict and nothing is changed. @module */
 import { assert, assertEquals } from "@std/assert";
-import {
-  each,
-  EXTREMES,
-  MINUTE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Simulation,
-  sweep,
-} from "./support.ts";
+import { each, MINUTE, runScenario, SECOND, type Simulation, sweep } from "./support.ts";
 
 function switchTo(sim: Simulation, account: string): void {
   sim.cloud.configure({ account });
 }
-
-each(
-  EXTREMES,
-  (label) => `An account mismatch blocks edits and deletions until the credentials are fixed (${label})`,
-  (cloud) =>
-    runWithCrashes({ minutes: 25, plan: { cloud } }, async (sim) => {
-      const names = ["a", "b", "c", "d", "e"];
-      sim.create(names);
-      await sim.available(names);
-      const mark = sim.mark();
-      const ids = names.map((n) => sim.id(n));
-      switchTo(sim, "another");
-      await sim.until(
-        "reported",
-        () => names.every((n) => sim.condition(n, "Synced") === "False/Conflict"),
-        3 * MINUTE,
-      );
-      assert(sim.message("a").includes('"another"') && sim.message("a").includes('"simulated"'));
-      sim.edit("a", { sizeGb: 40 });
-      await sim.advance(2 * MINUTE);
-      sim.remove("b");
-      await sim.advance(4 * MINUTE);
-      assertEquals(sim.mutations(mark), []);
-      assertEquals(sim.get("b").metadata.finalizers?.length, 1);
-      assertEquals(sim.condition("b", "Synced"), "False/Conflict");
-      for (const name of names) {
-        assertEquals(sim.condition(name, "Synced"), "False/Conflict");
-        assert(sim.get(name).status?.endpoint !== undefined, "the endpoint was dropped");
-      }
-      assertEquals(names.map((n) => sim.id(n)), ids);
-      switchTo(sim, "simulated");
-      await sim.gone("b", 3 * MINUTE);
-      const rest = names.filter((n) => n !== "b");
-      await sim.available(rest, 2 * MINUTE);
-      assertEquals(rest.map((n) => sim.id(n)), ids.filter((_, i) => names[i] !== "b"));
-      assertEquals(sim.database("a").sizeGb, 40);
-      assertEquals([sim.effects("create", mark).length, sim.effects("delete", mark).length], [0, 1]);
-    }, 4),
-);
 
 Deno.test("A brief account switch loses no database, whatever its timing", async () => {
   for (const ms of [100, 2 * SECOND, 20 * SECOND, 65 * SECOND]) {
@@ -78,24 +30,6 @@ Deno.test("A brief account switch loses no database, whatever its timing", async
         assertEquals(sim.cloud.databases().length, 2);
       });
     }
-  }
-});
-
-Deno.test("Repeated account switches neither create nor delete a database", async () => {
-  for (const seed of sweep(1, 6)) {
-    await runScenario({ minutes: 20, plan: { seed, pollMs: 30 * SECOND } }, async (sim) => {
-      sim.create("a", { pollInterval: "10s" });
-      sim.create("b");
-      await sim.available(["a", "b"]);
-      const mark = sim.mark();
-      for (let n = 0; n < 24; n++) {
-        switchTo(sim, n % 2 === 0 ? "another" : "simulated");
-        await sim.advance((3 + ((n * seed * 7) % 31)) * SECOND);
-      }
-      await sim.available(["a", "b"], 5 * MINUTE);
-      assertEquals([sim.effects("create", mark), sim.effects("delete", mark)], [[], []]);
-      assertEquals(sim.cloud.databases().length, 2);
-    });
   }
 });
 

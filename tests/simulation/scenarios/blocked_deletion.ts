@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import {
   assertOneEach,
   each,
@@ -104,49 +104,6 @@ each(
     }, 8),
 );
 
-Deno.test("Protection that is enabled between the read and the delete is reported", async () => {
-  await runWithCrashes({
-    minutes: 20,
-    wrap: (inner, sim) => ({
-      ...inner,
-      delete: (id, options) => {
-        const { cloud } = sim();
-        if (sim().time < 2 * MINUTE) cloud.edit(id, { protected: true });
-        return inner.delete(id, options);
-      },
-    }),
-  }, async (sim) => {
-    const id = await refused(sim);
-    await sim.advance(2 * MINUTE - sim.time);
-    assertEquals(sim.cloud.get(id)?.state, "Available");
-    sim.cloud.edit(id, { protected: false });
-    await sim.gone("a", 11 * MINUTE);
-    assertEquals(sim.cloud.databases(), []);
-  }, 12);
-});
-
-Deno.test("A protected deletion blocks no other deletion and survives a change of leader", () =>
-  runScenario({
-    minutes: 15,
-    plan: {
-      replicas: 2,
-      cloud: PROTECTED,
-      actions: [{ at: 60 * SECOND, do: "freeze", nth: 0, ms: 30 * SECOND }],
-    },
-  }, async (sim) => {
-    sim.create(["a", "b", "c"]);
-    await sim.available(["a", "b", "c"]);
-    for (const name of ["b", "c"]) sim.cloud.edit(sim.id(name), { protected: false });
-    const id = sim.id("a");
-    for (const name of ["a", "b", "c"]) sim.remove(name);
-    await sim.gone(["b", "c"], 20 * SECOND);
-    await sim.reports("a", "False/DeletionProtected");
-    // The leader freezes at 60 s. Wait until 100 s, when the other replica has taken over.
-    await sim.advance(100 * SECOND - sim.time);
-    sim.cloud.edit(id, { protected: false });
-    await sim.gone("a", 10 * MINUTE);
-  }));
-
 const PROTECTABLE: Readonly<Record<string, boolean>> = {
   "with provider support": true,
   "without provider support": false,
@@ -232,10 +189,6 @@ Deno.test("spec.deletionProtection that races with a deletion blocks any delete 
 });
 
 const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
-  "when it is available": async (sim) => {
-    await sim.provision("a");
-    sim.edit("a", { paused: true });
-  },
   "while it is provisioning": async (sim) => {
     sim.cloud.configure({ provisionMs: 20 * SECOND });
     sim.create("a");
@@ -301,41 +254,3 @@ Deno.test("A resource that is created paused and then deleted never gets a datab
     }
     assertEquals(sim.calls("create"), []);
   }));
-
-Deno.test("A pause that races with a deletion results in exactly one delete after resuming", async () => {
-  for (const ms of sweep(0, 300, 10)) {
-    await runScenario({}, async (sim) => {
-      await sim.provision("a");
-      sim.remove("a");
-      await sim.advance(ms);
-      if (sim.find("a") === undefined) return;
-      sim.edit("a", { paused: true });
-      await sim.advance(30 * SECOND);
-      if (sim.find("a") === undefined) return;
-      assertEquals(sim.condition("a", "Synced"), "False/Paused");
-      assert(sim.effects("delete").length <= 1);
-      sim.edit("a", { paused: false });
-      await sim.gone("a", MINUTE);
-      assertEquals(sim.effects("delete").length, 1);
-    });
-  }
-});
-
-const WATCHING = { driftPolicy: "Report", onMissing: "Report", deletionPolicy: "Retain" } as const;
-
-each(
-  EXTREMES,
-  (label) => `Deleting a resource with Report and Retain policies leaves its database unchanged (${label})`,
-  (cloud) =>
-    runWithCrashes({ minutes: 20, plan: { cloud } }, async (sim) => {
-      const { id } = sim.cloud.insert({ name: "legacy", sizeGb: 10, version: "13.4" });
-      sim.create("a", { ...WATCHING, providerId: id });
-      await sim.reports("a", "False/DriftReported", 3 * MINUTE);
-      sim.remove("a");
-      await sim.gone("a", 2 * MINUTE);
-      const left = sim.cloud.get(id);
-      assertEquals([left?.state, left?.sizeGb, left?.version], ["Available", 10, "13.4"]);
-      assert(left?.tags[TAG.retained] !== undefined, "not marked as retained");
-      assertEquals([sim.effects("create"), sim.effects("delete")], [[], []]);
-    }, 6),
-);

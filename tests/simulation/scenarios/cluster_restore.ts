@@ -234,45 +234,34 @@ function restore(sim: Simulation, ms: number, bump: number): void {
   sim.do({ do: "restore", ms, bump });
 }
 
-each(
-  BUMPS,
-  (label) => `A restore ${label} that loses the ID finds the database by its tags`,
-  (bump) =>
-    runScenario(
-      { minutes: 30, plan: { cloud: { clientTokens: false, provisionMs: 5 * SECOND } } },
-      async (sim) => {
-        sim.create("a");
-        await sim.until("the finalizer", () => (sim.find("a")?.metadata.finalizers?.length ?? 0) > 0);
+/** What a restore undoes: whether the backup has the finalizer, its age, and whether the operator restarts too. */
+const LOSSES = {
+  "the ID": [true, MINUTE, false],
+  "the ID and the finalizer during a restart": [false, 2 * MINUTE, true],
+  "the ID and the finalizer of a young resource": [false, 10 * SECOND, false],
+} as const;
+
+for (const [lost, [hasFinalizer, ageMs, restarts]] of Object.entries(LOSSES)) {
+  each(
+    BUMPS,
+    (label) => `A restore ${label} that loses ${lost} finds the database by its tags`,
+    (bump) =>
+      runScenario({ minutes: 30, plan: { cloud: { clientTokens: false } } }, async (sim) => {
+        const finalizers = () => sim.get("a").metadata.finalizers ?? [];
+        sim.create("a", { ifExists: "Create" });
+        if (hasFinalizer) await sim.until("the finalizer", () => finalizers().length > 0, MINUTE, 1);
         const at = sim.time;
         await sim.available("a");
         const id = sim.id("a");
-        await sim.advance(MINUTE);
+        await sim.advance(ageMs);
+        if (restarts) sim.do({ do: "crash", nth: 0 });
         restore(sim, sim.time - at, bump);
-        assertEquals(sim.get("a").status?.providerId, undefined);
-        await sim.until("recorded", () => sim.find("a")?.status?.providerId === id, 12 * MINUTE);
+        assertEquals([sim.id("a"), finalizers().length > 0], ["", hasFinalizer]);
         await sim.available("a", 12 * MINUTE);
-        assertEquals(sim.effects("create").length, 1);
-      },
-    ),
-);
-
-each(
-  BUMPS,
-  (label) => `A restore ${label} that also loses the finalizer finds the database`,
-  (bump) =>
-    runScenario({ minutes: 30, plan: { cloud: { clientTokens: false } } }, async (sim) => {
-      sim.create("a");
-      const at = sim.time;
-      await sim.available("a");
-      const id = sim.id("a");
-      await sim.advance(2 * MINUTE);
-      sim.do({ do: "crash", nth: 0 });
-      restore(sim, sim.time - at, bump);
-      assertEquals(sim.get("a").metadata.finalizers ?? [], []);
-      await sim.until("recorded", () => sim.find("a")?.status?.providerId === id, 12 * MINUTE);
-      assertEquals(sim.effects("create").length, 1);
-    }),
-);
+        assertEquals([sim.id("a"), sim.effects("create").length], [id, 1]);
+      }),
+  );
+}
 
 each(
   BUMPS,
@@ -373,19 +362,6 @@ each(
       assert(sim.get("a").metadata.finalizers?.length === 1);
     }),
 );
-
-Deno.test("A restore that makes a young resource look new again creates no second database", () =>
-  runScenario({ plan: { cloud: { clientTokens: false } } }, async (sim) => {
-    sim.create("a", { ifExists: "Create" });
-    const at = sim.time;
-    await sim.available("a");
-    const id = sim.id("a");
-    await sim.advance(10 * SECOND);
-    restore(sim, sim.time - at, 1_000_000);
-    assertEquals(sim.get("a").metadata.finalizers ?? [], []);
-    await sim.available("a");
-    assertEquals([sim.id("a"), sim.effects("create").length], [id, 1]);
-  }));
 
 Deno.test("After a restore, the leader exits without a clean handover and the standby takes over", () =>
   runScenario({ plan: { replicas: 2 } }, async (sim) => {

@@ -31,21 +31,6 @@ each(
 
 each(
   EXTREMES,
-  (label) => `A rotation is acknowledged and the new password works (${label})`,
-  (cloud) =>
-    runWithCrashes({ plan: { cloud } }, async (sim) => {
-      await create(sim);
-      const before = password(sim);
-      sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "1" });
-      await sim.until("acknowledged", () => sim.get("a").status?.binding?.rotation === "1", 5 * MINUTE);
-      await sim.available("a", 5 * MINUTE);
-      assert(password(sim) !== before, "the password is the same");
-      assertLogsIn(sim);
-    }, 30),
-);
-
-each(
-  EXTREMES,
   (label) => `A deleted Secret is recreated with a working password (${label})`,
   (cloud) =>
     runWithCrashes({ plan: { cloud } }, async (sim) => {

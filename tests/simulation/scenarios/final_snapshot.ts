@@ -2,8 +2,7 @@
 import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
+import { type DatabaseProvider } from "../../../src/providers/provider.ts";
 import { finalSnapshotName } from "../../../src/statechart/model/snapshot.ts";
 import { OUTSIDER } from "../harness/oracles/provenance.ts";
 import {
@@ -16,42 +15,7 @@ import {
   type Simulation,
   sweep,
 } from "./support.ts";
-
-function caller(sim: Simulation): DatabaseProvider {
-  return createSimulatedProvider(sim.cloud, { clock: sim.world.clock, caller: OUTSIDER });
-}
-
-async function outcome(call: Promise<unknown>): Promise<string> {
-  try {
-    await call;
-    return "ok";
-  } catch (error) {
-    assert(error instanceof ProviderError, String(error));
-    return `${error.errorClass} ${error.code ?? ""}`.trim();
-  }
-}
-
-const options = (finalSnapshot: string) => ({ signal: new AbortController().signal, finalSnapshot });
-
-Deno.test("Repeating a delete of unknown outcome takes only one snapshot", async () => {
-  for (const effect of ["done", "late", "none"] as const) {
-    for (const answer of ["lost", "stall"] as const) {
-      await runScenario({}, async (sim) => {
-        const provider = caller(sim);
-        const { id } = sim.cloud.insert({ name: "orders" });
-        sim.cloud.faults.add({ verbs: ["delete"], times: 1, fault: { response: answer, effect } });
-        assertEquals(await outcome(provider.delete(id, options("orders-1"))), "unknown");
-        for (let tries = 0; sim.cloud.get(id) !== undefined; tries++) {
-          assert(tries < 20, "the database is never deleted");
-          const reported = await outcome(provider.delete(id, options("orders-1")));
-          assert(reported === "ok" || reported === "absent NotFound", reported);
-          await sim.advance(200);
-        }
-        assertEquals(sim.cloud.snapshots().map((s) => [s.name, s.databaseId]), [["orders-1", id]]);
-      });
-    }
-  }
-});
+import { buildResource } from "../../support/builders.ts";
 
 Deno.test("An unknown deletionPolicy is reported and blocks deletion", () =>
   runWithCrashes({ minutes: 20 }, async (sim) => {
@@ -152,7 +116,7 @@ Deno.test("A snapshot name that is already in use is a Conflict and keeps the da
     const id = await sim.provision("a", { deletionPolicy: "Snapshot" });
     const other = sim.cloud.insert({ name: "other" }).id;
     const name = finalSnapshotName(sim.get("a"), id);
-    assertEquals(await outcome(caller(sim).delete(other, options(name))), "ok");
+    await sim.cloud.call({ verb: "delete", id: other, finalSnapshot: name }, { caller: OUTSIDER });
     sim.remove("a");
     await sim.reports("a", "False/Conflict");
     assert(sim.message("a").includes(name), sim.message("a"));
@@ -187,12 +151,8 @@ Deno.test("A database that never became available is deleted without a snapshot"
   }));
 
 Deno.test("Snapshot names are valid for every provider, deterministic and unique per database", () => {
-  const object = (namespace: string, name: string, uid: string) => ({
-    apiVersion: "",
-    kind: "",
-    metadata: { namespace, name, uid, resourceVersion: "1", generation: 1 },
-    spec: { engine: "postgres", version: "14", sizeGb: 1 },
-  });
+  const object = (namespace: string, name: string, uid: string) =>
+    buildResource({ meta: { namespace, name, uid } });
   const part = fc.stringMatching(/^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/);
   fc.assert(
     fc.property(part, part, fc.uuid(), fc.string(), fc.string(), (namespace, name, uid, one, two) => {

@@ -42,6 +42,8 @@ function assertSilentSince(sim: Simulation, { name }: SimulatedProcess, wokeAt: 
     c.caller === name && c.at - sim.world.origin >= wokeAt
   );
   assertEquals(calls.map((c) => `${c.verb} ${c.id ?? c.uid ?? ""}`), [], "the old leader called the cloud");
+  const writes = sim.world.store.since(0).filter((c) => c.by === name && c.at - sim.world.origin >= wokeAt);
+  assertEquals(writes, [], "the old leader wrote to the cluster");
 }
 
 /** Creates, resizes and deletes a resource, freezing the leader after `at` milliseconds. */
@@ -176,25 +178,4 @@ Deno.test("Alternating freezes and clock jumps never produce two active leaders"
     for (const name of kept) {
       assertEquals(sim.cloud.ledger.createEffects(sim.get(name).metadata.uid).length, 1);
     }
-  }));
-
-Deno.test("A replaced leader writes nothing to the cluster when it resumes", () =>
-  runScenario({ minutes: 8, plan: { replicas: 2, actions: [MAX_FREEZE] } }, async (sim) => {
-    sim.create(["a", "b"]);
-    await sim.available(["a", "b"], 9 * SECOND);
-    await sim.advance(10 * SECOND - sim.time);
-    const leader = await freezeLeader(sim);
-    sim.edit("a", { sizeGb: 40 });
-    sim.remove("b");
-    await sim.available("a", 2 * MINUTE);
-    await sim.gone("b", MINUTE);
-    await sim.advance(10 * SECOND + FROZEN_MS - sim.time);
-    const { rv } = sim.world.store;
-    const wokeAt = sim.time;
-    leader.clock.wake();
-    await sim.advance(10 * SECOND);
-    const writes = sim.world.store.since(rv).filter((c) => c.by === leader.name);
-    assertEquals(writes.map((c) => c.object.metadata.name), []);
-    assertSilentSince(sim, leader, wokeAt);
-    assert(!leader.alive, "the old leader is still running");
   }));

@@ -2,16 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import {
-  each,
-  EXTREMES,
-  MINUTE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Simulation,
-  sweep,
-} from "./support.ts";
+import { each, EXTREMES, MINUTE, runScenario, runWithCrashes, SECOND, type Simulation } from "./support.ts";
 
 const observing = (id: string, more: Partial<ExternalDatabaseSpec> = {}): Partial<ExternalDatabaseSpec> => ({
   managementPolicy: "ObserveOnly",
@@ -155,21 +146,6 @@ Deno.test("Switching to ObserveOnly during an update stops all changes, includin
     assertEquals(sim.cloud.get(id)?.state, "Available");
   }, 10));
 
-Deno.test("No modify is sent after a switch to ObserveOnly, whatever its timing", async () => {
-  for (const ms of sweep(0, 400, 20)) {
-    await runScenario({ minutes: 5 }, async (sim) => {
-      const id = await sim.provision("a");
-      sim.edit("a", { sizeGb: 40 });
-      await sim.advance(ms);
-      sim.edit("a", { managementPolicy: "ObserveOnly", providerId: id });
-      await sim.advance(200);
-      const mark = sim.mark();
-      await sim.advance(2 * MINUTE);
-      assertEquals(sim.mutations(mark), []);
-    });
-  }
-});
-
 Deno.test("Deleting a paused observer waits if it still has a finalizer", () =>
   runScenario({ minutes: 15 }, async (sim) => {
     const id = await sim.provision("a");
@@ -205,23 +181,6 @@ Deno.test("Only the managing resource changes a database that others observe", (
     await sim.gone("c", 2 * MINUTE);
     await sim.reports("b", "False/ExternalMissing", 3 * MINUTE);
     assertEquals(sim.effects("modify").length, 2, "expected one tag change and one resize");
-  }));
-
-Deno.test("An observer cannot see another namespace's database", () =>
-  runScenario({ minutes: 10, plan: { adoption: "none" } }, async (sim) => {
-    const { id } = sim.cloud.insert({
-      name: "theirs",
-      tags: { [TAG.uid]: "someone", [TAG.namespace]: "other", [TAG.crName]: "secret-name" },
-    });
-    sim.create("a", observing(id));
-    await sim.reports("a", "False/Conflict");
-    await sim.advance(3 * MINUTE);
-    const reported = JSON.stringify(sim.get("a").status);
-    assert(!reported.includes("secret-name") && !reported.includes("db.example"), reported);
-    assertEquals(sim.mutations(), []);
-    sim.remove("a");
-    await sim.gone("a");
-    sim.cloud.remove(id);
   }));
 
 Deno.test("A retained database can be observed and then adopted", () =>

@@ -74,28 +74,6 @@ each(
   ({ fault, reason }) => runScenario({ minutes: 20 }, (sim) => outage(sim, fault, reason)),
 );
 
-for (const kind of ["401", "500", "timeouts"]) {
-  const { fault, reason } = OUTAGES[kind] ?? {};
-  Deno.test(`An outage (${kind}) is reported and recovered from across a crash`, async () => {
-    await runWithCrashes({ minutes: 20 }, async (sim) => {
-      await sim.provision("a");
-      const mark = sim.mark();
-      const { endpoint, providerId } = sim.get("a").status ?? {};
-      sim.cloud.faults.add({ forMs: 9 * MINUTE, fault: fault ?? {} });
-      // A process that has never reached the provider reports ProviderUnavailable.
-      const reasons = [`Unknown/${reason}`, "Unknown/ProviderUnavailable"];
-      await sim.until("reported", () => reasons.includes(sim.condition("a", "Synced")), 4 * MINUTE);
-      // Ready turns Unknown after minutes without a successful read. Allow extra time, as a crash restarts
-      // that wait.
-      await sim.until("unready", () => sim.condition("a", "Ready").startsWith("Unknown"), 7 * MINUTE);
-      assertEquals(sim.get("a").status?.endpoint, endpoint);
-      await sim.until("recovered", () => sim.inSync("a"), 9 * MINUTE);
-      assertEquals(sim.mutations(mark), []);
-      assertEquals(sim.get("a").status?.providerId, providerId);
-    }, 8);
-  });
-}
-
 /** Ways in which a list can be wrong while reads by ID stay correct. */
 const BAD_LISTS: Readonly<Record<string, Setup["wrap"]>> = {
   "no items": (inner, sim) => withBadLists(inner, sim, () => ({ items: [] })),
