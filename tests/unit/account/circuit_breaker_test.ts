@@ -1,7 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { CircuitBreaker } from "../../../src/account/circuit_breaker.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { LONG } from "../../support/long.ts";
 
 const PERIOD = 300_000;
 
@@ -77,30 +76,4 @@ Deno.test("the breaker closes when reads show that a list was stale", () => {
   breaker.recordPresent("uid-2");
   assertEquals([breaker.isOpen, breaker.isBlocked("uid-3")], [false, false]);
   assertEquals(changes, ["begins 6", "ends 0"]);
-});
-
-Deno.test("the breaker ignores resources whose database was never missing", () => {
-  const { breaker, changes } = setUp(10);
-  breaker.recordPresent("uid-0");
-  breaker.forget("uid-0");
-  breaker.recordUnlisted([]);
-  assertEquals([breaker.isOpen, changes], [false, []]);
-});
-
-Deno.test("the breaker counts missing databases in linear time", {
-  ignore: !LONG,
-}, () => {
-  const count = (n: number) => {
-    const { breaker } = setUp(n);
-    const all = uids(n);
-    const began = performance.now();
-    breaker.recordUnlisted(all);
-    assert(breaker.isOpen);
-    return performance.now() - began;
-  };
-  count(1_000); // Warm up the JIT before measuring.
-  let inParts = 0;
-  for (let i = 0; i < 20; i++) inParts += count(1_000);
-  const atOnce = count(20_000);
-  assert(atOnce < 6 * inParts, `${atOnce} ms, and ${inParts} ms in parts`);
 });

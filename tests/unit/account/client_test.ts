@@ -18,9 +18,11 @@ import { createProvider } from "../../../src/providers/index.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { OperationRun } from "../../../src/actor/env.ts";
 import { readById } from "../../../src/actor/requests.ts";
+import { classOf, createRequest } from "../../support/provider_calls.ts";
 
 const signal = new AbortController().signal;
-const request = { name: "a", engine: "postgres", version: "14.2", sizeGb: 20, tags: {}, clientToken: "t" };
+const request = createRequest();
+const MUTATION = { priority: "urgent", context: { signal }, precondition() {} } as const;
 
 /**
  * Creates a client whose provider handles every call with `respond`. `sent` lists the calls that were sent.
@@ -28,7 +30,7 @@ const request = { name: "a", engine: "postgres", version: "14.2", sizeGb: 20, ta
 function createClient(
   clock: Clock,
   fence: () => void,
-  respond: (o: CallOptions) => Promise<never>,
+  respond: (o: CallOptions) => Promise<unknown>,
   concurrency?: number,
 ) {
   const sent: string[] = [];
@@ -58,67 +60,38 @@ const silent = () => new Promise<never>(() => {});
 Deno.test("a process that is not the leader sends no provider calls, including reads", async () => {
   const { client, sent } = createClient(new ManualClock(), fenced, silent);
   await assertRejects(() => client.get("db-1", "poll", { signal }), NotSentError);
-  await assertRejects(
-    () => client.create(request, { priority: "create", context: { signal }, precondition() {} }),
-    NotSentError,
-  );
-  await assertRejects(
-    () => client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} }),
-    NotSentError,
-  );
+  await assertRejects(() => client.create(request, MUTATION), NotSentError);
+  await assertRejects(() => client.delete("db-1", MUTATION), NotSentError);
   assertEquals(sent, []);
 });
 
 Deno.test("a mutation is not sent if the lease is lost while connecting", async () => {
   let count = 0;
   const { client, sent } = createClient(new ManualClock(), () => count++ > 0 ? fenced() : undefined, silent);
-  await assertRejects(
-    () => client.create(request, { priority: "create", context: { signal }, precondition() {} }),
-    NotSentError,
-  );
+  await assertRejects(() => client.create(request, MUTATION), NotSentError);
   assertEquals([sent, client.mutationsInFlight], [[], 0]);
 });
 
 Deno.test("a second concurrent mutation of a database is rejected without being sent", async () => {
   const clock = new ManualClock();
   const { client, sent } = createClient(clock, () => {}, silent);
-  const first = client.update("db-1", { sizeGb: 30 }, {
-    priority: "urgent",
-    context: { signal },
-    precondition() {},
-  }).catch((e: unknown) => e);
-  const other = client.update("db-2", { sizeGb: 30 }, {
-    priority: "urgent",
-    context: { signal },
-    precondition() {},
-  }).catch((e: unknown) => e);
+  const updates = ["db-1", "db-2"].map((id) => classOf(client.update(id, { sizeGb: 30 }, MUTATION)));
   await settle();
-  const second = await client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} })
-    .catch((e: unknown) => e);
-  assertEquals([(second as ProviderError).errorClass, sent], ["retryable", ["update", "update"]]);
+  assertEquals([await classOf(client.delete("db-1", MUTATION)), sent], ["retryable", ["update", "update"]]);
   await clock.advance(30_001);
-  await Promise.all([first, other]);
-  const third = client.delete("db-1", { priority: "urgent", context: { signal }, precondition() {} }).catch((
-    e: unknown,
-  ) => e);
-  await settle();
+  await Promise.all(updates);
+  await clock.resolve(classOf(client.delete("db-1", MUTATION)));
   assertEquals(sent, ["update", "update", "delete"]);
-  await clock.advance(30_001);
-  await third;
 });
 
 Deno.test("a timeout gives a mutation an unknown outcome and makes a read retryable", async () => {
   const clock = new ManualClock();
   const { client, sent } = createClient(clock, () => {}, silent);
-  const create = client.create(request, { priority: "create", context: { signal }, precondition() {} }).catch(
-    (e: unknown) => e,
-  );
-  const get = client.get("db-1", "poll", { signal }).catch((e: unknown) => e);
+  const calls = [client.create(request, MUTATION), client.get("db-1", "poll", { signal })].map(classOf);
   await settle();
   assertEquals([sent.toSorted(), client.mutationsInFlight], [["create", "get"], 1]);
   await clock.advance(30_001);
-  const classes = [await create, await get].map((e) => (e as ProviderError).errorClass);
-  assertEquals([classes, client.mutationsInFlight], [["unknown", "retryable"], 0]);
+  assertEquals([await Promise.all(calls), client.mutationsInFlight], [["unknown", "retryable"], 0]);
 });
 
 Deno.test("Retry-After is capped at five minutes", async () => {
@@ -168,21 +141,7 @@ Deno.test("a stopping operator sends no new provider calls", () =>
 /** Creates a client whose provider returns `page(n)` for the nth list request. */
 function listing(page: (n: number) => DatabasePage) {
   const count = { pages: 0 };
-  const clock = new ManualClock();
-  const client = new ProviderClient({
-    databaseClass: "simulated",
-    provider: {
-      name: "test",
-      list: () => Promise.resolve(page(count.pages++)),
-    } as unknown as DatabaseProvider,
-    ...{
-      limiter: new RateLimiter({ clock }),
-      clock,
-      metrics: noMetrics,
-      callTimeoutMs: 30_000,
-      fence: () => {},
-    },
-  });
+  const { client } = createClient(new ManualClock(), () => {}, () => Promise.resolve(page(count.pages++)));
   return { lookUp: () => client.lookup({}, "create", { signal }), count };
 }
 

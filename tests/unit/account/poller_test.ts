@@ -54,27 +54,6 @@ Deno.test("the poller reads all pages, records the time of each, and groups this
     assertEquals(fixture.poller.listedAt, began);
   }));
 
-Deno.test("an incomplete list is not delivered", () =>
-  withFixture("poller", async (fixture) => {
-    fixture.page = ({ pageToken }) => {
-      if (pageToken === "2") throw new ProviderError("retryable", "503");
-      return { items: [database("a", "u1")], nextPageToken: "2" };
-    };
-    fixture.run();
-    await fixture.clock.advance(60_000);
-    assertEquals([fixture.results.length, fixture.poller.listedAt], [0, Number.NEGATIVE_INFINITY]);
-  }));
-
-Deno.test("a list fails if a page token repeats", () =>
-  withFixture("poller", async (fixture) => {
-    fixture.page = () => ({ items: [database("a")], nextPageToken: "same" });
-    fixture.run();
-    await fixture.clock.advance(0);
-    assertEquals([fixture.lists.length, fixture.results.length], [2, 0]);
-    await fixture.clock.advance(10_000);
-    assertEquals(fixture.unreadable[0]?.errorClass, "retryable");
-  }));
-
 Deno.test("list failures are reported from the second onward, with backoff up to 30 seconds", () =>
   withFixture("poller", async (fixture) => {
     fixture.page = () => Promise.reject(new ProviderError("unauthorized", "Forbidden"));

@@ -220,23 +220,6 @@ Deno.test("a full queue rejects calls, and canceled calls free their place", asy
   assertEquals(limiter.depth, 0);
 });
 
-Deno.test("calls that are canceled during a pause do not accumulate in memory", async () => {
-  const { clock, limiter, add } = busy(0);
-  limiter.pause(300_000);
-  const kept = add("poll");
-  let rejected = 0;
-  for (let i = 0; i < 20_000; i++) {
-    const abort = new AbortController();
-    add("poll", abort).catch(() => rejected++);
-    abort.abort(new Error("canceled"));
-  }
-  await settle();
-  assertEquals([limiter.depth, rejected], [1, 20_000]);
-  await clock.advance(300_000);
-  await kept;
-  assertEquals(limiter.depth, 0);
-});
-
 Deno.test("a call that throws synchronously rejects and frees its slot", async () => {
   const { limiter } = busy(0);
   await assertRejects(

@@ -21,22 +21,14 @@ import {
   type ProviderInfo,
 } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
+import { buildDatabase } from "../../support/builders.ts";
 
 /** Poll interval in milliseconds. */
 export const PERIOD = 300_000;
 
 /** A database with a UID tag. */
 export function database(id: string, uid?: string): Database {
-  return {
-    id,
-    engine: "postgres",
-    version: "14.2",
-    sizeGb: 20,
-    state: "Available",
-    providerState: "Available",
-    tags: uid === undefined ? {} : { [TAG.uid]: uid },
-    createdAt: "2026-01-01T00:00:00Z",
-  };
+  return buildDatabase({ id, tags: uid === undefined ? {} : { [TAG.uid]: uid } });
 }
 
 export class AccountFixture {

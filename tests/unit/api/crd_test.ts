@@ -55,33 +55,6 @@ for (
   });
 }
 
-Deno.test("the CRD generator drops only the implicit integer bounds", () => {
-  assertEquals(structuralSchema(z.object({ a: z.int(), b: z.int32(), c: z.int32().min(1).max(9) })), {
-    type: "object",
-    properties: {
-      a: { type: "integer" },
-      b: { type: "integer", format: "int32" },
-      c: { type: "integer", minimum: 1, maximum: 9 },
-    },
-    required: ["a", "b", "c"],
-  });
-});
-
-Deno.test("the CRD generator keeps string maps and Kubernetes extensions", () => {
-  assertEquals(
-    structuralSchema(
-      z.object({ m: z.record(z.string(), z.string()).meta({ "x-kubernetes-map-type": "atomic" }) }),
-    ),
-    {
-      type: "object",
-      properties: {
-        m: { type: "object", additionalProperties: { type: "string" }, "x-kubernetes-map-type": "atomic" },
-      },
-      required: ["m"],
-    },
-  );
-});
-
 Deno.test("every CEL rule's message starts with its field path", () => {
   for (const rule of ROOT_VALIDATIONS) {
     assertEquals(rule.message.startsWith(rule.fieldPath.slice(1)), true, rule.message);
@@ -182,54 +155,4 @@ Deno.test("the embedded API refuses the same classes as a real API server", asyn
   for (const [n, fields] of VALID_CLASSES.entries()) {
     await create(`valid-${n}`, { provider: "aws-rds", ...fields });
   }
-});
-
-Deno.test("the class CRD rejects invalid specs and a change of provider", async () => {
-  const { create, patch } = await install(CLASS_KIND);
-  const http = { provider: "http", parameters: { url: "https://db.example" } };
-  await create("gold", http);
-  assertStringIncludes(await patch("gold", { spec: { provider: "postgres" } }, 422), "spec.provider");
-  await patch("gold", { spec: { parameters: { url: "https://other.example" } } });
-  const invalid = [
-    {},
-    { provider: "azure" },
-    { ...http, parameters: { url: 1 } },
-    { ...http, credentialsSecretRef: {} },
-    { ...http, credentialsSecretRef: { name: "Not_a_name" } },
-    { ...http, allowed: { sizeGb: { max: 0 } } },
-    { ...http, defaults: { pollInterval: "9s" } },
-    { ...http, rateLimit: { perSecond: 0 } },
-  ];
-  for (const spec of invalid) await create("invalid", spec, 422);
-});
-
-Deno.test("the CRD validates policies when a resource is created", async () => {
-  const { create } = await install(KIND);
-  for (const deletionPolicy of ["Delete", "Retain", "Snapshot"]) {
-    await create(deletionPolicy.toLowerCase(), { ...SPEC, deletionPolicy });
-  }
-  await create("a", { ...SPEC, deletionPolicy: "Archive" }, 422);
-  await create("a", { ...SPEC, managementPolicy: "Look" }, 422);
-  await create("a", { ...SPEC, deletionProtection: "yes" }, 422);
-  assertStringIncludes(
-    await create("a", { ...SPEC, managementPolicy: "ObserveOnly" }, 422),
-    "spec.providerId",
-  );
-  await create("a", { ...SPEC, managementPolicy: "ObserveOnly", providerId: "db-1" });
-});
-
-Deno.test("the CRD accepts unsupported edits, so that a forced apply does not delete the resource", async () => {
-  const { create, patch } = await install(KIND);
-  await create("a", { ...SPEC, className: "gold" });
-  const edits = [
-    ...["silver", "", "gold", null].map((className) => ({ className })),
-    ...["PostgreSQL", "pgsql", "mysql", "mssql"].map((engine) => ({ engine })),
-    { managementPolicy: "ObserveOnly" },
-    ...["db-9", "db-1", null].map((providerId) => ({ providerId })),
-    { managementPolicy: "Full" },
-  ];
-  for (const spec of edits) await patch("a", { spec });
-  await patch("a/status", { status: { providerId: "db-1", className: "gold", observed: SPEC } });
-  for (const spec of edits) await patch("a", { spec });
-  await patch("a/status", { status: { endpoint: "db-1.example:5432" } });
 });

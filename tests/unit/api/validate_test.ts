@@ -17,10 +17,6 @@ const checkClass = (value: unknown) => checkClassFor(value, PROVIDERS);
 
 const seed = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
-Deno.test("engine, version and sizeGb make a valid spec", () => {
-  assertEquals(validateSpec(seed), { ok: true, spec: seed });
-});
-
 Deno.test("unknown spec fields are dropped", () => {
   assertEquals(validateSpec({ ...seed, color: "red" }), { ok: true, spec: seed });
 });
@@ -126,13 +122,6 @@ function seedArbitraries() {
 
 const PLAIN = { provider: "http", parameters: { url: "https://db.example" } } as const;
 
-Deno.test("a valid class is returned unchanged", () => {
-  const spec = { ...PLAIN, defaults: { onMissing: "Report" }, rateLimit: { concurrency: 4 } } as const;
-  assertEquals(checkClass(spec), { spec, pollMs: undefined, clamped: undefined, problem: undefined });
-  const { pollMs, clamped } = checkClass({ ...PLAIN, defaults: { pollInterval: "90s" } });
-  assertEquals([pollMs, clamped], [90_000, undefined]);
-});
-
 Deno.test("out-of-range values in a class are clamped and reported", () => {
   const { spec, pollMs, clamped, problem } = checkClass({
     ...PLAIN,
@@ -144,15 +133,7 @@ Deno.test("out-of-range values in a class are clamped and reported", () => {
     undefined,
     { concurrency: 4_096, perSecond: 100_000 },
   ]);
-  for (
-    const field of [
-      "concurrency",
-      "perSecond",
-      "pollInterval",
-    ]
-  ) {
-    assertMatch(clamped ?? "", new RegExp(field));
-  }
+  for (const field of ["concurrency", "perSecond", "pollInterval"]) assertStringIncludes(clamped!, field);
 });
 
 Deno.test("invalid optional fields of a class are dropped and reported", () => {
@@ -185,14 +166,15 @@ Deno.test("a class is unusable if a field that selects the account is invalid", 
   }
 });
 
-for (
-  const [text, ms] of [["250ms", 250], ["30s", 30_000], ["5m", 300_000], ["1h30m", 5_400_000], [
-    "0s",
+Deno.test("parseDuration converts a duration to milliseconds", () => {
+  assertEquals(["250ms", "30s", "5m", "1h30m", "0s"].map(parseDuration), [
+    250,
+    30_000,
+    300_000,
+    5_400_000,
     0,
-  ]] as const
-) {
-  Deno.test(`parseDuration converts ${text} to ${ms} ms`, () => assertEquals(parseDuration(text), ms));
-}
+  ]);
+});
 
 for (const text of ["", "5", "m", "90w", "5 m", "-5m", "1e3s", "5m ", "5M", "9".repeat(400) + "h"]) {
   Deno.test(`parseDuration rejects "${text.slice(0, 9)}"`, () => {

@@ -77,6 +77,7 @@ Deno.test("Flags and environment variables are parsed, and flags take precedence
 Deno.test("Leader election is on by default only in a pod, and can be overridden", async () => {
   assertEquals((await start("--provider http --cloud-url http://c", {}, true)).leaderElect, true);
   assertEquals((await start("--provider simulated --no-leader-elect", {}, true)).leaderElect, false);
+  assertEquals((await start("", {}, true)).shorthand.provider, "none");
   assertEquals((await start("--leader-elect")).leaderElect, true);
   assertEquals((await start("--leader-elect false", {}, false)).leaderElect, false);
   assertEquals((await start("--provider simulated", { EDB_LEADER_ELECT: "false" }, true)).leaderElect, false);
@@ -88,10 +89,6 @@ Deno.test("A shard always uses leader election, and only a shard can be the defa
   assertEquals([classSelector, defaultShard, leaderElect], ["a=b,!c", true, true]);
   assertStringIncludes(await usage("start --class-selector a=b --no-leader-elect"), "--leader-elect");
   assertStringIncludes(await usage("start --default-shard"), "--class-selector");
-});
-
-Deno.test("start uses classes only by default, also in a pod", async () => {
-  assertEquals((await start("", {}, true)).shorthand.provider, "none");
 });
 
 const BAD: readonly [string, string][] = [

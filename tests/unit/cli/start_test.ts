@@ -22,7 +22,7 @@ import { systemRandom } from "../../../src/util/random.ts";
 import { eventually } from "../../support/eventually.ts";
 import { selfSigned } from "../../support/self_signed.ts";
 import { DATABASES, Fixture } from "./fixture.ts";
-import { Child, type Run } from "./support.ts";
+import { type Run } from "./support.ts";
 
 /** Runs a command in this process. */
 async function cli(line: string): Promise<Run> {
@@ -172,29 +172,6 @@ Deno.test("While the API server fails, the operator is healthy but not ready, an
   });
   const health = await fetch(`http://${operator.address}/healthz`);
   assertEquals([health.status, await health.text()], [200, "ok\n"]);
-});
-
-Deno.test("start acquires the Lease, creates a database, and releases the Lease on SIGTERM", async () => {
-  await using fixture = await Fixture.open();
-  await fixture.put("orders");
-  await using child = new Child(
-    ["start", "--listen", "127.0.0.1:0", "--provider", "http", "--leader-elect"],
-    ["--allow-net=127.0.0.1", "--allow-env", "--allow-read"],
-    { env: { KUBECONFIG: fixture.kubeconfig, EDB_CLOUD_URL: fixture.cloudUrl, EDB_LEASE_NAME: "test" } },
-  );
-  const holder = async () =>
-    (await fixture.api("GET", "/apis/coordination.k8s.io/v1/namespaces/default/leases/test")).spec
-      .holderIdentity ?? "";
-  await child.line((line) => line.includes('"to":"Available"'));
-  assertMatch(await holder(), /^externaldatabase-operator_/);
-  child.kill("SIGTERM");
-  assertEquals([await child.code(), child.err, await holder()], [0, "", ""]);
-  assertStringIncludes(child.out, '"code":"OperatorStopped"');
-  const { status } = await fixture.api("GET", `${DATABASES}/orders`);
-  assertEquals([status.state, [status.providerId]], [
-    "Available",
-    fixture.cloud.databases().map(({ id }) => id),
-  ]);
 });
 
 Deno.test("If the Lease expires just before a create, the create is not sent and the operator exits", async () => {

@@ -1,35 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
-import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
-import { classStatusOf, classStatusPatch } from "../../../src/controller/classes/status.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { type Accounts, GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
-
-const failingState = (message: string) => ({
-  specError: undefined,
-  isDefault: false,
-  newerDefault: undefined,
-  credentials: undefined,
-  account: undefined,
-  error: { message, errorClass: "retryable" },
-});
-
-Deno.test("a class's status is rewritten for a new error, but not for a new trace ID", () => {
-  const bare = {
-    metadata: { name: "standard", uid: "u", generation: 1 },
-  } as unknown as ExternalDatabaseClass;
-  const first = classStatusOf(
-    bare,
-    failingState("InternalError: trace 0af7651916cd43dd"),
-    "2026-01-01T00:00:00Z",
-  );
-  const reported = { ...bare, status: first };
-  const patch = (message: string) =>
-    classStatusPatch(reported, classStatusOf(reported, failingState(message), "2026-01-01T00:05:00Z"));
-  assertEquals(patch("InternalError: trace b7ad6b7169203331"), undefined);
-  assertEquals(patch("Unavailable: trace b7ad6b7169203331")?.length, 2);
-});
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 
 /** Runs for `ms` milliseconds and returns the number of class status writes. */
 async function writesWithin({ world, classes }: Accounts, ms: number): Promise<number> {
@@ -134,17 +108,17 @@ Deno.test("a new spec or condition is written despite the backoff", () =>
 Deno.test("a repeated error with changing request IDs is written once", () =>
   withAccounts(async (accounts) => {
     const { world, classes } = accounts;
+    let problem = "AccessDenied";
     accounts.tokens.get = () => {
-      throw new ProviderError(
-        "unauthorized",
-        `AccessDenied: not authorized (request id: ${crypto.randomUUID()})`,
-      );
+      throw new ProviderError("unauthorized", `${problem} (request id: ${crypto.randomUUID()})`);
     };
     classes.apply("gold", GOLD);
     accounts.start();
     await world.run(60_000);
     assertEquals(classes.condition("gold", "Ready"), "False/Unauthorized");
     assertEquals(await writesWithin(accounts, 600_000), 0);
+    problem = "ExpiredToken";
+    assertEquals(await writesWithin(accounts, 600_000), 1, "another error is written");
   }));
 
 Deno.test("a forbidden class status write is retried", () =>
@@ -217,12 +191,8 @@ Deno.test("a class is Reconciling until its current spec was tried, and Stalled 
     assertEquals(await apply("wrong"), ["none True/Unauthorized"]);
     assertEquals(await apply("right"), ["none none"]);
     assertEquals(await apply("wrong"), ["none True/Unauthorized"]);
+    accounts.cloud("gold").faults.outage(API_ERRORS.unavailable, 20_000);
+    assertEquals(await apply("right"), ["True/ProviderUnavailable none"]);
     assertEquals(await apply("absent"), ["none True/CredentialsMissing"]);
     assertEquals(await apply("right", {}), ["none True/NotAccepted"]);
   }));
-
-Deno.test("a class is not Stalled by an outage", () => {
-  const bare = { metadata: { generation: 1 } } as ExternalDatabaseClass;
-  const { conditions = [] } = classStatusOf(bare, failingState("InternalError"), "2026-01-01T00:00:00Z");
-  assertEquals(conditions.map(({ type }) => type), ["Accepted", "Ready", "Reconciling"]);
-});

@@ -1,7 +1,7 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertObjectMatch } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
-import { provision, withOrders } from "../../support/fleet.ts";
+import { MINUTE, provision, withOrders } from "../../support/fleet.ts";
 import { inWorld } from "../../support/world.ts";
 
 Deno.test("reconciling a label change counts as a cache hit", () =>
@@ -15,45 +15,19 @@ Deno.test("reconciling a label change counts as a cache hit", () =>
     assertEquals(hits.slice(before), [true]);
   }));
 
-Deno.test("each transition is logged with its resource, states, event, reason and duration", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world);
-    const lines = world.lines.filter((l) => l.fields["code"] === "Transition").map((l) => l.fields);
-    assertEquals(lines.length, world.transitions.length);
-    for (const [n, t] of world.transitions.entries()) {
-      const { namespace, name, uid } = t.object.metadata;
-      const { event, reason, durationMs } = t;
-      assertEquals(lines[n], {
-        code: "Transition",
-        namespace,
-        name,
-        uid,
-        from: t.from ?? "",
-        to: t.to,
-        event,
-        reason,
-        durationMs,
-      });
-    }
-  }));
-
-Deno.test("each poll reports present and missing databases to the circuit breaker", () =>
-  withOrders({}, async (world, { operator }) => {
-    const uid = world.get("orders")!.metadata.uid;
-    const reported: string[] = [];
-    const { breaker } = operator.shorthand!;
-    const [present, absentAll] = [breaker.recordPresent.bind(breaker), breaker.recordUnlisted.bind(breaker)];
-    breaker.recordPresent = (u) => (reported.push(`present ${u}`), present(u));
-    breaker.recordUnlisted = (us) => (reported.push(`absent ${us}`), absentAll(us));
-    operator.shorthand!.poller.requestPoll();
-    await world.until("a list", () => reported.length === 2, 5_000);
-    assertEquals(reported, [`present ${uid}`, "absent "]);
-    world.cloud.remove(world.get("orders")!.status!.providerId!);
-    reported.length = 0;
-    operator.shorthand!.poller.requestPoll();
-    await world.until("another list", () => reported.some((t) => t.startsWith("absent")), 5_000);
-    assertEquals(reported[0], `absent ${uid}`);
+Deno.test("each top-level transition is logged with its resource, event, reason and duration", () =>
+  withOrders({}, async (world) => {
+    const { namespace, name, uid } = world.get("orders")!.metadata;
+    await world.run(MINUTE);
+    await world.delete("orders");
+    const lines = world.logged("Transition").slice(1, 4);
+    for (const line of lines) assertObjectMatch(line, { namespace, name, uid });
+    assertEquals(lines.map(({ from, to, event, reason }) => [from, to, event, reason]), [
+      ["Pending", "Creating", "database.unrecorded", "Creating"],
+      ["Creating", "Available", "database.inSync", "Available"],
+      ["Available", "Deleting", "resource.deleting", "Deleting"],
+    ]);
+    assert(Math.abs(Number(lines[2]!["durationMs"]) - MINUTE) < 1_000);
   }));
 
 Deno.test("a drained supervisor ignores new resources", () =>

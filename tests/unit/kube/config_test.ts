@@ -1,34 +1,37 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { systemClock } from "../../../src/util/clock.ts";
-import { ConfigError, loadClusterConfig, type LoadConfigOptions } from "../../../src/kube/config/load.ts";
+import {
+  type ClusterConfig,
+  ConfigError,
+  loadClusterConfig,
+  type LoadConfigOptions,
+} from "../../../src/kube/config/load.ts";
 import { fileToken } from "../../../src/kube/config/credentials.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
+import { tempDirectory } from "../cli/support.ts";
 
 const PEM = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 const KEY = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
 
+type Load = (options?: Partial<LoadConfigOptions>, env?: Record<string, string>) => Promise<ClusterConfig>;
+/** Loads a kubeconfig with this text. */
+type Open = (text: string, context?: string) => Promise<ClusterConfig>;
+
 /** Runs a test in a temporary directory. `load` ignores the real environment. */
-async function inDir(
-  run: (
-    dir: string,
-    load: (
-      options?: Partial<LoadConfigOptions>,
-      env?: Record<string, string>,
-    ) => ReturnType<typeof loadClusterConfig>,
-  ) => Promise<void>,
-): Promise<void> {
-  const dir = await Deno.makeTempDir();
-  try {
-    await run(dir, (options = {}, env = {}) =>
-      loadClusterConfig({
-        clock: systemClock,
-        env: (name) => env[name],
-        serviceAccountDir: `${dir}/serviceaccount`,
-        ...options,
-      }));
-  } finally {
-    await Deno.remove(dir, { recursive: true });
-  }
+async function inDir(run: (dir: string, load: Load, open: Open) => Promise<void>): Promise<void> {
+  await using directory = await tempDirectory();
+  const dir = directory.path;
+  const load: Load = (options = {}, env = {}) =>
+    loadClusterConfig({
+      clock: systemClock,
+      env: (name) => env[name],
+      serviceAccountDir: `${dir}/serviceaccount`,
+      ...options,
+    });
+  await run(dir, load, (text, context) => {
+    Deno.writeTextFileSync(`${dir}/config`, text);
+    return load({ kubeconfig: `${dir}/config`, context });
+  });
 }
 
 function kubeconfig(
@@ -53,18 +56,10 @@ async function errorMessage(work: Promise<unknown>): Promise<string> {
   return error.message;
 }
 
-Deno.test("without any configuration, the error lists the options and mentions the demo", () =>
-  inDir(async (_dir, load) => {
-    const message = await errorMessage(load());
-    assertMatch(message, /--kubeconfig/);
-    assertMatch(message, /KUBECONFIG/);
-    assertMatch(message, /demo/);
-  }));
-
 Deno.test("~/.kube/config is used unless KUBECONFIG is set or the process runs in a pod", () =>
   inDir(async (dir, load) => {
     const env = { HOME: dir };
-    assertMatch(await errorMessage(load({}, env)), /demo/);
+    assertMatch(await errorMessage(load({}, env)), /^(?=.*--kubeconfig)(?=.*KUBECONFIG).*demo/);
     await Deno.mkdir(`${dir}/.kube`);
     await Deno.writeTextFile(`${dir}/.kube/config`, kubeconfig({ token: "t" }));
     assertEquals((await load({}, env)).server, "https://10.1.2.3:6443");
@@ -103,21 +98,14 @@ Deno.test("a pod uses its service account unless KUBECONFIG is set, and rereads 
     assertEquals((await load({}, env)).server, "https://10.1.2.3:6443");
   }));
 
-Deno.test("a pod without a token reports the missing file or falls back to KUBECONFIG", () =>
+Deno.test("a pod without a token reports the missing file, and uses a context only from KUBECONFIG", () =>
   inDir(async (dir, load) => {
     const env = { KUBERNETES_SERVICE_HOST: "10.0.0.1" };
     assertMatch(await errorMessage(load({}, env)), new RegExp(`${dir}/serviceaccount/token`));
     await Deno.writeTextFile(`${dir}/config`, kubeconfig({ token: "t" }));
+    assertMatch(await errorMessage(load({ context: "other" }, env)), /--context/);
     const config = await load({}, { ...env, KUBECONFIG: `${dir}/config` });
     assertEquals(config.inCluster, false);
-  }));
-
-Deno.test("a pod rejects --context without a kubeconfig", () =>
-  inDir(async (_dir, load) => {
-    assertMatch(
-      await errorMessage(load({ context: "other" }, { KUBERNETES_SERVICE_HOST: "10.0.0.1" })),
-      /--context/,
-    );
   }));
 
 Deno.test("--kubeconfig takes precedence over the service account and KUBECONFIG", () =>
@@ -133,38 +121,31 @@ Deno.test("--kubeconfig takes precedence over the service account and KUBECONFIG
   }));
 
 Deno.test("a kubeconfig can use certificates, basic authentication, a token file and impersonation", () =>
-  inDir(async (dir, load) => {
-    const write = (user: unknown, cluster = {}) =>
-      Deno.writeTextFile(`${dir}/config`, kubeconfig(user, cluster));
-    const open = () => load({ kubeconfig: `${dir}/config` });
-    await write({ "client-certificate-data": btoa(PEM), "client-key-data": btoa(KEY) }, {
-      "certificate-authority-data": btoa(PEM),
-    });
-    assertEquals(await (await open()).readTls(), { caCerts: [PEM], cert: PEM, key: KEY });
+  inDir(async (dir, _load, open) => {
+    const tls = async (user: object, cluster = {}) => await (await open(kubeconfig(user, cluster))).readTls();
+    const headers = async (user: object) =>
+      (await (await open(kubeconfig(user))).credentials.current()).headers;
+    const expected = { caCerts: [PEM], cert: PEM, key: KEY };
+    const inline = { "client-certificate-data": btoa(PEM), "client-key-data": btoa(KEY) };
+    assertEquals(await tls(inline, { "certificate-authority-data": btoa(PEM) }), expected);
     await Deno.writeTextFile(`${dir}/c.crt`, PEM);
     await Deno.writeTextFile(`${dir}/c.key`, KEY);
-    await write({ "client-certificate": "c.crt", "client-key": "c.key" }, {
-      "certificate-authority": "c.crt",
-    });
-    assertEquals(await (await open()).readTls(), { caCerts: [PEM], cert: PEM, key: KEY });
-    await write({ username: "ann", password: "pä" });
-    const basic = (await (await open()).credentials.current()).headers["Authorization"] ?? "";
-    assertEquals(basic, `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode("ann:pä")))}`);
+    const files = { "client-certificate": "c.crt", "client-key": "c.key" };
+    assertEquals(await tls(files, { "certificate-authority": "c.crt" }), expected);
+    assertEquals(await headers({ username: "ann", password: "pä" }), { Authorization: "Basic YW5uOnDDpA==" });
     await Deno.writeTextFile(`${dir}/tok`, "from-file\n");
-    await write({ tokenFile: "tok", token: "fixed", as: "bob" });
-    assertEquals((await (await open()).credentials.current()).headers, {
+    assertEquals(await headers({ tokenFile: "tok", token: "fixed", as: "bob" }), {
       "Impersonate-User": "bob",
       Authorization: "Bearer from-file",
     });
   }));
 
 Deno.test("a credential plugin's result is cached until a 401 response", () =>
-  inDir(async (dir, load) => {
+  inDir(async (dir, _load, open) => {
     const script = `echo run >> ${dir}/runs; n=$(wc -l < ${dir}/runs); ` +
       `printf '{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"t%d"}}' $n`;
     const exec = { apiVersion: "client.authentication.k8s.io/v1", command: "sh", args: ["-c", script] };
-    await Deno.writeTextFile(`${dir}/config`, kubeconfig({ exec }));
-    const { credentials } = await load({ kubeconfig: `${dir}/config` });
+    const { credentials } = await open(kubeconfig({ exec }));
     const [first, again] = await Promise.all([credentials.current(), credentials.current()]);
     assertEquals([first.headers["Authorization"], again.headers["Authorization"]], [
       "Bearer t1",
@@ -177,10 +158,9 @@ Deno.test("a credential plugin's result is cached until a 401 response", () =>
   }));
 
 Deno.test("a credential plugin's error includes its command and first line of output", () =>
-  inDir(async (dir, load) => {
+  inDir(async (_dir, _load, open) => {
     const exec = { command: "sh", args: ["-c", "echo 'login first' >&2; echo more >&2; exit 3"] };
-    await Deno.writeTextFile(`${dir}/config`, kubeconfig({ exec }));
-    const { credentials } = await load({ kubeconfig: `${dir}/config` });
+    const { credentials } = await open(kubeconfig({ exec }));
     const message = await errorMessage(credentials.current());
     assertMatch(message, /"sh".*"u".*login first$/);
   }));
@@ -202,61 +182,33 @@ Deno.test("merging kubeconfigs prefers the first definition and skips missing fi
     assertEquals((await second.credentials.current()).headers, { Authorization: "Bearer one" });
   }));
 
-Deno.test("each kubeconfig error is one line that file or field", async (t) => {
-  const cases: readonly [string, string | undefined, RegExp, string?][] = [
-    ["missing file", undefined, /--kubeconfig.*".*\/config"/],
-    ["not YAML", "a: [b\n c: }", /".*\/config" is malformed: /],
-    ["empty", "", /config".*mapping/],
-    ["a text", "hello", /config".*mapping/],
-    ["clusters is not a list", '{"clusters": {"a": 1}}', /is malformed: clusters is not a list/],
-    [
-      "no server",
-      '{"clusters": [{"name": "c", "cluster": {}}]}',
-      /is malformed: clusters\[0\]\.cluster\.server is missing/,
-    ],
-    [
-      "no current context",
-      kubeconfig({}, {}, { "current-context": "" }),
-      /--context.*"x"/,
-    ],
-    ["unknown context", kubeconfig({}), /\/config.*"z".*"x"/, "z"],
-    ["unknown cluster", kubeconfig({}, {}, { clusters: [] }), /cluster "c"/],
-    ["unknown user", kubeconfig({}, {}, { users: [] }), /user "u"/],
-    [
-      "server is not a URL",
-      kubeconfig({}, { server: "10.1.2.3" }),
-      /server "10\.1\.2\.3" of cluster "c" is not an http or https URL/,
-    ],
-    [
-      "CA file missing",
-      kubeconfig({}, { "certificate-authority": "no.crt" }),
-      /certificate-authority.*\/no\.crt"/,
-    ],
-    [
-      "CA garbage",
-      kubeconfig({}, { "certificate-authority-data": btoa("garbage") }),
-      /PEM certificate/,
-    ],
-    ["CA not base64", kubeconfig({}, { "certificate-authority-data": "%%%" }), /not base64/],
-    [
-      "certificate without key",
-      kubeconfig({ "client-certificate-data": btoa(PEM) }),
-      /needs client-certificate and client-key together/,
-    ],
-    [
-      "tls-server-name",
-      kubeconfig({}, { "tls-server-name": "k" }),
-      /tls-server-name of cluster "c" is not supported/,
-    ],
-  ];
-  for (const [name, text, message, context] of cases) {
-    await t.step(name, () =>
-      inDir(async (dir, load) => {
-        if (text !== undefined) await Deno.writeTextFile(`${dir}/config`, text);
-        assertMatch(await errorMessage(load({ kubeconfig: `${dir}/config`, context })), message);
-      }));
-  }
-});
+Deno.test("each kubeconfig error is one line that names the file or field", () =>
+  inDir(async (dir, load, open) => {
+    assertMatch(await errorMessage(load({ kubeconfig: `${dir}/config` })), /--kubeconfig.*".*\/config"/);
+    const cases: readonly [text: string, message: RegExp, context?: string][] = [
+      ["a: [b\n c: }", /".*\/config" is malformed: /],
+      ["", /config".*mapping/],
+      ["hello", /config".*mapping/],
+      ['{"clusters": {"a": 1}}', /is malformed: clusters is not a list/],
+      [
+        '{"clusters": [{"name": "c", "cluster": {}}]}',
+        /malformed: clusters\[0\]\.cluster\.server is missing/,
+      ],
+      [kubeconfig({}, {}, { "current-context": "" }), /--context.*"x"/],
+      [kubeconfig({}), /\/config.*"z".*"x"/, "z"],
+      [kubeconfig({}, {}, { clusters: [] }), /cluster "c"/],
+      [kubeconfig({}, {}, { users: [] }), /user "u"/],
+      [kubeconfig({}, { server: "10.1.2.3" }), /server "10\.1\.2\.3" of cluster "c" is not an http or https/],
+      [kubeconfig({}, { "certificate-authority": "no.crt" }), /certificate-authority.*\/no\.crt"/],
+      [kubeconfig({}, { "certificate-authority-data": btoa("garbage") }), /PEM certificate/],
+      [kubeconfig({}, { "certificate-authority-data": "%%%" }), /not base64/],
+      [kubeconfig({ "client-certificate-data": btoa(PEM) }), /client-certificate and client-key together/],
+      [kubeconfig({}, { "tls-server-name": "k" }), /tls-server-name of cluster "c" is not supported/],
+    ];
+    for (const [text, message, context] of cases) {
+      assertMatch(await errorMessage(open(text, context)), message);
+    }
+  }));
 
 Deno.test("a token file is reread every minute, and the old token is used while the file is missing", () =>
   inDir(async (dir) => {
@@ -283,11 +235,9 @@ Deno.test("a token file is reread every minute, and the old token is used while 
   }));
 
 Deno.test("insecure-skip-tls-verify applies only to HTTPS servers", () =>
-  inDir(async (dir, load) => {
-    for (
-      const [server, expected] of [["https://10.1.2.3:6443", true], ["http://127.0.0.1:8001", false]] as const
-    ) {
-      await Deno.writeTextFile(`${dir}/config`, kubeconfig({}, { server, "insecure-skip-tls-verify": true }));
-      assertEquals((await load({ kubeconfig: `${dir}/config` })).skipTlsVerify, expected, server);
+  inDir(async (_dir, _load, open) => {
+    for (const server of ["https://10.1.2.3:6443", "http://127.0.0.1:8001"]) {
+      const config = await open(kubeconfig({}, { server, "insecure-skip-tls-verify": true }));
+      assertEquals(config.skipTlsVerify, server.startsWith("https"), server);
     }
   }));

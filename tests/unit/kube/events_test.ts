@@ -9,20 +9,10 @@ import {
 } from "../../../src/kube/events.ts";
 import { type EventRecord, KubeError } from "../../../src/kube/port.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { recordingLogger } from "./support.ts";
+import { recordingLogger, resource } from "./support.ts";
 
 function event(reason: string, note = "n", uid = "u-1", name = "a"): EventRecord {
-  return {
-    regarding: {
-      apiVersion: "crd.my.domain/v1",
-      kind: "ExternalDatabase",
-      metadata: { name, namespace: "default", uid, resourceVersion: "1", generation: 1 },
-    },
-    type: "Normal",
-    reason,
-    action: "Test",
-    note,
-  };
+  return { regarding: resource(name, 1, uid), type: "Normal", reason, action: "Test", note };
 }
 
 function setUp(
@@ -70,16 +60,7 @@ function setUp(
     ...(options.queue === undefined ? {} : { queue: options.queue }),
     ...(options.rate === undefined ? {} : { rate: options.rate }),
   });
-  return {
-    clock,
-    log,
-    created,
-    counted,
-    dropped,
-    recorder,
-    aborted: () => aborted,
-    lose: () => stored.clear(),
-  };
+  return { clock, log, created, counted, dropped, recorder, stored, aborted: () => aborted };
 }
 
 Deno.test("an Event that repeats within six minutes becomes a series", async () => {
@@ -112,26 +93,29 @@ Deno.test("the oldest series are forgotten once there are too many", async () =>
   assertEquals(created.slice(3_000).map(({ event }) => event.note), ["0"]);
 });
 
-Deno.test("repeats of a queued Event are counted in one request", async () => {
-  const { clock, created, counted, recorder } = setUp();
+Deno.test("repeats of a queued Event share one place in the queue and one request", async () => {
+  const { clock, created, counted, recorder } = setUp({ queue: 2 });
+  recorder.record(event("first"));
   for (let i = 0; i < 50; i++) recorder.record(event("A"));
+  recorder.record(event("B"));
   await clock.advance(1_000);
-  assertEquals([created.length, counted.length, counted[0]?.count], [1, 1, 50]);
+  assertEquals(created.map((c) => c.event.reason), ["first", "A", "B"]);
+  assertEquals(counted.map((c) => c.count), [50]);
 });
 
 Deno.test("a repeat of a deleted Event starts a new series", async () => {
-  const { clock, created, counted, recorder, lose } = setUp();
+  const { clock, created, counted, recorder, stored } = setUp();
   const repeat = async () => {
     recorder.record(event("A"));
     await clock.advance(60_000);
   };
   await repeat();
   await repeat();
-  lose(); // As if a user deleted all Events.
+  stored.clear(); // As if a user deleted all Events.
   for (let i = 0; i < 3; i++) await repeat();
   assertEquals(created.length, 2);
   assertEquals(counted.map((c) => c.count), [2, 3, 2, 3]);
-  lose();
+  stored.clear();
   recorder.record(event("A"));
   recorder.record(event("A"));
   await clock.advance(1_000);
@@ -159,25 +143,6 @@ Deno.test("a truncated Event name is a valid DNS name", async () => {
   }
 });
 
-Deno.test("repeats of an Event share one place in the queue", async () => {
-  const { clock, created, recorder } = setUp({ queue: 2 });
-  recorder.record(event("first"));
-  for (let i = 0; i < 50; i++) recorder.record(event("A"));
-  recorder.record(event("B"));
-  await clock.advance(1_000);
-  assertEquals(created.map((c) => c.event.reason), ["first", "A", "B"]);
-});
-
-Deno.test("Events are rate limited and dropped when the queue is full", async () => {
-  const { clock, created, log, recorder } = setUp({ queue: 10, rate: 5 });
-  for (let i = 0; i < 100; i++) recorder.record(event(`R${i}`));
-  await clock.advance(10_000);
-  assertEquals(created.length, 11, "one in flight and ten queued");
-  const gaps = created.slice(1).map((c, i) => c.at - (created[i]?.at ?? 0));
-  assert(gaps.every((gap) => gap >= 200), String(gaps));
-  assert(log.lines.some((line) => line.fields["count"] === 89));
-});
-
 Deno.test("an Event in a terminating namespace is dropped with a debug log", async () => {
   let failing = true;
   const { clock, created, log, recorder } = setUp({ fail: () => failing });
@@ -202,13 +167,15 @@ Deno.test("a missing permission for Events causes only one warning", async () =>
   assertEquals(log.lines.map((line) => line.level), ["warn", "debug"]);
 });
 
-Deno.test("Warnings overtake a full queue, and dropped Events are counted", async () => {
-  const { clock, created, dropped, recorder } = setUp({ queue: 10, rate: 5 });
+Deno.test("Events are rate limited, Warnings overtake a full queue, and dropped Events are counted", async () => {
+  const { clock, created, dropped, log, recorder } = setUp({ queue: 10, rate: 5 });
   for (let i = 0; i < 100; i++) recorder.record(event(`N${i}`));
   for (let i = 0; i < 30; i++) recorder.record({ ...event(`W${i}`), type: "Warning" });
   await clock.advance(10_000);
   assertEquals(created.slice(1, 31).map((c) => c.event.type), Array(30).fill("Warning"));
-  assertEquals(dropped, Array(89).fill("Normal"));
+  assert(created.slice(1).every((c, i) => c.at - created[i]!.at >= 200));
+  assertEquals([created.length, dropped], [41, Array(89).fill("Normal")]);
+  assert(log.lines.some((line) => line.fields["count"] === 89));
 });
 
 Deno.test("flush writes queued Events, respects its deadline and closes the recorder", async () => {

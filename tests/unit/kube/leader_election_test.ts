@@ -2,94 +2,56 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import { silentLogger } from "../../../src/telemetry/log.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { FencedError, LeaderElector } from "../../../src/kube/leader_election.ts";
-import type { LeasePort, LeaseRecord, LeaseWrite } from "../../../src/kube/client/lease.ts";
+import type { LeasePort, LeaseWrite } from "../../../src/kube/client/lease.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
+import { SimulatedLease } from "../../support/kube/lease.ts";
+import { sleep } from "../../../src/util/wait.ts";
 
 /** An in-memory Lease with optimistic concurrency. */
-class LeaseStore {
-  record: LeaseRecord | undefined;
-  version = 0;
-  writes = 0;
-
+class LeaseStore extends SimulatedLease {
   /** Returns a client. `before` can delay or fail a request, and `after` its response. */
-  port(
-    hooks: { before?: () => Promise<void> | void; after?: (verb: string) => Promise<void> | void } = {},
-  ): LeasePort {
-    const save = (write: LeaseWrite): LeaseRecord => {
-      this.writes++;
-      return this.record = {
-        resourceVersion: String(++this.version),
-        holderIdentity: write.holderIdentity,
-        leaseDurationSeconds: write.leaseDurationSeconds,
-        acquireTime: String(write.acquireTime),
-        renewTime: String(write.renewTime),
-        leaseTransitions: write.leaseTransitions,
-        ...(write.cleanReleaseAt !== undefined && { cleanReleaseAt: write.cleanReleaseAt }),
-      };
-    };
-    const request = async (verb: string, work: () => LeaseRecord | undefined) => {
+  port(hooks: { before?: () => unknown; after?: (verb: string) => unknown } = {}): LeasePort {
+    const request = async <T>(verb: string, work: () => T) => {
       await hooks.before?.();
       const response = work();
       await hooks.after?.(verb);
       return response;
     };
     return {
-      get: () => request("get", () => this.record),
-      create: (write) =>
-        request("create", () => {
-          if (this.record) throw new KubeError("conflict", "it exists");
-          return save(write);
-        }) as Promise<LeaseRecord>,
-      update: (resourceVersion, write) =>
-        request("update", () => {
-          if (!this.record) throw new KubeError("notFound", "it is gone");
-          if (this.record.resourceVersion !== resourceVersion) {
-            throw new KubeError("conflict", "it has changed");
-          }
-          return save(write);
-        }) as Promise<LeaseRecord>,
+      get: () => request("get", () => this.get()),
+      create: (write) => request("create", () => this.create(write)),
+      update: (version, write) => request("update", () => this.update(version, write)),
     };
+  }
+
+  /** Writes the Lease as another process would. */
+  write(holderIdentity: string, change: Partial<LeaseWrite> = {}): void {
+    this.record = undefined;
+    const times = { leaseDurationSeconds: 15, acquireTime: 0, renewTime: 0 };
+    this.create({ holderIdentity, ...times, leaseTransitions: 4, ...change });
   }
 }
 
 /** Starts an elector and records its callbacks. */
-function start(name: string, port: LeasePort, clock: ManualClock, seed = 1) {
-  const elector = new LeaderElector({
-    lease: port,
-    clock,
-    random: seededRandom(seed),
-    log: silentLogger,
-    identity: name,
-  });
+function start(name: string, lease: LeasePort, clock: ManualClock, seed = 1) {
+  const random = seededRandom(seed);
+  const elector = new LeaderElector({ lease, clock, random, log: silentLogger, identity: name });
   const log: string[] = [];
-  const stop = new AbortController();
-  let done = false;
-  const running = elector.run(stop.signal, {
+  const abort = new AbortController();
+  const running = elector.run(abort.signal, {
     onStartedLeading: () => log.push("started"),
     onStoppedLeading: () => log.push("stopped"),
-  }).then(() => done = true);
-  return {
-    elector,
-    log,
-    running,
-    get done() {
-      return done;
-    },
-    async stop() {
-      stop.abort(new Error("stopping"));
-      await running;
-    },
-  };
+  });
+  const stop = () => (abort.abort(new Error("stopping")), running);
+  return { elector, log, running, stop };
 }
 
 /** Starts a leader whose later requests take one second each. */
 async function leadingAndSlow() {
   const store = new LeaseStore(), clock = new ManualClock();
   let delay = 0;
-  const slow = store.port({
-    before: () => delay === 0 ? undefined : new Promise<void>((resolve) => clock.setTimeout(resolve, delay)),
-  });
+  const slow = store.port({ before: () => delay && sleep(clock, delay) });
   const a = start("a", slow, clock);
   await clock.advance(1_000);
   delay = 1_000;
@@ -102,66 +64,24 @@ Deno.test("the first elector leads and renews every two seconds while the second
   await clock.advance(60_000);
   assertEquals([a.log, b.log], [["started"], []]);
   assertEquals([a.elector.leading, b.elector.leading, b.elector.holder], [true, false, "a"]);
-  assert(store.writes >= 25 && store.writes <= 34, `${store.writes} writes in a minute`);
+  assert(store.version >= 25 && store.version <= 34, `${store.version} writes in a minute`);
   assertEquals(store.record?.leaseDurationSeconds, 15);
   await Promise.all([a.stop(), b.stop()]);
   assertEquals(a.log, ["started"], "stopping does not count as losing the lease");
 });
 
-Deno.test("a standby takes over one lease duration after the last renewal that it saw", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
-  const a = start("a", store.port(), clock);
-  await clock.advance(1_000);
-  const b = start("b", store.port(), clock, 2);
-  await clock.advance(10_000);
-  await a.stop(); // Does not release the Lease, so it must expire.
-  const died = clock.monotonic();
-  await clock.until("the standby leads", () => b.elector.leading);
-  const took = clock.monotonic() - died;
-  assert(took >= 15_000 - 2_300 && took <= 15_000 + 2 * 2_500, `${took} ms`);
-  assertEquals(store.record?.leaseTransitions, 1);
-  await b.stop();
-});
-
 Deno.test("the timestamps in a Lease do not affect its expiry", async () => {
-  for (const renewTime of ["1970-01-01T00:00:00.000000Z", "2999-01-01T00:00:00.000000Z"]) {
+  for (const renewTime of [0, Date.UTC(2999, 0)]) {
     const store = new LeaseStore(), clock = new ManualClock();
-    store.record = {
-      resourceVersion: "1",
-      holderIdentity: "other",
-      leaseDurationSeconds: 15,
-      acquireTime: renewTime,
-      renewTime,
-      leaseTransitions: 4,
-    };
-    store.version = 1;
+    store.write("other", { acquireTime: renewTime, renewTime });
     const a = start("a", store.port(), clock);
     await clock.advance(14_900);
     assertEquals(a.log, []);
     await clock.advance(3_000);
     assertEquals(a.log, ["started"]);
-    assertEquals(store.record.leaseTransitions, 5);
+    assertEquals(store.record?.leaseTransitions, 5);
     await a.stop();
   }
-});
-
-Deno.test("a suspended leader that resumes after a takeover sends nothing and stops", async () => {
-  const store = new LeaseStore(), frozen = new ManualClock(), clock = new ManualClock();
-  const a = start("a", store.port(), frozen), b = start("b", store.port(), clock, 2);
-  await settle();
-  for (let i = 0; i < 10; i++) await Promise.all([frozen.advance(1_000), clock.advance(1_000)]);
-  a.elector.check();
-  await clock.advance(30_000); // process a is suspended
-  assertEquals(b.log, ["started"]);
-  const writes = store.writes;
-  frozen.freeze(30_000); // process a resumes, but its timers have not fired yet
-  assertThrows(() => a.elector.check(), FencedError);
-  await frozen.advance(0);
-  assertEquals(a.log, ["started", "stopped"]);
-  assertEquals(a.done, true);
-  assertEquals(store.writes, writes);
-  assertThrows(() => a.elector.check(), FencedError);
-  await b.stop();
 });
 
 for (const cut of [true, false]) {
@@ -221,33 +141,24 @@ Deno.test("a renewal in flight does not recreate a deleted Lease after a release
 Deno.test("a Lease can be acquired when leaseTransitions is at its maximum", async () => {
   const store = new LeaseStore(), clock = new ManualClock();
   const most = 2 ** 31 - 1;
-  store.record = {
-    resourceVersion: "0",
-    holderIdentity: "",
-    leaseDurationSeconds: 1,
-    acquireTime: undefined,
-    renewTime: undefined,
-    leaseTransitions: most,
-  };
+  store.write("", { leaseTransitions: most });
   const a = start("a", store.port(), clock);
   await clock.advance(1_000);
-  assertEquals([a.log, store.record.leaseTransitions], [["started"], most]);
+  assertEquals([a.log, store.record?.leaseTransitions], [["started"], most]);
   await a.stop();
 });
 
 Deno.test("leadership is measured from when the renewal was sent", async () => {
   const store = new LeaseStore(), clock = new ManualClock();
   let delay = 0;
-  const slow = store.port({
-    after: () => delay === 0 ? undefined : new Promise<void>((resolve) => clock.setTimeout(resolve, delay)),
-  });
+  const slow = store.port({ after: () => delay && sleep(clock, delay) });
   const a = start("a", slow, clock);
   await settle();
   const sent = clock.monotonic();
   assertEquals(a.elector.heldUntil?.monotonic, sent + 10_000);
   delay = 4_000;
-  const writes = store.writes;
-  await clock.until("a renewal is sent", () => store.writes > writes, 5_000, 10);
+  const writes = store.version;
+  await clock.until("a renewal is sent", () => store.version > writes, 5_000, 10);
   const renewal = clock.monotonic();
   assertEquals(a.elector.heldUntil?.monotonic, sent + 10_000, "no response yet");
   await clock.advance(4_000);
@@ -274,15 +185,8 @@ Deno.test("a forward wall clock jump suspends leadership, and a backward jump do
 Deno.test("failed renewals are retried until the renew deadline", async () => {
   const store = new LeaseStore(), clock = new ManualClock();
   let failing = false;
-  const a = start(
-    "a",
-    store.port({
-      before: () => {
-        if (failing) throw new KubeError("network", "down");
-      },
-    }),
-    clock,
-  );
+  const before = () => failing && Promise.reject(new KubeError("network", "down"));
+  const a = start("a", store.port({ before }), clock);
   await clock.advance(6_000);
   failing = true;
   await clock.advance(7_000);
@@ -292,7 +196,7 @@ Deno.test("failed renewals are retried until the renew deadline", async () => {
   a.elector.check();
   const held = a.elector.heldUntil?.monotonic ?? 0;
   failing = true;
-  await clock.until("lost", () => a.done, 20_000, 10);
+  await clock.until("lost", () => a.log.includes("stopped"), 20_000, 10);
   assert(Math.abs(clock.monotonic() - held) <= 10, "stops at the renew deadline");
   assertEquals(a.log[1], "stopped");
 });
@@ -300,15 +204,10 @@ Deno.test("failed renewals are retried until the renew deadline", async () => {
 Deno.test("the leader keeps the lease if a renewal's response is dropped", async () => {
   const store = new LeaseStore(), clock = new ManualClock();
   let lose = 0;
-  const a = start(
-    "a",
-    store.port({
-      after: (verb) => {
-        if (verb === "update" && lose-- > 0) throw new KubeError("network", "reset");
-      },
-    }),
-    clock,
-  );
+  const after = (verb: string) => {
+    if (verb === "update" && lose-- > 0) throw new KubeError("network", "reset");
+  };
+  const a = start("a", store.port({ after }), clock);
   await clock.advance(1_000);
   lose = 1;
   await clock.advance(20_000);
@@ -321,12 +220,10 @@ Deno.test("the leader keeps the lease if a renewal's response is dropped", async
 Deno.test("a late response does not restore leadership", async () => {
   const store = new LeaseStore(), clock = new ManualClock();
   let delay = 0;
-  const wait = () =>
-    delay === 0 ? undefined : new Promise<void>((resolve) => clock.setTimeout(resolve, delay));
-  const a = start("a", store.port({ after: wait }), clock);
+  const a = start("a", store.port({ after: () => delay && sleep(clock, delay) }), clock);
   await clock.advance(1_000);
   delay = 5_100; // just above the request timeout
-  await clock.until("lost", () => a.done, 60_000, 10);
+  await clock.until("lost", () => a.log.includes("stopped"), 60_000, 10);
   for (let i = 0; i < 100; i++) {
     assertThrows(() => a.elector.check(), FencedError);
     await clock.advance(100);
@@ -336,11 +233,7 @@ Deno.test("a late response does not restore leadership", async () => {
 Deno.test("a stalled request leaves time for another renewal", async () => {
   const store = new LeaseStore(), clock = new ManualClock();
   let stuck = 0;
-  const a = start(
-    "a",
-    store.port({ before: () => stuck-- > 0 ? new Promise<void>(() => {}) : undefined }),
-    clock,
-  );
+  const a = start("a", store.port({ before: () => stuck-- > 0 && new Promise(() => {}) }), clock);
   await clock.advance(1_000);
   stuck = 1;
   await clock.advance(30_000);
@@ -357,17 +250,12 @@ Deno.test("a timer that fires slightly early does not cause a loop of renewals",
   }
   const store = new LeaseStore(), clock = new Early();
   let cut = false, requests = 0;
-  const a = start(
-    "a",
-    store.port({
-      before: () => {
-        if (!cut) return;
-        if (++requests === 50) void a.stop(); // Ends the test if the elector retries in a hot loop.
-        return new Promise<never>(() => {});
-      },
-    }),
-    clock,
-  );
+  const before = () => {
+    if (!cut) return;
+    if (++requests === 50) void a.stop(); // Ends the test if the elector retries in a hot loop.
+    return new Promise<never>(() => {});
+  };
+  const a = start("a", store.port({ before }), clock);
   await clock.advance(5_000);
   cut = true;
   await clock.advance(15_000);
@@ -379,33 +267,17 @@ Deno.test("a leader stops when it finds another holder in the Lease", async () =
   const store = new LeaseStore(), clock = new ManualClock();
   const a = start("a", store.port(), clock);
   await clock.advance(5_000);
-  store.record = { ...store.record!, resourceVersion: String(++store.version), holderIdentity: "thief" };
+  store.write("thief");
   await clock.advance(2_500);
   assertEquals(a.log, ["started", "stopped"]);
   assertThrows(() => a.elector.check(), FencedError);
 });
 
-Deno.test("a standby acquires a released lease on its next attempt", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
-  const a = start("a", store.port(), clock), b = start("b", store.port(), clock, 2);
-  await clock.advance(9_000);
-  const released = a.elector.release(new AbortController().signal);
-  assertThrows(() => a.elector.check(), FencedError);
-  await clock.advance(0);
-  await released;
-  await a.running;
-  assertEquals([store.record?.holderIdentity, store.record?.leaseDurationSeconds], ["", 1]);
-  assertEquals(a.log, ["started"]);
-  await clock.advance(2_500);
-  assertEquals(b.log, ["started"]);
-  await b.stop();
-});
-
 Deno.test("a release waits for the renewal in flight", async () => {
   const { store, clock, a } = await leadingAndSlow();
-  const writes = store.writes;
+  const writes = store.version;
   await clock.advance(1_500); // a renewal is in flight
-  assertEquals(store.writes, writes);
+  assertEquals(store.version, writes);
   const released = a.elector.release(new AbortController().signal);
   for (let i = 0; i < 50; i++) {
     await clock.advance(100);

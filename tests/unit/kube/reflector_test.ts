@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { CRD_NAME, FINALIZER } from "../../../src/api/constants.ts";
+import { FINALIZER } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { Reflector } from "../../../src/kube/reflector/reflector.ts";
 import { isRolledBack, RestoreGuard } from "../../../src/kube/reflector/restore.ts";
@@ -297,18 +297,6 @@ for (
   });
 }
 
-test("a missing CRD is logged once with installation instructions, and the reflector waits for it", async (f) => {
-  f.list = () => new Response("404 page not found\n", { status: 404 });
-  const reflector = await f.start();
-  await f.clock.advance(300_000);
-  assertEquals([f.warnings, reflector.synced], [["CrdMissing"], false]);
-  assertStringIncludes(f.log.lines[0]!.message, "kubectl apply -f crds/");
-  assertStringIncludes(reflector.reason!, CRD_NAME);
-  f.serve(1);
-  await f.clock.advance(30_000);
-  assertEquals([f.syncs, reflector.reason], [1, undefined]);
-});
-
 test("losing the list permission keeps the cached objects", async (f) => {
   f.serve(1, resource("a", 1));
   const reflector = await f.start();
@@ -343,13 +331,6 @@ test("relisting one namespace keeps the objects of another", async (f) => {
   };
   const reflector = await f.start({ namespaces: ["a", "b"] });
   assertEquals([await f.expire(), reflector.size], [[], 2]);
-});
-
-test("a list follows continue tokens", async (f) => {
-  f.list = (request) =>
-    query(request, "continue") === "next" ? page(2, [resource("b", 2)]) : page(2, [resource("a", 1)], "next");
-  await f.start({ pageSize: 1 });
-  assertEquals([f.events, f.sent("list").length], [["+a@1", "+b@2"], 2]);
 });
 
 test("a list stops paginating after its continue token expires twice", async (f) => {

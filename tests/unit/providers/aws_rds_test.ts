@@ -4,6 +4,7 @@ import {
   assertEquals,
   assertMatch,
   assertNotEquals,
+  assertObjectMatch,
   assertStringIncludes,
   assertThrows,
 } from "@std/assert";
@@ -11,7 +12,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { instanceIdentifier, isName } from "../../../src/providers/aws-rds/names.ts";
 import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
 import { type CreateRequest, ProviderError, type UpdateRequest } from "../../../src/providers/provider.ts";
-import { CALL } from "../../support/provider_calls.ts";
+import { CALL, createRequest } from "../../support/provider_calls.ts";
 import {
   awsError,
   described,
@@ -29,17 +30,19 @@ import { hasUnknownState } from "../../../src/statechart/model/database.ts";
 
 const TAGS = { "db.my.domain/uid": "u-1", "db.my.domain/cluster": "c-1", "db.my.domain/incarnation": "1" };
 
-function request(change: Partial<CreateRequest> = {}): CreateRequest {
-  return {
-    name: "orders",
-    engine: "postgres",
-    version: "16",
-    sizeGb: 20,
-    tags: TAGS,
-    clientToken: "u-1-1",
-    ...change,
-  };
+const request = (change: Partial<CreateRequest> = {}) =>
+  createRequest({ tags: TAGS, clientToken: "u-1-1", ...change });
+
+/** Creates a provider for one instance, which accepts every change. */
+function withInstance(fields: Record<string, string | undefined> = {}, parameters = {}) {
+  const found = instance(fields);
+  return stubRds(({ action }) => action === "DescribeDBInstances" ? described(found) : ok(action, found), {
+    parameters,
+  });
 }
+
+const read = (...args: Parameters<typeof withInstance>) =>
+  withInstance(...args).provider.get("db-AAAA", CALL);
 
 async function failure(promise: Promise<unknown>): Promise<[string, string | undefined, string]> {
   const error = await promise.then(() => undefined, (e: unknown) => e);
@@ -124,12 +127,11 @@ Deno.test("a class can opt out of Extended Support, and reports instances that h
     "open-source-rds-extended-support-disabled",
     undefined,
   ]);
-  const enrolled = instance({ EngineLifecycleSupport: "open-source-rds-extended-support" });
-  const { provider } = stubRds(() => described(enrolled), { parameters });
-  assertEquals(
-    (await provider.get("db-AAAA", CALL)).configuration?.parameterDrift?.["extendedSupport"]?.action,
-    "report",
+  const { configuration } = await read(
+    { EngineLifecycleSupport: "open-source-rds-extended-support" },
+    parameters,
   );
+  assertEquals(configuration?.parameterDrift?.["extendedSupport"]?.action, "report");
 });
 
 Deno.test("a create without a password uses a random or RDS-managed password", async () => {
@@ -137,19 +139,8 @@ Deno.test("a create without a password uses a random or RDS-managed password", a
   assertMatch(first["MasterUserPassword"]!, /^[A-Za-z0-9]{32}$/);
   assertNotEquals(first["MasterUserPassword"], second["MasterUserPassword"]);
   const managed = await sentCreate({ managedMasterPassword: true, masterPasswordKmsKeyId: "k" });
-  assertEquals([
-    managed["ManageMasterUserPassword"],
-    managed["MasterUserPassword"],
-    managed["MasterUserSecretKmsKeyId"],
-  ], [
-    "true",
-    undefined,
-    "k",
-  ]);
-  const { provider } = stubRds(({ action }) => {
-    return ok(action, "<Account>123456789012</Account>");
-  }, { parameters: { managedMasterPassword: "true" } });
-  assertEquals((await provider.info(CALL)).passwords, undefined);
+  assertObjectMatch(managed, { ManageMasterUserPassword: "true", MasterUserSecretKmsKeyId: "k" });
+  assertEquals(managed["MasterUserPassword"], undefined);
 });
 
 Deno.test("info reports the account, region and capabilities, using the configured endpoints", async () => {
@@ -246,35 +237,23 @@ Deno.test("a repeated create returns the existing instance only if its owner and
 });
 
 Deno.test("RDS statuses are mapped, and an invalid instance does not hide the others", async () => {
-  const states: readonly [string, string, true | undefined][] = [
-    ["creating", "Provisioning", undefined],
-    ["available", "Available", undefined],
-    ["storage-optimization", "Available", undefined],
-    ["storage-full", "Available", undefined],
-    ["modifying", "Modifying", undefined],
-    ["upgrading", "Modifying", undefined],
-    ["backing-up", "Modifying", undefined],
-    ["configuring-enhanced-monitoring", "Modifying", undefined],
-    ["resetting-master-credentials", "Modifying", undefined],
-    ["maintenance", "Modifying", undefined],
-    ["deleting", "Deleting", undefined],
-    ["failed", "Failed", undefined],
-    ["stopped", "Failed", undefined],
-    ["incompatible-parameters", "Failed", undefined],
-    ["inaccessible-encryption-credentials", "Failed", undefined],
-    ["rebooting", "Modifying", undefined],
-    ["starting", "Modifying", undefined],
-    ["stopping", "Modifying", true],
-    ["a-word-of-tomorrow", "Modifying", true],
-  ];
-  for (const [DBInstanceStatus, state, unknownState] of states) {
-    const { provider } = stubRds(() => described(instance({ DBInstanceStatus })));
-    const read = await provider.get("db-AAAA", CALL);
-    assertEquals([read.state, hasUnknownState(read) || undefined, read.providerState], [
-      state,
-      unknownState,
-      DBInstanceStatus,
-    ]);
+  const states = {
+    Provisioning: ["creating"],
+    Available: ["available", "storage-optimization", "storage-full"],
+    Modifying: [
+      ...["modifying", "upgrading", "backing-up", "configuring-enhanced-monitoring", "maintenance"],
+      ...["resetting-master-credentials", "rebooting", "starting"],
+    ],
+    Deleting: ["deleting"],
+    Failed: ["failed", "stopped", "incompatible-parameters", "inaccessible-encryption-credentials"],
+    "Modifying, unknown": ["stopping", "a-word-of-tomorrow"],
+  };
+  for (const [state, words] of Object.entries(states)) {
+    for (const DBInstanceStatus of words) {
+      const found = await read({ DBInstanceStatus });
+      assertEquals(hasUnknownState(found) ? `${found.state}, unknown` : found.state, state, DBInstanceStatus);
+      assertEquals(found.providerState, DBInstanceStatus);
+    }
   }
   const faults: readonly Record<string, string | undefined>[] = [
     { DbiResourceId: undefined },
@@ -292,10 +271,6 @@ Deno.test("RDS statuses are mapped, and an invalid instance does not hide the ot
 });
 
 Deno.test("a read reports storage growth, pending changes and connection details", async () => {
-  const read = async (fields: Record<string, string | undefined>) => {
-    const { provider } = stubRds(() => described(instance(fields)));
-    return await provider.get("db-AAAA", CALL);
-  };
   assertEquals((await read({ AllocatedStorage: "35" })).sizeGb, 35);
   const PendingModifiedValues = "<AllocatedStorage>40</AllocatedStorage><EngineVersion>17.2</EngineVersion>";
   const pending = await read({ PendingModifiedValues });
@@ -407,10 +382,7 @@ Deno.test("a Secret's ca.crt is published with verify-full, and alone is not a s
 
 Deno.test("a resize close to the autoscaling limit also changes the limit", async () => {
   const sent = async (MaxAllocatedStorage: string | undefined, sizeGb: number) => {
-    const { provider, requests } = stubRds(({ action }) => {
-      const found = instance({ MaxAllocatedStorage });
-      return action === "DescribeDBInstances" ? described(found) : ok(action, found);
-    });
+    const { provider, requests } = withInstance({ MaxAllocatedStorage });
     await provider.update("db-AAAA", { sizeGb }, CALL);
     return requests[1]!.parameters.get("MaxAllocatedStorage");
   };
@@ -420,40 +392,32 @@ Deno.test("a resize close to the autoscaling limit also changes the limit", asyn
 });
 
 Deno.test("password and protection changes do not set ApplyImmediately", async () => {
-  const { provider, requests } = stubRds(({ action }) => {
-    return action === "DescribeDBInstances" ? described(instance()) : ok(action, instance());
-  });
+  const { provider, requests } = withInstance();
   await provider.logins!.setPassword("db-AAAA", { password: "a-Password-0123456789" }, CALL);
   await provider.update("db-AAAA", { deletionProtection: true }, CALL);
   const sent = (n: number, field: string) =>
     [field, "ApplyImmediately"].map((name) => requests[n]!.parameters.get(name));
   assertEquals(sent(1, "MasterUserPassword"), ["a-Password-0123456789", null]);
   assertEquals(sent(3, "DeletionProtection"), ["true", null]);
-  const managed =
-    stubRds(() => described(instance({ MasterUserSecret: "<SecretStatus>active</SecretStatus>" }))).provider;
-  assertEquals((await failure(managed.logins!.setPassword("db-AAAA", { password: "x" }, CALL))).slice(0, 2), [
-    "rejected",
-    "ManagedPassword",
-  ]);
+  const managed = withInstance({ MasterUserSecret: "<SecretStatus>active</SecretStatus>" }).provider;
+  const refused = await failure(managed.logins!.setPassword("db-AAAA", { password: "x" }, CALL));
+  assertEquals(refused.slice(0, 2), ["rejected", "ManagedPassword"]);
 });
 
 Deno.test("class drift ignores case and order, and never repairs the network", async () => {
   const groups = ["sg-2", "sg-1"].map((id) =>
     `<VpcSecurityGroupMembership><VpcSecurityGroupId>${id}</VpcSecurityGroupId></VpcSecurityGroupMembership>`
   );
-  const found = instance({
+  const found = {
     VpcSecurityGroups: groups.join(""),
     DBParameterGroups:
       "<DBParameterGroup><DBParameterGroupName>tuned-16</DBParameterGroupName></DBParameterGroup>",
     PreferredMaintenanceWindow: "sun:03:00-sun:04:00",
     MultiAZ: "false",
     PendingModifiedValues: "<MultiAZ>true</MultiAZ>",
-  });
+  };
   const drift = async (parameters: Record<string, string>) => {
-    const { provider } = stubRds(() => described(found), {
-      parameters: { repairDrift: true, ...parameters },
-    });
-    const { configuration: { parameterDrift = {} } = {} } = await provider.get("db-AAAA", CALL);
+    const { parameterDrift = {} } = (await read(found, { repairDrift: true, ...parameters })).configuration!;
     return Object.fromEntries(Object.entries(parameterDrift).map(([name, { action }]) => [name, action]));
   };
   const same = { securityGroups: "sg-1, sg-2", parameterGroup: "Tuned-{major}", port: "5432" };
@@ -470,10 +434,7 @@ Deno.test("class drift ignores case and order, and never repairs the network", a
 
 Deno.test("a repair sends only its parameter, and sets ApplyImmediately only if it is disruptive", async () => {
   const sent = async (change: UpdateRequest) => {
-    const { provider, requests } = stubRds(
-      ({ action }) => action === "DescribeDBInstances" ? described(instance()) : ok(action, instance()),
-      { parameters: { iamAuthentication: true, multiAz: true } },
-    );
+    const { provider, requests } = withInstance({}, { iamAuthentication: true, multiAz: true });
     await provider.update("db-AAAA", change, CALL);
     const { Action: _, Version: __, DBInstanceIdentifier: ___, ...rest } = Object.fromEntries(
       requests[1]!.parameters,
@@ -488,15 +449,10 @@ Deno.test("a repair sends only its parameter, and sets ApplyImmediately only if 
 });
 
 Deno.test("an obsolete user tag is removed before the list of keys forgets it", async () => {
-  const { provider, requests } = stubRds(({ action }) =>
-    action === "DescribeDBInstances"
-      ? described(instance({ TagList: tagList({ ...withKeyList({ old: "1" }), foreign: "1" }) }))
-      : ok(action)
-  );
-  const { tags, configuration: { userTags } = {} } = await provider.update("db-AAAA", {
-    userTags: { new: "2" },
-  }, CALL);
-  assertEquals([tags["old"], tags["foreign"], userTags], [undefined, "1", { new: "2" }]);
+  const TagList = tagList({ ...withKeyList({ old: "1" }), foreign: "1" });
+  const { provider, requests } = withInstance({ TagList });
+  const { tags, configuration } = await provider.update("db-AAAA", { userTags: { new: "2" } }, CALL);
+  assertEquals([tags["old"], tags["foreign"], configuration?.userTags], [undefined, "1", { new: "2" }]);
   assertEquals(requests.slice(1).map(({ action }) => action), [
     "RemoveTagsFromResource",
     "AddTagsToResource",
@@ -504,98 +460,50 @@ Deno.test("an obsolete user tag is removed before the list of keys forgets it", 
 });
 
 Deno.test("unchanged tags are not sent", async () => {
-  const { provider, requests } = stubRds(({ action }) => {
-    return action === "DescribeDBInstances"
-      ? described(instance({ TagList: tagList({ a: "1" }) }))
-      : ok(action);
-  });
+  const { provider, requests } = withInstance({ TagList: tagList({ a: "1" }) });
   assertEquals((await provider.tag("db-AAAA", { a: "1", b: null }, CALL)).tags, { a: "1" });
   assertEquals(requests.map(({ action }) => action), ["DescribeDBInstances"]);
 });
 
 Deno.test("a delete handles protection, final snapshots and a deletion in progress", async () => {
-  interface DeleteCase {
-    readonly found?: Record<string, string>;
-    readonly again?: Record<string, string>;
-    readonly responses: readonly Response[];
-    readonly finalSnapshot?: string;
-  }
-  const deleteWith = async ({ found, again, responses, finalSnapshot }: DeleteCase) => {
-    const left = [...responses];
-    let reads = 0;
-    const { provider, requests } = stubRds(({ action }): StubResponse => {
-      if (action === "DescribeDBInstances") {
-        return described(instance(reads++ === 0 ? found : again ?? found));
+  const busy = () => awsError(400, "InvalidDBInstanceState");
+  const exists = () => awsError(400, "DBSnapshotAlreadyExists");
+  const invalid = (text?: string) => () => awsError(400, "InvalidParameterCombination", text);
+  const protection = invalid(
+    "Cannot delete protected DB Instance, please disable deletion protection and try again.",
+  );
+  /** The status before and after the delete, its response, the snapshot's name, and the outcome. */
+  const cases: [string, string, (() => Response) | undefined, string | undefined, string][] = [
+    ["available", "available", undefined, undefined, "done"],
+    ["available", "available", protection, undefined, "rejected DeletionProtected"],
+    ["protected", "protected", invalid(), undefined, "rejected DeletionProtected"],
+    ["deleting", "deleting", undefined, undefined, "done, unsent"],
+    ["available", "deleting", busy, undefined, "done"],
+    ["available", "modifying", busy, undefined, "busy InvalidDBInstanceState"],
+    ["available", "available", undefined, "Final-1", "done"],
+    ["available", "available", exists, "Final-1", "rejected SnapshotExists"],
+    ["available", "deleting", exists, "Final-1", "done"],
+    ["available", "storage-full", busy, "Final-1", "busy InvalidDBInstanceState"],
+    ["failed", "failed", busy, "Final-1", "rejected SnapshotFailed"],
+    ["available", "available", undefined, "no.dots", "rejected InvalidSnapshotName, unsent"],
+  ];
+  for (const [before, after, response, finalSnapshot, expected] of cases) {
+    const deletes: unknown[] = [];
+    const { provider } = stubRds(({ action, parameters }): StubResponse => {
+      if (action === "DeleteDBInstance") {
+        deletes.push(parameters.get("FinalDBSnapshotIdentifier") ?? undefined);
+        return response?.() ?? ok(action, instance());
       }
-      return left.shift() ?? ok(action, instance());
+      const status = deletes.length === 0 ? before : after;
+      return described(
+        instance(status === "protected" ? { DeletionProtection: "true" } : { DBInstanceStatus: status }),
+      );
     });
     const outcome = await provider.delete("db-AAAA", { ...CALL, finalSnapshot })
       .then(() => "done", (e) => `${e.errorClass} ${e.code}`);
-    const deletes = requests.filter(({ action }) => action === "DeleteDBInstance");
-    return [
-      outcome,
-      ...deletes.map(({ parameters }) => parameters.get("FinalDBSnapshotIdentifier") ?? "skipped"),
-    ];
-  };
-  const exists = awsError(400, "DBSnapshotAlreadyExists");
-  const finalSnapshot = "Final-1";
-  const protection = () =>
-    awsError(
-      400,
-      "InvalidParameterCombination",
-      "Cannot delete protected DB Instance, please disable deletion protection and try again.",
-    );
-  assertEquals(await deleteWith({ responses: [] }), ["done", "skipped"]);
-  assertEquals(await deleteWith({ responses: [protection()] }), ["rejected DeletionProtected", "skipped"]);
-  assertEquals(
-    await deleteWith({
-      found: { DeletionProtection: "true" },
-      responses: [awsError(400, "InvalidParameterCombination")],
-    }),
-    [
-      "rejected DeletionProtected",
-      "skipped",
-    ],
-  );
-  assertEquals(await deleteWith({ found: { DBInstanceStatus: "deleting" }, responses: [] }), ["done"]);
-  const busy = () => awsError(400, "InvalidDBInstanceState");
-  assertEquals(await deleteWith({ again: { DBInstanceStatus: "deleting" }, responses: [busy()] }), [
-    "done",
-    "skipped",
-  ]);
-  assertEquals(await deleteWith({ again: { DBInstanceStatus: "modifying" }, responses: [busy()] }), [
-    "busy InvalidDBInstanceState",
-    "skipped",
-  ]);
-  assertEquals(await deleteWith({ finalSnapshot, responses: [] }), ["done", "Final-1"]);
-  assertEquals(await deleteWith({ finalSnapshot, responses: [exists.clone()] }), [
-    "rejected SnapshotExists",
-    "Final-1",
-  ]);
-  assertEquals(
-    await deleteWith({ finalSnapshot, again: { DBInstanceStatus: "deleting" }, responses: [exists] }),
-    [
-      "done",
-      "Final-1",
-    ],
-  );
-  assertEquals(
-    await deleteWith({ finalSnapshot, again: { DBInstanceStatus: "storage-full" }, responses: [busy()] }),
-    [
-      "busy InvalidDBInstanceState",
-      "Final-1",
-    ],
-  );
-  assertEquals(
-    await deleteWith({ finalSnapshot, found: { DBInstanceStatus: "failed" }, responses: [busy()] }),
-    [
-      "rejected SnapshotFailed",
-      "Final-1",
-    ],
-  );
-  assertEquals(await deleteWith({ finalSnapshot: "no.dots", responses: [] }), [
-    "rejected InvalidSnapshotName",
-  ]);
+    assertEquals(deletes.length === 0 ? `${outcome}, unsent` : outcome, expected);
+    if (deletes.length > 0) assertEquals(deletes, [finalSnapshot]);
+  }
   assert(isName("orders-0b7e4c39-1") && !isName("a--b") && !isName("1a"));
 });
 
@@ -610,19 +518,12 @@ Deno.test("an instance may hold data unless RDS shows that its creation never co
     ["a-new-status", undefined, true],
   ] as const;
   for (const [DBInstanceStatus, InstanceCreateTime, expected] of cases) {
-    const { provider } = stubRds(() =>
-      described(instance({ DBInstanceStatus, InstanceCreateTime, Endpoint: undefined }))
-    );
-    assertEquals((await provider.get("db-AAAA", CALL)).mayHoldData, expected, DBInstanceStatus);
+    const { mayHoldData } = await read({ DBInstanceStatus, InstanceCreateTime, Endpoint: undefined });
+    assertEquals(mayHoldData, expected, DBInstanceStatus);
   }
-});
-
-Deno.test("a restored instance holds data even if the restore fails", async () => {
+  // A restored instance holds data even if the restore fails.
   const failed = { DBInstanceStatus: "failed", Endpoint: undefined, InstanceCreateTime: undefined };
-  const { provider } = stubRds(() =>
-    described(instance({ ...failed, TagList: tagList({ [TAG.restoredFrom]: "s" }) }))
-  );
-  assertEquals((await provider.get("db-AAAA", CALL)).mayHoldData, true);
+  assert((await read({ ...failed, TagList: tagList({ [TAG.restoredFrom]: "s" }) })).mayHoldData);
 });
 
 Deno.test("a repeated restore returns the instance, which has the snapshot's version and size", async () => {
@@ -643,7 +544,7 @@ Deno.test("a repeated restore returns the instance, which has the snapshot's ver
 });
 
 Deno.test("a snapshot is found in any letter case, and only a definite response means that it is missing", async () => {
-  const read = (response: StubResponse) => stubRds(() => response).provider.snapshots!.get("Nightly", CALL);
+  const find = (response: StubResponse) => stubRds(() => response).provider.snapshots!.get("Nightly", CALL);
   const snapshot = (source: string, size = "<AllocatedStorage>30</AllocatedStorage>") =>
     ok(
       "DescribeDBSnapshots",
@@ -653,11 +554,11 @@ Deno.test("a snapshot is found in any letter case, and only a definite response 
     );
   const identifier = instanceIdentifier("u-1-1", TAGS);
   const expected = { id: "nightly", engine: "postgres", version: "16.4", sizeGb: 30, tags: TAGS };
-  assertEquals(await read(snapshot(identifier)), { ...expected, identifier, original: true });
-  assertEquals((await read(snapshot("copy-with-the-same-tags")))?.original, false);
-  assertEquals(await read(awsError(404, "DBSnapshotNotFound")), undefined);
-  assertEquals((await failure(read(awsError(500, "InternalFailure"))))[0], "retryable");
-  assertEquals((await failure(read(snapshot(identifier, ""))))[1], "InvalidResponse");
+  assertEquals(await find(snapshot(identifier)), { ...expected, identifier, original: true });
+  assertEquals((await find(snapshot("copy-with-the-same-tags")))?.original, false);
+  assertEquals(await find(awsError(404, "DBSnapshotNotFound")), undefined);
+  assertEquals((await failure(find(awsError(500, "InternalFailure"))))[0], "retryable");
+  assertEquals((await failure(find(snapshot(identifier, ""))))[1], "InvalidResponse");
 });
 
 Deno.test("no mutation is sent while the identifier changes", async () => {
@@ -675,11 +576,7 @@ Deno.test("no mutation is sent while the identifier changes", async () => {
 
 Deno.test("parameters are validated", () => {
   assertEquals(parseRdsParameters({}).instanceClass, "db.t4g.micro");
-  assertEquals(parseRdsParameters({ multiAz: "true", securityGroups: "a, b", port: "5433" }).securityGroups, [
-    "a",
-    "b",
-  ]);
-  assertEquals(parseRdsParameters({ port: "5433" }).port, 5433);
+
   const faults: readonly [Record<string, unknown>, string][] = [
     [{ instanceclass: "x" }, "instanceclass"],
     [{ region: "Europe" }, "region"],

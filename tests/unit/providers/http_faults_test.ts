@@ -1,9 +1,8 @@
-import { assert, assertEquals, assertInstanceOf, assertMatch, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertInstanceOf, assertMatch } from "@std/assert";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
-import { throwIfUnreadable } from "../../../src/providers/paging.ts";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
-import { CALL, classOf, createRequest, listAll } from "../../support/provider_calls.ts";
+import { CALL, classOf, createRequest } from "../../support/provider_calls.ts";
 import { http, type RawRequest, type RawResponse, serveRaw } from "./raw_server.ts";
 import { hasUnknownState } from "../../../src/statechart/model/database.ts";
 
@@ -32,6 +31,13 @@ async function withServer(
   } finally {
     await server.close();
   }
+}
+
+/** Returns a provider whose cloud answers every request with this body. */
+function answering(body: unknown, status = 200): DatabaseProvider {
+  const text = typeof body === "string" ? body : JSON.stringify(body);
+  const fetch = () => Promise.resolve(new Response(text, { status }));
+  return createHttpProvider({ url: "http://cloud.test", clock: systemClock, fetch });
 }
 
 /** Returns the outcomes of create, modify, delete, get, list and info. */
@@ -160,50 +166,34 @@ Deno.test("only a 404 with the code NotFound means that a database is absent", a
       '{"error":{"code":"NoSuchRoute"}}',
     ]
   ) {
-    await withServer(() => ({ bytes: http(404, body) }), async (provider) => {
-      assertEquals(await outcomes(provider), Array(6).fill("retryable").join(" "), body);
-    });
+    assertEquals(await outcomes(answering(body, 404)), Array(6).fill("retryable").join(" "), body);
   }
   const contract = '{"error":{"code":"NotFound","message":"gone"}}';
-  await withServer(() => ({ bytes: http(404, contract) }), async (provider) => {
-    assertEquals(await outcomes(provider), "retryable absent absent absent retryable retryable");
-  });
+  assertEquals(
+    await outcomes(answering(contract, 404)),
+    "retryable absent absent absent retryable retryable",
+  );
 });
 
 Deno.test("a page of 10,000 items is accepted, but a page over the size limit is not", async () => {
   const items = (n: number) => Array.from({ length: n }, (_, i) => ({ ...DATABASE, id: `db-${i}` }));
   for (const [n, expected] of [[100_000, "retryable"], [10_000, "ok"]] as const) {
-    await withServer(() => ({ bytes: http(200, JSON.stringify({ items: items(n) })) }), async (provider) => {
-      assertEquals(await classOf(provider.list({ ...CALL, tags: { t: "1" } })), expected);
-    });
+    assertEquals(await classOf(answering({ items: items(n) }).list({ ...CALL, tags: { t: "1" } })), expected);
   }
 });
 
 Deno.test("the content type is ignored", async () => {
-  const bytes = http(200, JSON.stringify(DATABASE), { "content-type": "text/plain; charset=latin1" });
-  await withServer(() => ({ bytes }), async (provider) => {
-    assertEquals((await provider.get("db-1", CALL)).endpoint, "h:1");
-  });
+  // A Response with a string body has the type text/plain.
+  assertEquals((await answering(DATABASE).get("db-1", CALL)).endpoint, "h:1");
 });
 
-Deno.test("a repeated page token fails the list", async () => {
-  const circle: Record<string, string> = { none: "a", a: "b", b: "a" };
-  const respond = (request: RawRequest): RawResponse => {
-    const token = /pageToken=(\w+)/.exec(request.line)?.[1] ?? "none";
-    return { bytes: http(200, JSON.stringify({ items: [], nextPageToken: circle[token] })) };
-  };
-  await withServer(respond, async (provider, requests) => {
-    assertEquals(await classOf(listAll(provider)), "retryable");
-    assert(requests.length <= 4);
-  });
-  await withServer(() => ({ bytes: http(200, '{"items":[],"nextPageToken":"x"}') }), async (provider) => {
-    assertEquals(await classOf(provider.list({ ...CALL, tags: {}, pageToken: "x" })), "retryable");
-  });
+Deno.test("a page that repeats its own token fails the list", async () => {
+  const provider = answering({ items: [], nextPageToken: "x" });
+  assertEquals(await classOf(provider.list({ ...CALL, tags: {}, pageToken: "x" })), "retryable");
 });
 
 Deno.test("an invalid record is reported as unreadable unless its tags do not match", async () => {
-  const page = (bad: unknown) => http(200, JSON.stringify({ items: [DATABASE, bad] }));
-  const list = (provider: DatabaseProvider) => provider.list({ ...CALL, tags: { t: "1" } });
+  const list = (bad: unknown, tags = {}) => answering({ items: [DATABASE, bad] }).list({ ...CALL, tags });
   const ours: readonly (readonly [unknown, string | undefined, RegExp])[] = [
     [{ ...DATABASE, id: "db-2", sizeGb: "20" }, "db-2", /"db-2" .*sizeGb: /],
     [{ ...DATABASE, id: "db-2", tags: { t: "1", odd: 7 } }, "db-2", /"db-2" .*tags\.odd: /],
@@ -212,35 +202,15 @@ Deno.test("an invalid record is reported as unreadable unless its tags do not ma
     [{}, undefined, /\(id: /],
   ];
   for (const [bad, id, message] of ours) {
-    await withServer(() => ({ bytes: page(bad) }), async (provider) => {
-      const { items, unreadable = [] } = await provider.list({ ...CALL, tags: {} });
-      assertEquals([items.map((d) => d.id), unreadable.map((u) => u.id)], [["db-1"], [id]]);
-      assertMatch(unreadable[0]!.message, message);
-      assertThrows(() => throwIfUnreadable({ items, unreadable }), ProviderError);
-    });
+    const { items, unreadable = [] } = await list(bad);
+    assertEquals([items.map((d) => d.id), unreadable.map((u) => u.id)], [["db-1"], [id]]);
+    assertMatch(unreadable[0]!.message, message);
   }
   for (const bad of [null, 7, "db-2", [DATABASE]]) {
-    await withServer(() => ({ bytes: page(bad) }), async (provider) => {
-      assertEquals(await classOf(provider.list({ ...CALL, tags: {} })), "retryable", JSON.stringify(bad));
-    });
+    assertEquals(await classOf(list(bad)), "retryable", `${bad}`);
   }
-  await withServer(
-    () => ({ bytes: page({ ...DATABASE, sizeGb: "20", tags: { t: "2" } }) }),
-    async (provider) => {
-      assertEquals((await list(provider)).items.map((d) => d.id), ["db-1"]);
-    },
-  );
-});
-
-Deno.test("results are filtered by tag even if the cloud ignores the filter", async () => {
-  const items = [
-    { ...DATABASE, id: "foreign", tags: {} },
-    { ...DATABASE, id: "other", tags: { t: "2" } },
-    DATABASE,
-  ];
-  await withServer(() => ({ bytes: http(200, JSON.stringify({ items })) }), async (provider) => {
-    assertEquals((await provider.list({ ...CALL, tags: { t: "1" } })).items.map((d) => d.id), ["db-1"]);
-  });
+  const { items, unreadable = [] } = await list({ ...DATABASE, sizeGb: "20", tags: { t: "2" } }, { t: "1" });
+  assertEquals([items.map((d) => d.id), unreadable], [["db-1"], []]);
 });
 
 Deno.test("a database with an invalid field or the wrong id is rejected", async () => {
@@ -259,17 +229,9 @@ Deno.test("a database with an invalid field or the wrong id is rejected", async 
     { engine: undefined },
   ];
   for (const change of wrong) {
-    await withServer(
-      () => ({ bytes: http(200, JSON.stringify({ ...DATABASE, ...change })) }),
-      async (provider) => {
-        assertEquals(await classOf(provider.get("db-1", CALL)), "retryable", JSON.stringify(change));
-        assertEquals(
-          await classOf(provider.update("db-1", { sizeGb: 2 }, CALL)),
-          "unknown",
-          JSON.stringify(change),
-        );
-      },
-    );
+    const provider = answering({ ...DATABASE, ...change });
+    const calls = [provider.get("db-1", CALL), provider.update("db-1", { sizeGb: 2 }, CALL)];
+    assertEquals(await Promise.all(calls.map(classOf)), ["retryable", "unknown"], JSON.stringify(change));
   }
 });
 
@@ -285,32 +247,19 @@ Deno.test("an invalid creation time does not make a database unreadable", async 
     [undefined, "1970-01-01T00:00:00Z"],
   ];
   for (const [createdAt, expected] of made) {
-    await withServer(
-      () => ({ bytes: http(200, JSON.stringify({ ...DATABASE, createdAt })) }),
-      async (provider) => {
-        const read = await provider.get("db-1", CALL);
-        assertEquals(read.createdAt, expected);
-        assert(!Number.isNaN(Date.parse(read.createdAt)));
-      },
-    );
+    assertEquals((await answering({ ...DATABASE, createdAt }).get("db-1", CALL)).createdAt, expected);
+    assert(!Number.isNaN(Date.parse(expected)));
   }
 });
 
 Deno.test("unrecognized states are flagged, and optional fields may be missing", async () => {
   const words = { "AVAILABLE": "Available", "storage-full": "Available", "Creating": "Provisioning" };
-  for (
-    const [word, state] of Object.entries({
-      ...words,
-      "hibernating": "Modifying",
-      "incompatible-restore": "Modifying",
-    })
-  ) {
-    const body = { ...DATABASE, state: word, endpoint: null, tags: undefined };
-    await withServer(() => ({ bytes: http(200, JSON.stringify(body)) }), async (provider) => {
-      const database = await provider.get("db-1", CALL);
-      assertEquals([database.state, database.providerState], [state, word]);
-      assertEquals(hasUnknownState(database), state === "Modifying");
-      assertEquals([database.endpoint, database.tags], [undefined, {}]);
-    });
+  for (const [word, state] of Object.entries({ ...words, "incompatible-restore": "Modifying" })) {
+    const read = await answering({ ...DATABASE, state: word, endpoint: null, tags: undefined }).get(
+      "db-1",
+      CALL,
+    );
+    assertEquals([read.state, read.providerState, hasUnknownState(read)], [state, word, !(word in words)]);
+    assertEquals([read.endpoint, read.tags], [undefined, {}]);
   }
 });

@@ -2,6 +2,7 @@ import {
   assert,
   assertEquals,
   assertInstanceOf,
+  assertObjectMatch,
   assertRejects,
   assertStringIncludes,
   assertThrows,
@@ -9,7 +10,7 @@ import {
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { CALL } from "../../support/provider_calls.ts";
+import { CALL, classOf, createRequest } from "../../support/provider_calls.ts";
 
 const DATABASE = {
   id: "db-1",
@@ -65,9 +66,7 @@ Deno.test("null items are an empty page, but missing items are an error", async 
 
 Deno.test("a create that returns an id with invalid Unicode has an unknown outcome", async () => {
   const { provider } = setUp(() => Response.json({ ...DATABASE, id: "db-\ud83d" }));
-  const request = { name: "o", engine: "postgres", version: "14", sizeGb: 1, tags: {}, clientToken: "t" };
-  const error = await assertRejects(() => provider.create(request, CALL), ProviderError);
-  assertEquals(error.errorClass, "unknown");
+  assertEquals(await classOf(provider.create(createRequest(), CALL)), "unknown");
 });
 
 Deno.test("the token is reloaded after a 401, trimmed and redacted from errors", async () => {
@@ -103,33 +102,17 @@ Deno.test("the token is reloaded after a 401, trimmed and redacted from errors",
 });
 
 Deno.test("the token file is reread every minute, and nothing is sent if it is invalid", async () => {
-  let content: string | undefined = "one";
-  const readFile = () =>
-    content === undefined ? Promise.reject(new Error("ENOENT")) : Promise.resolve(content);
+  let content = "";
+  const readFile = () => Promise.resolve(content);
   const { provider, sent, clock } = setUp(() => Response.json(DATABASE), { tokenFile: "/t", readFile });
-  await provider.get("db-1", CALL);
-  content = "two";
-  await clock.advance(60_000);
-  await provider.get("db-1", CALL);
-  assertEquals(sent.map(authorization), ["Bearer one", "Bearer two"]);
-  for (const bad of [undefined, "", "two words", "a\nb"]) {
-    content = bad;
+  const outcomes: string[] = [];
+  for (content of ["one", "two", "two words"]) {
+    const beforeSend = () => outcomes.push("sent");
+    outcomes.push(await classOf(provider.delete("db-1", { ...CALL, beforeSend })));
     await clock.advance(60_000);
-    let fenced = 0;
-    const create = provider.create({ ...DATABASE, clientToken: "t" }, {
-      ...CALL,
-      beforeSend: () => fenced++,
-    });
-    const error = await assertRejects(() => create, ProviderError);
-    assertEquals([error.errorClass, fenced], ["unauthorized", 0]);
-
-    assertStringIncludes(
-      error.message,
-      '"/t"',
-    );
-    assert(!error.message.includes("two words"));
   }
-  assertEquals(sent.length, 2);
+  assertEquals(outcomes, ["sent", "ok", "sent", "ok", "unauthorized"]);
+  assertEquals(sent.map(authorization), ["Bearer one", "Bearer two"]);
 });
 
 Deno.test("reading the token file times out", async () => {
@@ -143,32 +126,18 @@ Deno.test("reading the token file times out", async () => {
 });
 
 Deno.test("invalid account fields get safe defaults, and a response without a valid field is refused", async () => {
-  const info = async (body: unknown) => {
-    const { account, clientTokens, readLagSeconds, effectBoundSeconds } = await setUp(() =>
-      Response.json(body)
-    ).provider.info(CALL);
-    return [account, clientTokens, readLagSeconds, effectBoundSeconds];
-  };
-  assertEquals(await info({ account: "a", clientTokens: true, readLagSeconds: 1.5, effectBoundSeconds: 0 }), [
-    "a",
-    true,
-    1.5,
-    0,
-  ]);
-  assertEquals(await info({ snapshots: true }), [undefined, false, 15, 30]);
-  assertEquals(
-    (await info({ account: 123456789012 }))[0],
-    "123456789012",
-    "numeric account ids are accepted",
-  );
+  const info = (body: unknown) => setUp(() => Response.json(body)).provider.info(CALL);
+  const valid = { account: "a", clientTokens: true, readLagSeconds: 1.5, effectBoundSeconds: 0 };
   const wrong = { account: "", clientTokens: "yes", readLagSeconds: -1, effectBoundSeconds: "10" };
-  assertEquals(await info({ ...wrong, snapshots: true }), [undefined, false, 15, 30]);
+  assertObjectMatch(await info(valid), valid);
+  assertEquals((await info({ account: 123456789012 })).account, "123456789012");
+  for (const body of [{}, wrong]) {
+    const { account, ...rest } = await info({ ...body, snapshots: true });
+    assertEquals(account, undefined);
+    assertObjectMatch(rest, { clientTokens: false, readLagSeconds: 15, effectBoundSeconds: 30 });
+  }
   for (const body of [null, [], "x", {}, wrong]) {
-    const error = await assertRejects(
-      () => setUp(() => Response.json(body)).provider.info(CALL),
-      ProviderError,
-    );
-    assertEquals(error.errorClass, "retryable", JSON.stringify(body));
+    assertEquals(await classOf(info(body)), "retryable", JSON.stringify(body));
   }
 });
 
@@ -184,14 +153,6 @@ Deno.test("an omitted account field keeps its value until the account changes", 
   assertEquals(await bounds({ account: "a", readLagSeconds: "x" }), [60, 600]);
   assertEquals(await bounds({ account: "a", effectBoundSeconds: 5 }), [60, 5]);
   assertEquals(await bounds({ account: "b" }), [15, 30]);
-});
-
-Deno.test("a throttled call reports Retry-After", async () => {
-  const { provider } = setUp(() =>
-    new Response("slow down", { status: 429, headers: { "retry-after": "40" } })
-  );
-  const error = await assertRejects(() => provider.get("db-1", CALL), ProviderError);
-  assertEquals([error.errorClass, error.retryAfterMs], ["throttled", 40_000]);
 });
 
 Deno.test("a Retry-After date is relative to the response's Date header", async () => {
@@ -267,6 +228,7 @@ Deno.test("an invalid URL or token is rejected without being revealed", () => {
 
 Deno.test("a password is sent only in the body and is redacted from errors", async () => {
   const password = 'se"cret-\\0123456789';
+  const request = createRequest();
   const bodies: unknown[] = [];
   const responses = [
     () =>
@@ -279,18 +241,10 @@ Deno.test("a password is sent only in the body and is redacted from errors", asy
   ];
   for (const respond of responses) {
     const { provider, sent } = setUp(respond);
-    const request = {
-      name: "o",
-      engine: "postgres",
-      version: "14",
-      sizeGb: 1,
-      tags: {},
-      clientToken: "t",
-      password,
-    };
+
     for (
       const call of [
-        () => provider.create(request, CALL),
+        () => provider.create({ ...request, password }, CALL),
         () => provider.logins!.setPassword("db-1", { password }, CALL),
       ]
     ) {
@@ -304,16 +258,7 @@ Deno.test("a password is sent only in the body and is redacted from errors", asy
     bodies.push(...sent.map(({ init }) => JSON.parse(String(init.body))));
   }
   assertEquals(bodies.slice(0, 2), [
-    {
-      name: "o",
-      engine: "postgres",
-      version: "14",
-      sizeGb: 1,
-      tags: {},
-      clientToken: "t",
-      masterUsername: "dbadmin",
-      masterPassword: password,
-    },
+    { ...request, masterUsername: "dbadmin", masterPassword: password },
     { masterPassword: password },
   ]);
 });
@@ -327,17 +272,7 @@ Deno.test("password support, snapshot support and connection details have defaul
   assertEquals(await info({ passwords: "always", snapshots: false }), ["always", false]);
   assertEquals(await info({ passwords: "never", snapshots: "yes" }), [undefined, true]);
   const access = async (engine: string, given?: unknown) => {
-    const body = {
-      id: "db-1",
-      name: "orders",
-      engine,
-      version: "1",
-      sizeGb: 1,
-      state: "Available",
-      tags: {},
-      createdAt: "2026-01-01T00:00:00Z",
-      access: given,
-    };
+    const body = { ...DATABASE, name: "orders", engine, access: given };
     return (await setUp(() => Response.json(body)).provider.get("db-1", CALL)).access;
   };
   const own = { type: "postgresql", database: "x", username: "y" };

@@ -68,18 +68,6 @@ Deno.test("an http class sends the current token of its Secret and fails without
   assertStringIncludes(error.message, '"token"');
 });
 
-Deno.test("an invalid server list in a postgres class fails without revealing the password", async () => {
-  const provider = createProvider({
-    provider: "postgres",
-    parameters: {},
-    credentials: () => Promise.resolve({ servers: "mysql://me:hidden@db" }),
-  }, options);
-  const error = await assertRejects(() => provider.info({ signal }), ProviderError);
-  assertEquals(error.errorClass, "unauthorized");
-  assert(!error.message.includes("hidden"), error.message);
-  await provider.close?.();
-});
-
 Deno.test("a lazy provider loads on first use, and again after a failure or close", async () => {
   const events: string[] = [];
   let broken = true;

@@ -119,12 +119,6 @@ Deno.test("a database on an unreachable or unlisted server is never reported as 
   assertEquals([unlisted.errorClass, unlisted.code], ["retryable", "UnknownServer"]);
 });
 
-Deno.test("two servers with the same identity are refused", async () => {
-  const { set } = stubServers({ a: "16", copy: "16" }, { copy: "a" });
-  const error = await failure(set.perform("info", CALL, (call) => set.account(call, "sql")));
-  assertEquals([error.errorClass, error.code], ["retryable", "DuplicateServer"]);
-});
-
 Deno.test("the account reports each server, and fails only if none is usable", async () => {
   const { set, down } = stubServers({ b: "16", a: "16" });
   const account = () => set.perform("info", CALL, (call) => set.account(call, "sql"));

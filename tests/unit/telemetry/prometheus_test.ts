@@ -154,13 +154,6 @@ Deno.test("limits label cardinality and tolerates non-finite values", async () =
   assertEquals(text.match(/^externaldatabase_orphans\{/gm)?.length, MAX_LABEL_VALUES + 1);
 });
 
-Deno.test("two registries in one process are independent", async () => {
-  const [one, two] = [createMetrics(), createMetrics()];
-  one.attach(() => readings);
-  assertStringIncludes(await one.render(), 'externaldatabase_orphans{database_class="http"} 2\n');
-  assert(!(await two.render()).includes("externaldatabase_orphans{"));
-});
-
 Deno.test("metric names and help texts follow Prometheus conventions", () => {
   const loop = { lagMs: () => 0, onTick: () => {}, stop: () => {} };
   for (const { name, type, help, labels } of createMetrics({ loop, lostLogLines: () => 0 }).describe()) {

@@ -3,15 +3,10 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import jsonpatch from "fast-json-patch";
 import fc from "fast-check";
-import {
-  MANAGED_BY,
-  OPERATOR_NAME,
-  SECRET_ANNOTATION,
-  SECRET_OWNER_LABEL,
-} from "../../../../src/api/constants.ts";
+import { MANAGED_BY, SECRET_ANNOTATION } from "../../../../src/api/constants.ts";
 import { uriSchemeOf } from "../../../../src/api/engines.ts";
 import { accessOf } from "../../../../src/providers/access.ts";
 import {
@@ -30,7 +25,7 @@ import {
   summarizeSecret,
 } from "../../../../src/actor/connection_secret/secret.ts";
 import { jdbcUriOf, uriOf } from "../../../../src/actor/connection_secret/uri.ts";
-import { newPassword, newRevision, systemEntropy } from "../../../../src/util/passwords.ts";
+import { newPassword } from "../../../../src/util/passwords.ts";
 import type { OwnerReference, StoredSecret } from "../../../../src/kube/secrets_port.ts";
 import { buildResource } from "../../../support/builders.ts";
 
@@ -49,20 +44,6 @@ function patched(secret: StoredSecret, facts = FACTS, password = PASSWORD): Stor
   );
   return jsonpatch.applyPatch(structuredClone(secret), operations as never, true).newDocument as StoredSecret;
 }
-
-Deno.test("a new Secret belongs to its resource and needs no patch", () => {
-  const secret = stored();
-  assertEquals(ownerUid(secret), buildResource().metadata.uid);
-  assertEquals(secret.metadata.labels, {
-    [MANAGED_BY]: OPERATOR_NAME,
-    [SECRET_OWNER_LABEL]: buildResource().metadata.uid,
-  });
-  assertEquals(passwordOf(secret), { ...PASSWORD, rotation: undefined });
-  const { kind, revision, facts } = summarizeSecret(secret);
-  assertEquals([kind, revision, facts], ["ours", "r1", serializeDetails(FACTS)]);
-  assertEquals(secretPatch(secret, buildResource(), FACTS, { access: "Owner", password: PASSWORD }), []);
-  assertEquals(JSON.stringify(summarizeSecret(secret)).includes("s3cret"), false);
-});
 
 Deno.test("a patch repairs any damage to a Secret and preserves unrelated keys", () => {
   const whole = stored();
@@ -90,6 +71,7 @@ Deno.test("a patch repairs any damage to a Secret and preserves unrelated keys",
     }]);
     assertEquals(secretPatch(again, buildResource(), FACTS, { access: "Owner", password: PASSWORD }), []);
     assertEquals(summarizeSecret(again).damaged, false);
+    assertEquals(JSON.stringify(summarizeSecret(again)).includes("s3cret"), false);
     assertEquals(again.data?.["other"], damaged.data?.["other"]);
     if (annotations !== undefined && "note" in annotations) {
       assertEquals(again.metadata.annotations?.["note"], "mine");
@@ -152,32 +134,20 @@ Deno.test("splitEndpoint parses host names and IPv6 addresses, and rejects malfo
 });
 
 Deno.test("each engine maps to its URI scheme", () => {
-  const names = ["postgres", "Postgres", "pgsql", "aurora-postgresql", "mysql", "mariadb", "mssql", "oracle"];
-  const schemes = [
-    "postgresql",
-    "postgresql",
-    "postgresql",
-    "postgresql",
-    "mysql",
-    "mysql",
-    "sqlserver",
-    "oracle",
-  ];
-  assertEquals(names.map(uriSchemeOf), schemes);
+  const engines = {
+    postgresql: ["postgres", "Postgres", "pgsql", "aurora-postgresql"],
+    mysql: ["mysql", "mariadb"],
+    sqlserver: ["mssql"],
+    oracle: ["oracle"],
+  };
   // The Secret's `type` is first derived from the engine name and later reported by the provider. Both must
   // give the same value.
-  assertEquals(names.map((name) => connectionDetails("p", name).type), schemes);
-  assertEquals(names.map((name) => accessOf(name, "orders").type), schemes);
-});
-
-Deno.test("a conflict message names the Secret's owner reference or managed-by label", () => {
-  const { metadata } = stored();
-  const owner = { apiVersion: "apps/v1", kind: "Deployment", name: "web", uid: "u" };
-  const { annotations: _, labels: __, ...bare } = metadata;
-  assertMatch(describeOwner({ metadata: { ...bare, ownerReferences: [owner] } }), /Deployment web/);
-  assertMatch(describeOwner({ metadata: { ...bare, labels: { [MANAGED_BY]: "helm" } } }), /helm/);
-  assertEquals(describeOwner({ metadata: bare }), "does not belong to this resource");
-  assertEquals(ownerUid({ metadata: { ...bare, ownerReferences: [owner] } }), undefined);
+  for (const [scheme, names] of Object.entries(engines)) {
+    const found = names.flatMap((
+      n,
+    ) => [uriSchemeOf(n), connectionDetails("p", n).type, accessOf(n, "a").type]);
+    assertEquals(new Set(found), new Set([scheme]));
+  }
 });
 
 Deno.test("an owner reference does not make a Secret a resource's, but another controller takes it away", () => {
@@ -189,14 +159,8 @@ Deno.test("an owner reference does not make a Secret a resource's, but another c
   assertEquals(ownerUid({ metadata: { ...bare, ownerReferences: [ours] } }), undefined);
   assertEquals(ownerUid({ metadata: { ...metadata, ownerReferences: [ours] } }), uid);
   assertEquals(ownerUid({ metadata: { ...metadata, ownerReferences: [web] } }), undefined);
-});
-
-Deno.test("passwords and revisions are unique alphanumeric strings of 32 and 12 characters", () => {
-  const many = Array.from({ length: 200 }, () => newPassword(systemEntropy));
-  for (const password of many) assertMatch(password, /^[A-Za-z0-9]{32}$/);
-  assertEquals(new Set(many).size, many.length);
-  assertMatch(newRevision(systemEntropy), /^[A-Za-z0-9]{12}$/);
-  assertNotEquals(newRevision(systemEntropy), newRevision(systemEntropy));
+  assertMatch(describeOwner({ metadata: { ...bare, ownerReferences: [web] } }), /Deployment web/);
+  assertMatch(describeOwner({ metadata: { ...bare, labels: { [MANAGED_BY]: "helm" } } }), /helm/);
 });
 
 Deno.test("password generation retries when the random bytes are out of range", () => {

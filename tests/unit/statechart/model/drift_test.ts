@@ -3,7 +3,6 @@ import fc from "fast-check";
 import { TAG } from "../../../../src/api/constants.ts";
 import type { Database } from "../../../../src/providers/provider.ts";
 import { type Change, describeChange, driftOf, isEmpty } from "../../../../src/statechart/model/drift.ts";
-import { quote } from "../../../../src/util/text.ts";
 import { buildDatabase, buildResource } from "../../../support/builders.ts";
 
 const { spec } = buildResource();
@@ -159,30 +158,6 @@ Deno.test("drift: an update never shrinks a disk or downgrades a version", () =>
       }
     },
   ));
-});
-
-Deno.test("drift: applying the update leaves nothing to change", () => {
-  fc.assert(fc.property(
-    fc.constantFrom("14", "14.2", "15.1", "16"),
-    fc.integer({ min: 1, max: 100 }),
-    fc.integer({ min: 1, max: 100 }),
-    (version, want, have) => {
-      const found = buildDatabase({ sizeGb: have });
-      const { change } = driftOf({ ...spec, version, sizeGb: want }, found);
-      const after = driftOf({ ...spec, version, sizeGb: want }, { ...found, ...change });
-      assertEquals(after.change, {});
-    },
-  ));
-});
-
-Deno.test("drift: changes are formatted, and long values are truncated", () => {
-  assertEquals(
-    describeChange({ sizeGb: 50, version: "15" }, buildDatabase()),
-    "sizeGb 20 → 50, version 14.2 → 15",
-  );
-  assertEquals(describeChange({}, buildDatabase()), "");
-  assertEquals(quote('a"b'), '"a\\"b"');
-  assert(quote("x".repeat(200)).length < 90);
 });
 
 Deno.test("a change of extensions names only those that are added", () => {

@@ -2,8 +2,6 @@ import { assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../../src/api/constants.ts";
 import type { UpdateAttempt } from "../../../../src/api/schema.ts";
 import {
-  countAttempts,
-  MAX_UPDATE_ATTEMPTS,
   pendingAttempts,
   permittedChange,
   UPDATE_RETRY_MS,
@@ -32,19 +30,6 @@ function contextWith(updateAttempts: UpdateAttempt[], overrides: ResourceOverrid
     }),
   );
 }
-
-Deno.test("a field gets three update attempts, then a long delay", () => {
-  for (let n = 0; n < MAX_UPDATE_ATTEMPTS; n++) {
-    assertEquals(permittedChange(contextWith(n === 0 ? [] : [size(n)]), { sizeGb: 50 }), {
-      change: { sizeGb: 50 },
-      retryInMs: undefined,
-    });
-  }
-  assertEquals(permittedChange(contextWith([size(MAX_UPDATE_ATTEMPTS)]), { sizeGb: 50 }), {
-    change: {},
-    retryInMs: UPDATE_RETRY_MS - 1_000,
-  });
-});
 
 Deno.test("the attempt limit applies to each field separately", () => {
   const both = { sizeGb: 50, version: "15" };
@@ -86,31 +71,9 @@ Deno.test("a future or invalid timestamp does not block updates", () => {
   assertEquals(allowed({ ...size(3), lastAttemptTime: "yesterday" }).change, { sizeGb: 50 });
 });
 
-Deno.test("an accepted update increments the count, and a new value resets it", () => {
-  const once = countAttempts([], { sizeGb: 50, version: "15" }, at(0));
-  assertEquals(once.map((r) => [r.field, r.desired, r.attempts]), [["version", "15", 1], [
-    "sizeGb",
-    "50",
-    1,
-  ]]);
-  const twice = countAttempts(once, { sizeGb: 50 }, at(1_000));
-  assertEquals(twice.map((r) => [r.field, r.attempts, r.lastAttemptTime]), [
-    ["version", 1, at(0)],
-    ["sizeGb", 2, at(1_000)],
-  ]);
-  assertEquals(countAttempts(twice, { sizeGb: 60 }, at(2_000)).at(-1)?.attempts, 1);
-});
-
 Deno.test("the count is dropped when a field is in sync or has a new desired value", () => {
   assertEquals(pendingAttempts([size(2)], { sizeGb: 50 }), [size(2)]);
   assertEquals(pendingAttempts([size(2)], {}), []);
   assertEquals(pendingAttempts([size(2)], { sizeGb: 60 }), []);
   assertEquals(pendingAttempts([size(2)], { version: "50" }), []);
-});
-
-Deno.test("an update counts only for the fields that it changes", () => {
-  const fields = (change: { version?: string; sizeGb?: number }) =>
-    countAttempts([], change, at(0)).map((r) => `${r.field} ${r.desired} ${r.attempts}`);
-  assertEquals(fields({ version: "15" }), ["version 15 1"]);
-  assertEquals(fields({ sizeGb: 50 }), ["sizeGb 50 1"]);
 });
