@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertInstanceOf } from "@std/assert";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { CALL, classOf, listAll } from "../../support/provider_calls.ts";
 import { loginsContract } from "./capabilities/logins.ts";
@@ -61,12 +61,12 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     const { id } = made;
     const ready = await available(id);
     const { engine, version, sizeGb, tags } = ready;
-    assertEquals([engine, version, sizeGb], [
+    assertEquals([engine, version, sizeGb, tags], [
       wanted.engine,
       wanted.version,
       wanted.sizeGb,
+      wanted.tags,
     ]);
-    assertEquals(tags, wanted.tags);
     assert(/^\S+:\d+$/.test(ready.endpoint ?? ""), ready.endpoint);
     assert(!Number.isNaN(Date.parse(ready.createdAt)));
     const { first, next } = versions;
@@ -78,16 +78,8 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     });
     assertEquals([changed.version, changed.tags, changed.engine], [next ?? first, wanted.tags, engine]);
     await provider.delete(id, CALL);
-    await eventually("absence", async () => {
-      try {
-        assertEquals((await provider.get(id, CALL)).state, "Deleting");
-        return undefined;
-      } catch (error) {
-        assertInstanceOf(error, ProviderError);
-        assertEquals(error.errorClass, "absent");
-        return true;
-      }
-    });
+    await untilAbsent(id);
+    assertNotEquals((await created()).id, id, "an ID was reused");
   });
 
   await t.step("reads its own writes", async () => {
@@ -150,17 +142,6 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
     await provider.delete(first.id, CALL);
     const late = await provider.create(wanted, CALL).then((d) => d.id, (e: ProviderError) => e.errorClass);
     assert(late === first.id || late === "exists", late);
-  });
-
-  await t.step("never reuses an id", async () => {
-    const ids = new Set<string>();
-    for (let i = 0; i < 2; i++) {
-      const { id } = await created();
-      assert(!ids.has(id));
-      ids.add(id);
-      await provider.delete(id, CALL);
-      await untilAbsent(id);
-    }
   });
 
   await t.step("fails as absent for unknown ids", async () => {

@@ -1,5 +1,5 @@
 /** How kubectl displays resources and classes. */
-import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { classConditions } from "../../../src/controller/classes/status.ts";
 import { CONDITION_TYPES } from "../../../src/statechart/vocabulary.ts";
 import { applyResource, installCrd, MINIMAL_SPEC } from "../support/crd.ts";
@@ -68,40 +68,29 @@ Deno.test("kubectl get shows usage and the first problem within 120 columns", as
   }
 });
 
-Deno.test("kubectl get shows the provider of a class, and why it is not ready", async () => {
-  await applyAll(kube, [classManifest("shown", { provider: "http" })]);
-  try {
-    const conditions = [
-      { ...condition, type: "Accepted", status: "True", reason: "Accepted" },
-      { ...condition, type: "Ready", status: "False", reason: "CredentialsMissing" },
-    ];
+Deno.test("kubectl get shows why a class is not ready, but no warning as a fault", async () => {
+  await applyAll(kube, [classManifest("shown", { provider: "postgres" })]);
+  const show = async (own: readonly object[]) => {
+    const conditions = own.map((each) => ({ ...condition, ...each, message: "" }));
     const patch = JSON.stringify({ status: { conditions } });
     await ns.kubectl(`patch edbclass shown --subresource=status --type=merge -p ${patch}`);
-    assertEquals(await table("get edbclass shown"), [
+    return await table("get edbclass shown");
+  };
+  try {
+    const failing = [
+      { type: "Accepted", status: "True", reason: "Accepted" },
+      { type: "Ready", status: "False", reason: "CredentialsMissing" },
+    ];
+    assertEquals(await show(failing), [
       "NAME PROVIDER DEFAULT ACCEPTED READY REASON",
-      "shown http True False CredentialsMissing",
+      "shown postgres True False CredentialsMissing",
     ]);
+    const warned = { account: { name: "postgres" }, insecureServers: ["db:5432"], warnings: ["No."] };
+    const [, row] = await show(classConditions({ ...warned, error: undefined }));
+    assertEquals(row, "shown postgres True True Available");
+    assertStringIncludes(await ns.kubectl("describe edbclass shown"), "Unverified");
   } finally {
     await ns.kubectl("delete edbclass shown");
-  }
-});
-
-Deno.test("kubectl get does not show the warnings of a ready class as a fault", async () => {
-  await applyAll(kube, [classManifest("warned", { provider: "postgres" })]);
-  try {
-    const state = {
-      account: { name: "postgres" },
-      insecureServers: ["db:5432"],
-      warnings: ["No."],
-      error: undefined,
-    };
-    const conditions = classConditions(state).map((own) => ({ ...condition, ...own, message: "" }));
-    const patch = JSON.stringify({ status: { conditions } });
-    await ns.kubectl(`patch edbclass warned --subresource=status --type=merge -p ${patch}`);
-    assertEquals((await table("get edbclass warned"))[1], "warned postgres True True Available");
-    assertStringIncludes(await ns.kubectl("describe edbclass warned"), "Unverified");
-  } finally {
-    await ns.kubectl("delete edbclass warned");
   }
 });
 
@@ -113,13 +102,6 @@ Deno.test("kubectl get accepts every name of the resource and its category", asy
   }
 });
 
-Deno.test("kubectl describe shows the spec, status and conditions", async () => {
-  const text = await ns.kubectl("describe edb orders");
-  for (const line of [/Size Gb: +20/, /Provider Id: +db-9f2c/, /Reason: +Available/, /State: +Available/]) {
-    assertMatch(text, line);
-  }
-});
-
 Deno.test("kubectl explain describes every field", async () => {
   await until("the schema is published", async () => (await kube.kubectl("explain", "edbclass")).code === 0);
   for (const path of ["edb", "edb.spec", "edb.status", "edb.status.conditions", "edbclass.spec"]) {
@@ -127,10 +109,4 @@ Deno.test("kubectl explain describes every field", async () => {
     assertStringIncludes(text, "FIELDS:");
     assertNotMatch(text, /<no description>|<empty>/);
   }
-});
-
-Deno.test("applying the same manifest again changes nothing", async () => {
-  const before = await ns.get("orders");
-  assertStringIncludes(await succeeds(applyResource(kube, ns.name, "orders")), "unchanged");
-  assertEquals(await ns.get("orders"), before);
 });

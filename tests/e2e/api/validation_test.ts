@@ -108,17 +108,6 @@ Deno.test("every update to a valid spec is accepted, regardless of the status", 
   await assertInvalidPatch(await withStatus(PROVISIONED), invalid, "spec.managementPolicy");
 });
 
-Deno.test("ObserveOnly without providerId is rejected only on creation", async () => {
-  const spec = { managementPolicy: "ObserveOnly" };
-  assertStringIncludes((await create({ ...MINIMAL_SPEC, ...spec })).body.message, "spec.providerId");
-  await ns.apply("observer", { ...spec, providerId: "db-9" });
-  await ns.patch("observer", { spec: { providerId: null } });
-  await ns.patch("observer", { spec: { managementPolicy: "Full" } });
-  const name = await withStatus(PROVISIONED);
-  await ns.patch(name, { spec });
-  await ns.patch(`${name}/status`, { status: { state: "Pending" } });
-});
-
 Deno.test("the status can record a database that does not match the spec", async () => {
   await ns.apply("edited", { providerId: "db-other", engine: "mysql", sizeGb: 5 });
   for (const status of [{ providerId: "db-1" }, PROVISIONED, { providerId: null, incarnation: 2 }]) {

@@ -14,6 +14,7 @@ import {
   succeeds,
 } from "../support/helm.ts";
 import { NAME } from "../support/installed.ts";
+import { tempDirectory } from "../../unit/cli/support.ts";
 
 const read = Deno.readTextFileSync;
 const podOf = (objects: Manifest[]) => findKind(objects, "Deployment").spec.template.spec;
@@ -90,6 +91,7 @@ Deno.test("the http provider gets its credentials and access to its host", async
   const { name, items } = volumes[0].projected.sources[0].secret;
   assertEquals(name, "externaldatabase-cloud");
   assertEquals(variables.EDB_CLOUD_TOKEN_FILE, `${volumeMounts[0].mountPath}/${items[0].path}`);
+  assertEquals(variables.EDB_DASHBOARD, undefined);
   assertEquals(variables.ALLOWED_HOSTS, "kubernetes.default.svc:443,0.0.0.0:8080,cloud.example:443");
 });
 
@@ -129,12 +131,6 @@ Deno.test("tls.secretName mounts the certificate and switches probes and scrapes
   );
   assertEquals(volumes.find(({ name }: Manifest) => name === mount.name).secret.secretName, `${NAME}-tls`);
   assertEquals(findKind(everything, "ServiceMonitor").spec.endpoints[0].scheme, "https");
-});
-
-Deno.test("dashboard.enabled=false turns the dashboard off", async () => {
-  const setting = (objects: Manifest[]) =>
-    podOf(objects).containers[0].env.find(({ name }: Manifest) => name === "EDB_DASHBOARD")?.value;
-  assertEquals([setting(await renderChart()), setting(everything)], [undefined, "false"]);
 });
 
 Deno.test("the chart installs the alerts and the Grafana dashboard unchanged", () => {
@@ -210,13 +206,10 @@ for (const [values, name] of Object.entries(INVALID_VALUES)) {
 }
 
 Deno.test("the packaged chart renders the same objects, including the CRDs", async () => {
-  const dir = await Deno.makeTempDir();
-  try {
-    await succeeds(helm(["package", CHART, "--destination", dir]));
-    const rendered = await succeeds(helm(["template", `${dir}/${NAME}-${OPERATOR_VERSION}.tgz`]));
-    assertEquals(rendered, await succeeds(helm(["template", CHART])));
-    assertStringIncludes(rendered, "name: externaldatabases.crd.my.domain");
-  } finally {
-    await Deno.remove(dir, { recursive: true });
-  }
+  await using folder = await tempDirectory();
+  const dir = folder.path;
+  await succeeds(helm(["package", CHART, "--destination", dir]));
+  const rendered = await succeeds(helm(["template", `${dir}/${NAME}-${OPERATOR_VERSION}.tgz`]));
+  assertEquals(rendered, await succeeds(helm(["template", CHART])));
+  assertStringIncludes(rendered, "name: externaldatabases.crd.my.domain");
 });

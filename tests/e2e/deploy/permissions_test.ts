@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { retry } from "@std/async";
 import { applyAll, exampleValues, renderRbac } from "../support/helm.ts";
-import { COPIES, NAME, NAMESPACES, SYSTEM, withKube } from "../support/installed.ts";
+import { COPIES, NAME, NAMESPACES, startTenantKube, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { client, post } from "./support.ts";
 
@@ -80,26 +80,25 @@ const CASES: [name: string, flags: string[], granted: Record<string, string[]>][
 ];
 
 Deno.test("the chart grants exactly the expected permissions", async (t) => {
-  await withKube(async (kube) => {
-    const baseline = await permissionsOf(kube, "default", SYSTEM);
-    for (const [name, flags, granted] of CASES) {
-      await t.step(name, async () => {
-        const objects = await renderRbac(...flags);
-        await applyAll(kube, objects, "--server-side");
-        for (const namespace of [SYSTEM, COPIES, "kube-system", ...NAMESPACES]) {
-          const expected = [...baseline, ...CLUSTER, ...granted["*"] ?? [], ...granted[namespace] ?? []];
-          if (namespace === SYSTEM) expected.push(...LEASE);
-          if (namespace === COPIES) expected.push(...JOBS);
-          // The authorizer's cache can lag behind the write.
-          await retry(async () =>
-            assertEquals(await permissionsOf(kube, NAME, namespace), new Set(expected), namespace)
-          );
-        }
-        await client(kube).ok(
-          "delete --wait=false -f -",
-          ...objects.filter(({ kind }) => kind.endsWith("Binding")),
+  await using kube = await startTenantKube();
+  const baseline = await permissionsOf(kube, "default", SYSTEM);
+  for (const [name, flags, granted] of CASES) {
+    await t.step(name, async () => {
+      const objects = await renderRbac(...flags);
+      await applyAll(kube, objects, "--server-side");
+      for (const namespace of [SYSTEM, COPIES, "kube-system", ...NAMESPACES]) {
+        const expected = [...baseline, ...CLUSTER, ...granted["*"] ?? [], ...granted[namespace] ?? []];
+        if (namespace === SYSTEM) expected.push(...LEASE);
+        if (namespace === COPIES) expected.push(...JOBS);
+        // The authorizer's cache can lag behind the write.
+        await retry(async () =>
+          assertEquals(await permissionsOf(kube, NAME, namespace), new Set(expected), namespace)
         );
-      });
-    }
-  });
+      }
+      await client(kube).ok(
+        "delete --wait=false -f -",
+        ...objects.filter(({ kind }) => kind.endsWith("Binding")),
+      );
+    });
+  }
 });

@@ -10,92 +10,87 @@ import {
   HTTP_PROVIDER,
   installOperator,
   NAME,
+  startTenantKube,
   SYSTEM,
-  withKube,
 } from "../support/installed.ts";
 import { apply, conditionOf, fastCloud, manifest, messageOf, read } from "../support/operator.ts";
 import { inOrder } from "../support/steps.ts";
 import { client } from "./support.ts";
+import { classManifest } from "../support/namespace.ts";
+import { terminate } from "../operator/support.ts";
 
 const SECRETS_IN_TEAM_A = "--set=connectionSecrets.scope=named,connectionSecrets.namespaces={team-a}";
 
 Deno.test("restricted installations", async (t) => {
-  await withKube(async (kube) => {
-    await using stack = new AsyncDisposableStack();
-    const step = inOrder(t);
-    const admin = client(kube);
-    const cloud = fastCloud();
-    const token = "class-token-1";
-    const openServer = stack.adopt(serveCloud(cloud), (server) => server.close());
-    const tokenServer = stack.adopt(serveCloud(cloud, { tokens: () => [token] }), (server) => server.close());
-    const install = async (url: string, ...flags: string[]) =>
-      stack.adopt(await installOperator(kube, url, ...flags), (operator) => operator.end());
-    const installForClasses = () => install(tokenServer.url, exampleValues("classes"), SECRETS_IN_TEAM_A);
+  await using kube = await startTenantKube();
+  await using stack = new AsyncDisposableStack();
+  const step = inOrder(t);
+  const admin = client(kube);
+  const cloud = fastCloud();
+  const token = "class-token-1";
+  const openServer = stack.adopt(serveCloud(cloud), (server) => server.close());
+  const tokenServer = stack.adopt(serveCloud(cloud, { tokens: () => [token] }), (server) => server.close());
+  const install = async (url: string, ...flags: string[]) =>
+    stack.adopt(await installOperator(kube, url, ...flags), (operator) => operator.end());
+  const installForClasses = () => install(tokenServer.url, exampleValues("classes"), SECRETS_IN_TEAM_A);
 
-    await step("the operator ignores resources outside its namespaces", async () => {
-      const operator = await install(openServer.url, HTTP_PROVIDER, "--set=namespaces={team-a}");
-      await apply(kube, manifest("team-b", "orders", { connectionSecretRef: {} }));
-      await createDatabase(kube, "team-a", "orders");
-      await createDatabase(kube, "team-a", "invoices");
-      assertEquals((await read(kube, "team-b", "orders"))?.status?.conditions, undefined);
-      assertEquals(cloud.databases().length, 2);
-      await assertCleanExit(operator);
-    });
-
-    await step("no database is created until the operator has permission to write its Secret", async () => {
-      const operator = await install(openServer.url, HTTP_PROVIDER, SECRETS_IN_TEAM_A);
-      await createDatabase(kube, "team-a", "payments");
-      const reportsDenial = async () => {
-        const resource = await read(kube, "team-b", "orders");
-        return conditionOf(resource, "Ready").endsWith("/SecretPending") &&
-          /cannot (get|create).*secrets/.test(messageOf(resource, "Ready"));
-      };
-      await eventually("the resource reports the API server's error", reportsDenial, 30_000, 50);
-      assertEquals(cloud.databases().length, 3);
-      await admin.ok(
-        `create rolebinding secrets -n team-b --clusterrole=${NAME}-connections --serviceaccount=${SYSTEM}:${NAME}`,
-      );
-      await createDatabase(kube, "team-b", "orders");
-      await admin.ok("delete edb --all -A --timeout=30s");
-      assertEquals(cloud.databases(), []);
-      operator.kill("SIGTERM");
-      assertEquals(await operator.code(), 0);
-    });
-
-    await step("classSecrets gives the operator access to the credentials of a class", async () => {
-      await admin.ok(`create secret generic class-standard -n ${SYSTEM} --from-literal=token=${token}`);
-      await applyAll(kube, [{
-        apiVersion: "crd.my.domain/v1",
-        kind: "ExternalDatabaseClass",
-        metadata: { name: "standard", annotations: { "db.my.domain/is-default-class": "true" } },
-        spec: {
-          provider: "http",
-          parameters: { url: tokenServer.url },
-          credentialsSecretRef: { name: "class-standard" },
-        },
-      }]);
-      const operator = await installForClasses();
-      await createDatabase(kube, "team-a", "reports");
-      const { status } = (await read(kube, "team-a", "reports"))!;
-      assertEquals(status?.className, "standard");
-      assertStringIncludes(status?.account ?? "", "simulated");
-      assert(!operator.out.includes(token));
-      operator.kill("SIGTERM");
-      assertEquals(await operator.code(), 0);
-    });
-
-    await step(
-      "if the CRD is deleted while the operator is down, it retains and logs the database on restart",
-      async () => {
-        const crd = "crd/externaldatabases.crd.my.domain";
-        await admin.ok(`delete ${crd} --wait=false`);
-        const { code } = await admin.run(`wait --for=delete ${crd} --timeout=3s`);
-        assert(code !== 0, "the finalizer must block the deletion");
-        const operator = await installForClasses();
-        await awaitCrdDeletion(kube, admin.ok(`wait --for=delete ${crd} --timeout=60s`));
-        assertEquals(cloud.databases().length, 1);
-        assertStringIncludes(operator.out, cloud.databases()[0]!.id);
-      },
-    );
+  await step("the operator ignores resources outside its namespaces", async () => {
+    const operator = await install(openServer.url, HTTP_PROVIDER, "--set=namespaces={team-a}");
+    await apply(kube, manifest("team-b", "orders", { connectionSecretRef: {} }));
+    await createDatabase(kube, "team-a", "orders");
+    await createDatabase(kube, "team-a", "invoices");
+    assertEquals((await read(kube, "team-b", "orders"))?.status?.conditions, undefined);
+    assertEquals(cloud.databases().length, 2);
+    await assertCleanExit(operator);
   });
+
+  await step("no database is created until the operator has permission to write its Secret", async () => {
+    const operator = await install(openServer.url, HTTP_PROVIDER, SECRETS_IN_TEAM_A);
+    await createDatabase(kube, "team-a", "payments");
+    const reportsDenial = async () => {
+      const resource = await read(kube, "team-b", "orders");
+      return conditionOf(resource, "Ready").endsWith("/SecretPending") &&
+        /cannot (get|create).*secrets/.test(messageOf(resource, "Ready"));
+    };
+    await eventually("the resource reports the API server's error", reportsDenial, 30_000, 50);
+    assertEquals(cloud.databases().length, 3);
+    await admin.ok(
+      `create rolebinding secrets -n team-b --clusterrole=${NAME}-connections --serviceaccount=${SYSTEM}:${NAME}`,
+    );
+    await createDatabase(kube, "team-b", "orders");
+    await admin.ok("delete edb --all -A --timeout=30s");
+    assertEquals(cloud.databases(), []);
+    await terminate(operator);
+  });
+
+  await step("classSecrets gives the operator access to the credentials of a class", async () => {
+    await admin.ok(`create secret generic class-standard -n ${SYSTEM} --from-literal=token=${token}`);
+    const spec = {
+      provider: "http",
+      parameters: { url: tokenServer.url },
+      credentialsSecretRef: { name: "class-standard" },
+    };
+    await applyAll(kube, [classManifest("standard", spec, { "db.my.domain/is-default-class": "true" })]);
+    const operator = await installForClasses();
+    await createDatabase(kube, "team-a", "reports");
+    const { status } = (await read(kube, "team-a", "reports"))!;
+    assertEquals(status?.className, "standard");
+    assertStringIncludes(status?.account ?? "", "simulated");
+    assert(!operator.out.includes(token));
+    await terminate(operator);
+  });
+
+  await step(
+    "if the CRD is deleted while the operator is down, it retains and logs the database on restart",
+    async () => {
+      const crd = "crd/externaldatabases.crd.my.domain";
+      await admin.ok(`delete ${crd} --wait=false`);
+      const { code } = await admin.run(`wait --for=delete ${crd} --timeout=3s`);
+      assert(code !== 0, "the finalizer must block the deletion");
+      const operator = await installForClasses();
+      await awaitCrdDeletion(kube, admin.ok(`wait --for=delete ${crd} --timeout=60s`));
+      assertEquals(cloud.databases().length, 1);
+      assertStringIncludes(operator.out, cloud.databases()[0]!.id);
+    },
+  );
 });

@@ -1,17 +1,13 @@
 /** Tenants reach only their own database, whatever names they choose. */
-import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { escapeId } from "mysql2/promise";
 import { TAG } from "../../../src/api/constants.ts";
 import { CALL, classOf, failure, listAll } from "../../support/provider_calls.ts";
-import { connect, OPERATOR_PASSWORD } from "../support/mysql.ts";
+import { connect } from "../support/mysql.ts";
 import { objectsOn, onEachEngine, PASSWORD, providerOn } from "./support.ts";
+import { assertDenied } from "../providers/users.ts";
 
 const HOSTILE = ["'; DROP DATABASE mysql; --", "`.* TO x; #", "\\' OR 1 /*!", "%", "a?b.c_", "É$&"];
-
-async function assertDenied(statement: Promise<unknown>, text: string): Promise<void> {
-  const { code } = await assertRejects(() => statement, text) as { code: string };
-  assertMatch(code, /DENIED/, text);
-}
 
 onEachEngine("hostile names, tags and passwords inject nothing under unusual server defaults", async (f) => {
   await f.server.sql("SET GLOBAL sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES', GLOBAL autocommit = 0");
@@ -75,33 +71,28 @@ onEachEngine("a tenant cannot reach other databases, users or the operator's sch
   const { database, username } = other.access!;
   await f.server.sql(`CREATE TABLE ${database}.t (n INT)`);
   using tenant = await f.login(own);
-  for (
-    const text of [
-      `SELECT * FROM ${database}.t`,
-      `DROP DATABASE ${database}`,
-      `CREATE DATABASE ${own.access!.database!.replace("_", "x")}`,
-      `GRANT SELECT ON ${own.access!.database}.* TO ${username}`,
-      `ALTER USER ${username} IDENTIFIED BY 'x'`,
-      "SELECT * FROM externaldatabase.server",
-      "DELETE FROM externaldatabase.records",
-    ]
-  ) await assertDenied(tenant.sql(text), text);
+  await assertDenied(
+    tenant,
+    `SELECT * FROM ${database}.t`,
+    `DROP DATABASE ${database}`,
+    `CREATE DATABASE ${own.access!.database!.replace("_", "x")}`,
+    `GRANT SELECT ON ${own.access!.database}.* TO ${username}`,
+    `ALTER USER ${username} IDENTIFIED BY 'x'`,
+    "SELECT * FROM externaldatabase.server",
+    "DELETE FROM externaldatabase.records",
+  );
   assertEquals(await f.logsIn(other, ""), false);
   assertEquals(await classOf(f.provider.logins!.setPassword(other.id, { password: "" }, CALL)), "rejected");
 });
 
 onEachEngine("the documented grants give the operator no access to other databases", async ({ server }) => {
-  const ssl = { rejectUnauthorized: false };
-  using operator = await connect({
-    host: "127.0.0.1",
-    port: server.port,
-    user: "edb_operator",
-    password: OPERATOR_PASSWORD,
-    ssl,
-  });
-  for (const text of ["SELECT * FROM mysql.user", "CREATE DATABASE dbx", "DROP DATABASE externaldatabase"]) {
-    await assertDenied(operator.sql(text), text);
-  }
+  using operator = await connect({ uri: server.url(), ssl: { rejectUnauthorized: false } });
+  await assertDenied(
+    operator,
+    "SELECT * FROM mysql.user",
+    "CREATE DATABASE dbx",
+    "DROP DATABASE externaldatabase",
+  );
   await server.sql("CREATE DATABASE old_shop; GRANT ALL ON `old\\_shop`.* TO edb_operator WITH GRANT OPTION");
   await using provider = providerOn(server.url());
   const id = `${(await provider.info(CALL)).servers![0]!.identity}/old_shop`;

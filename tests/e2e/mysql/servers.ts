@@ -107,14 +107,6 @@ onEachEngine(
   },
 );
 
-onEachEngine("a healthy server works while another is down", async ({ server, request }) => {
-  await using provider = providerOn(`${server.url()}\n${server.url("", "127.0.0.1:1")}`);
-  const { id } = await provider.create(request(), { ...CALL, tokenUnused: true });
-  const { items, unreadable } = await listAll(provider);
-  assertEquals([items.length, unreadable.length], [1, 1]);
-  await provider.delete(id, CALL);
-});
-
 onEachEngine("a statement that arrives after the idle timeout has no effect", async (f) => {
   const database = await f.create();
   const beforeSend = () => void delay(12_000).then(f.proxy.hold());

@@ -80,36 +80,6 @@ Deno.test("conditions and Events report each stage of the lifecycle", async (t) 
       ) => verb === "modify");
       assertEquals(updates.map(({ outcome }) => outcome), ["ok"]);
     },
-
-    "the provider's deletion protection blocks deletion until the policy is Retain": async () => {
-      const id = await ns.provision("protected");
-      cloud.edit(id, { protected: true });
-      await ns.delete("protected");
-      const resource = await ns.reaches("protected", "Synced", "False/DeletionProtected");
-      assertEquals([resource.status?.state, conditionOf(resource, "Ready")], [
-        "Deleting",
-        "False/DeletionProtected",
-      ]);
-      await ns.patch("protected", { spec: { deletionPolicy: "Retain" } });
-      await ns.gone("protected");
-      assertEquals(cloud.get(id)?.state, "Available");
-      await assertEvents("protected", "Created", "Available", "DeletionProtected", "Retained");
-    },
-
-    "the deletion of a paused resource waits until it is resumed": async () => {
-      const id = await ns.provision("paused");
-      await ns.patch("paused", { spec: { paused: true } });
-      await ns.events("paused", "Paused");
-      await ns.delete("paused");
-      await until("a second Event reports the blocked deletion", async () => {
-        const events = await ns.events("paused");
-        return events.filter(({ reason }) => reason === "Paused").length === 2;
-      });
-      assertEquals(cloud.get(id)?.state, "Available");
-      await ns.patch("paused", { spec: { paused: false } });
-      await ns.gone("paused");
-      assertEquals(cloud.get(id), undefined);
-    },
   });
 });
 

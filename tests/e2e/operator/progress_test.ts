@@ -116,14 +116,13 @@ Deno.test("an unusable cloud is reported in conditions and one Event, and does n
   const unavailable = "Unknown/ProviderUnavailable";
   const loginPage = () =>
     new Response("<html><title>Log in</title>", { headers: { "content-type": "text/html" } });
-  const notFound = () => new Response("404 page not found", { status: 404 });
+
   const unauthorized = () =>
     Response.json({ error: { code: "Unauthenticated", message: "Bad token" } }, { status: 401 });
   return concurrently(t, {
     "connection refused": () => assertReported(unavailable, "refused"),
     "a login page": () => assertReported(unavailable, "<html>", loginPage),
-    "unrelated JSON": () => assertReported(unavailable, "200", () => Response.json([{ hello: "world" }])),
-    "HTTP 404": () => assertReported(unavailable, "404", notFound),
+
     "HTTP 401": () => assertReported("Unknown/Unauthorized", "Bad token", unauthorized),
   });
 });

@@ -16,6 +16,7 @@ import { type Namespace, until } from "../support/namespace.ts";
 import { httpProvider, type Launch, probe, startOperator } from "../../support/operator_process.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 import { liveByUid } from "../../support/cloud_queries.ts";
+import { silentLogger } from "../../../src/telemetry/log.ts";
 
 interface RunOptions extends Partial<OperatorDeps> {
   /** Intercepts requests to the API server. */
@@ -25,12 +26,7 @@ interface RunOptions extends Partial<OperatorDeps> {
 /** Runs the operator for one namespace in this process, which is cheaper and allows a short poll interval. */
 export async function runOperator(ns: Namespace, cloud: SimulatedCloud, options: RunOptions = {}) {
   const { fetch = globalThis.fetch, ...overrides } = options;
-  const logs: unknown[] = [];
-  const deps = {
-    clock: systemClock,
-    random: seededRandom(1),
-    log: { log: (...line: unknown[]) => logs.push(line) },
-  };
+  const deps = { clock: systemClock, random: seededRandom(1), log: silentLogger };
   const { cluster, transport } = await connect(ns.kube.kubeconfig, { fetch });
   const events = createEventsPort(transport);
   const recorder = new EventQueue({ ...deps, events, reportingInstance: "test", rate: 200 });
@@ -49,7 +45,6 @@ export async function runOperator(ns: Namespace, cloud: SimulatedCloud, options:
   const abort = new AbortController();
   const running = operator.run(abort.signal);
   return {
-    logs,
     async [Symbol.asyncDispose]() {
       abort.abort(new Error("The test has finished"));
       await operator.drain(5_000);

@@ -61,15 +61,7 @@ Deno.test("with optional TLS, clients do not require it, and a tenant's messages
   await makeCertificates(server.dir);
   await serveTls(server, "host");
   await using provider = providerOn(server.urlOf(OPERATOR));
-  const request = {
-    name: "orders",
-    engine: "postgres",
-    version: "16",
-    sizeGb: 1,
-    tags: {},
-    clientToken: "a",
-  };
-  const { access } = await provider.create(request, CALL);
+  const { access } = await provider.create(requestFor(server), CALL);
   assertEquals([access?.type, access?.sslmode], ["postgresql", undefined]);
 
   const { id, login } = await newTenant(server, provider);

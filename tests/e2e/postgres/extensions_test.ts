@@ -6,6 +6,7 @@ import type { Database } from "../../../src/providers/provider.ts";
 import { enable, READER } from "../../support/logins.ts";
 import { CALL, failure, listAll } from "../../support/provider_calls.ts";
 import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql } from "./support.ts";
+import { hold } from "./tenants.ts";
 
 const password = "tenant-0123456789";
 const tenantOf = ({ access }: Database) => ({ user: access!.username, database: access!.database, password });
@@ -93,15 +94,14 @@ Deno.test("a tenant cannot lift the connection limit, and a password change appl
   const server = await sharedServer(18);
   await using provider = providerOn(server.urlOf(OPERATOR), { connectionLimit: 1 });
   const made = await provider.create(requestFor(server, { password }), CALL);
-  const tenant = new pg.Client({ connectionString: server.urlOf(tenantOf(made)) });
-  await tenant.connect();
-  await tenant.query(`ALTER DATABASE ${made.databaseName} CONNECTION LIMIT -1`);
-  await assertRejects(() => tenant.query("ALTER ROLE CURRENT_USER CONNECTION LIMIT -1"));
+  await using tenant = await hold(server, tenantOf(made));
+  await tenant.sql(`ALTER DATABASE ${made.databaseName} CONNECTION LIMIT -1`);
+  await assertRejects(() => tenant.sql("ALTER ROLE CURRENT_USER CONNECTION LIMIT -1"));
   await assertRejects(() => sql(server, "SELECT 1", tenantOf(made)), Error, "too many connections");
 
   await using raised = providerOn(server.urlOf(OPERATOR), { connectionLimit: 2 });
   await raised.logins.setPassword(made.id, { password }, CALL);
   await sql(server, "SELECT 1", tenantOf(made));
-  await tenant.end();
+
   await provider.delete(made.id, CALL);
 });

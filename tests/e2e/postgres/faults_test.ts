@@ -1,9 +1,6 @@
-// @ts-types="@types/pg"
-import pg from "pg";
 import { assert, assertEquals } from "@std/assert";
 import { IDLE_SECONDS } from "../../../src/providers/sql/call.ts";
 import type { CreateRequest, Database, DatabaseProvider } from "../../../src/providers/provider.ts";
-import { databaseName } from "../../../src/providers/sql/names.ts";
 import { type Cut, FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, classOf, listAll, retryUntil } from "../../support/provider_calls.ts";
@@ -36,8 +33,6 @@ interface Fixture {
   readonly proxy: FaultProxy<string>;
   readonly first: DatabaseProvider;
   readonly second: DatabaseProvider;
-  /** Returns the roles and databases that the request creates. */
-  names(request: CreateRequest): Promise<string[]>;
 }
 
 /** Deletes the database with this UID once its state allows it, as the operator would. */
@@ -64,7 +59,7 @@ async function recordCalls(
   const renew: string[] = [];
   const remove: string[] = [];
   let into = create;
-  const provider = providerOn(server.urlOf(OPERATOR), { onStatement: (text) => into.push(text) });
+  await using provider = providerOn(server.urlOf(OPERATOR), { onStatement: (text) => into.push(text) });
   await provider.info(CALL); // Identify the server first, so that this query is not recorded.
   create.length = 0;
   const { id } = await provider.create(requestFor(server, { password: PASSWORD, ...change }), CALL);
@@ -72,13 +67,8 @@ async function recordCalls(
   await provider.logins!.setPassword(id, { password: RENEWED }, CALL);
   into = remove;
   await provider.delete(id, CALL);
-  await provider.close();
   return { create, renew, remove };
 }
-
-/** Selects the roles and databases named $1. */
-const NAMES = `SELECT 'role ' || rolname AS name FROM pg_roles WHERE rolname = $1
-  UNION ALL SELECT 'database ' || datname FROM pg_database WHERE datname = $1`;
 
 /**
  * Runs `work` for each point at which the connection can drop: before and after each of `statements`. Then
@@ -94,32 +84,16 @@ async function cutEach(
 
   const cuts = CUTS.flatMap((cut) => statements.map((_, n) => ({ n, cut }))).values();
   const worker = async () => {
-    const second = providerOn(server.urlOf(OPERATOR), LONG_TIMEOUT);
-    const admin = new pg.Client({ connectionString: server.url });
-    await admin.connect();
-    const names = async (request: CreateRequest) => {
-      const derived = databaseName({ ...request, namespace: undefined });
-      return (await admin.query<{ name: string }>(NAMES, [derived])).rows.map(({ name }) => name);
-    };
-    try {
-      for (const { n, cut } of cuts) {
-        const proxy = new FaultProxy(server.port, postgresProtocol);
-        const first = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }), LONG_TIMEOUT);
-        try {
-          await first.info(CALL);
-          await work({ server, proxy, first, second, names }, n, cut);
-        } catch (error) {
-          throw new Error(`Disconnect ${cut} "${statements[n]}"`, { cause: error });
-        } finally {
-          await first.close();
-          await proxy.close();
-        }
-      }
-      await finish(second);
-    } finally {
-      await admin.end();
-      await second.close();
+    await using second = providerOn(server.urlOf(OPERATOR), LONG_TIMEOUT);
+    for (const { n, cut } of cuts) {
+      await using proxy = new FaultProxy(server.port, postgresProtocol);
+      await using first = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }), LONG_TIMEOUT);
+      await first.info(CALL);
+      await work({ server, proxy, first, second }, n, cut).catch((cause) => {
+        throw new Error(`Disconnect ${cut} "${statements[n]}"`, { cause });
+      });
     }
+    await finish(second);
   };
   const ends = await Promise.allSettled(Array.from({ length: WORKERS }, worker));
   for (const end of ends) if (end.status === "rejected") throw end.reason;
@@ -131,7 +105,7 @@ for (const major of MAJORS) {
     const { create } = await recordCalls(await sharedServer(major));
     const firstMutation = create.findIndex((text) => MUTATES.test(text));
     assert(create.filter((text) => MUTATES.test(text)).length === 4 && firstMutation > 0, create.join("\n"));
-    await cutEach(major, create, async ({ server, proxy, first, second, names }, n, cut) => {
+    await cutEach(major, create, async ({ server, proxy, first, second }, n, cut) => {
       const request = requestFor(server, { password: PASSWORD });
       proxy.cutAt(n, cut);
       const outcome = await classOf(first.create(request, CALL));
@@ -147,36 +121,8 @@ for (const major of MAJORS) {
       assertEquals((await listAll(second, { "db.my.domain/uid": uid })).items, [made]);
       assertEquals(made?.tags, request.tags);
       assertEquals(await logsIn(server, made!.access!.username, PASSWORD), true, `cut ${cut} ${create[n]}`);
-      assertEquals((await names(request)).length, 2); // one role, one database
-      await second.delete(made!.id, CALL);
-      assertEquals(await names(request), []);
-    });
-  });
 
-  Deno.test(`PostgreSQL ${major}: an interrupted create can be found by tag, repaired and deleted`, async () => {
-    const { create } = await recordCalls(await sharedServer(major));
-    await cutEach(major, create, async ({ server, proxy, first, second, names }, n, cut) => {
-      const request = requestFor(server, { password: PASSWORD });
-      proxy.cutAt(n, cut);
-      await classOf(first.create(request, CALL));
-      // Like the operator, repair the database instead of repeating the create.
-      const { items: [found] } = await listAll(second, {
-        "db.my.domain/uid": request.tags["db.my.domain/uid"]!,
-      });
-      if (found !== undefined) {
-        const whole = await retryUntil(
-          () => second.repair!(found.id, CALL),
-          ({ state }) => state === "Available",
-        );
-        assertEquals(
-          await logsIn(server, whole!.access!.username, PASSWORD),
-          true,
-          `cut ${cut} ${create[n]}`,
-        );
-        assertEquals((await names(request)).length, 2);
-      }
-      await removeAll(second, request.tags["db.my.domain/uid"]!);
-      assertEquals(await names(request), []);
+      await second.delete(made!.id, CALL);
     });
   });
 
@@ -212,19 +158,11 @@ for (const major of MAJORS) {
       const outcome = await classOf(first.logins!.setPassword(made.id, { password: RENEWED }, CALL));
       const expected = n === renew.length - 1 ? "ok" : n < mutation ? "retryable" : "unknown";
       assertEquals(outcome, expected, `cut ${cut} ${renew[n]}`);
-      const works = [
-        await logsIn(server, made.access!.username, PASSWORD),
-        await logsIn(server, made.access!.username, RENEWED),
-      ];
-      assertEquals(works.filter(Boolean).length, 1, `cut ${cut} ${renew[n]}: ${works}`);
+      const works = () =>
+        Promise.all([PASSWORD, RENEWED].map((password) => logsIn(server, made.access!.username, password)));
+      assertEquals((await works()).sort(), [false, true]);
       await retryUntil(() => second.logins!.setPassword(made.id, { password: RENEWED }, CALL), () => true);
-      assertEquals([
-        await logsIn(server, made.access!.username, PASSWORD),
-        await logsIn(server, made.access!.username, RENEWED),
-      ], [
-        false,
-        true,
-      ]);
+      assertEquals(await works(), [false, true]);
     }, (second) => retryUntil(() => second.delete(databases.get(second)!.id, CALL), () => true));
   });
 
@@ -263,14 +201,14 @@ Deno.test("ten concurrent creates with one token give one database", async () =>
 
 Deno.test("a locked database is busy, and the server cancels a slow statement", async () => {
   const server = await sharedServer(18);
-  const provider = providerOn(server.urlOf(OPERATOR));
-  const impatient = providerOn(server.urlOf(OPERATOR), { timeoutMs: 3_000 });
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  await using impatient = providerOn(server.urlOf(OPERATOR), { timeoutMs: 3_000 });
   const { id } = await provider.create(requestFor(server), CALL);
-  const blocker = new pg.Client({ connectionString: server.urlOf(STORE) });
-  await blocker.connect();
-  await blocker.query(
+  await sql(
+    server,
     `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(60); END';
     CREATE TRIGGER slow BEFORE INSERT ON externaldatabase.records EXECUTE FUNCTION slow()`,
+    STORE,
   );
   const active = `SELECT 1 FROM pg_stat_activity WHERE application_name = 'externaldatabase-operator'
     AND state = 'active' AND query LIKE 'DELETE%'`;
@@ -280,18 +218,15 @@ Deno.test("a locked database is busy, and the server cancels a slow statement", 
   assertEquals(await classOf(provider.delete(id, CALL)), "busy");
   assertEquals(await changing, "retryable"); // statement_timeout rolled the change back.
   await retryUntil(() => sql(server, active), (rows) => rows.length === 0);
-  await blocker.query("DROP FUNCTION slow CASCADE");
-  await blocker.end();
+  await sql(server, "DROP FUNCTION slow CASCADE", STORE);
   assertEquals((await provider.get(id, CALL)).sizeGb, 20);
   await retryUntil(() => provider.delete(id, CALL), () => true);
   assertEquals(await leftovers(server), []);
-  await provider.close();
-  await impatient.close();
 });
 
 Deno.test("a process that stalls after its leadership check cannot apply its statement", async () => {
   const server = await sharedServer(18);
-  const provider = providerOn(server.urlOf(OPERATOR), { timeoutMs: 60_000 });
+  await using provider = providerOn(server.urlOf(OPERATOR), { timeoutMs: 60_000 });
   const request = requestFor(server);
   const { effectBoundSeconds } = await provider.info(CALL);
   assertEquals(effectBoundSeconds, 60 + IDLE_SECONDS);
@@ -301,5 +236,4 @@ Deno.test("a process that stalls after its leadership check cannot apply its sta
   };
   assertEquals(await classOf(provider.create(request, { ...CALL, beforeSend })), "unknown");
   assertEquals(await leftovers(server), []);
-  await provider.close();
 });

@@ -3,7 +3,7 @@
  * that database.
  */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
-import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import { TAG } from "../../../src/api/constants.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
 import { CLASSES, RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
@@ -164,10 +164,8 @@ Deno.test("the operator runs examples/postgres.yaml, and reports taken names, re
   await cluster.edit("orders", { extensions: ["citext"] });
   await cluster.ready("orders");
   await asTenant("DROP EXTENSION citext");
-  await cluster.request("PATCH", `${RESOURCES}/orders`, {
-    metadata: { annotations: { [ANNOTATION.reconcile]: "1" } },
-  });
-  await cluster.ready("orders", ({ lastHandledReconcile }) => lastHandledReconcile === "1");
+  await cluster.reconcile("orders");
+  await cluster.ready("orders");
   await asTenant("SELECT similarity('a', 'b'), 'a'::citext");
 
   const before = await describe(server, "orders");

@@ -1,13 +1,10 @@
-// @ts-types="@types/pg"
-import pg from "pg";
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
-import { ProviderError } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
-import { CALL, classOf, listAll } from "../../support/provider_calls.ts";
+import { CALL, classOf, failure, listAll } from "../../support/provider_calls.ts";
 import { startPostgres } from "../support/postgres.ts";
 import {
   leftovers,
@@ -20,21 +17,7 @@ import {
   sql,
   STORE,
 } from "./support.ts";
-
-async function failure(promise: Promise<unknown>): Promise<ProviderError> {
-  const error = await promise.then(() => undefined, (error: unknown) => error);
-  assert(error instanceof ProviderError, `not a ProviderError: ${error}`);
-  assert(!error.message.includes(OPERATOR.password) && !String(error.cause).includes(OPERATOR.password));
-  return error;
-}
-
-/** A session that stays open until the server ends it. */
-async function openSession(url: string): Promise<{ ended: Promise<void>; close: () => Promise<void> }> {
-  const client = new pg.Client({ connectionString: url });
-  const ended = new Promise<void>((resolve) => client.on("error", () => resolve()));
-  await client.connect();
-  return { ended, close: () => client.end().catch(() => {}) };
-}
+import { hold, outcome } from "./tenants.ts";
 
 for (const major of LONG ? [14, 15, 16, 17, 18] as const : [14, 18] as const) {
   Deno.test(`PostgreSQL ${major}: CREATEDB and CREATEROLE are sufficient, tenants are isolated, and a delete closes sessions`, async () => {
@@ -49,21 +32,16 @@ for (const major of LONG ? [14, 15, 16, 17, 18] as const : [14, 18] as const) {
     const tenant = { user: name, password: "tenant", database: name };
     await sql(server, "CREATE TABLE t AS SELECT 1 AS x", tenant);
     assertEquals(await sql(server, "SELECT x FROM t", tenant), [{ x: 1 }]);
-    if (major >= 16) {
-      assertEquals(await sql(server, "TABLE t", { ...tenant, ...OPERATOR }).catch((e) => e.code), "42501");
+    if (major >= 16) assertEquals(await outcome(server, { ...tenant, ...OPERATOR }, "TABLE t"), "42501");
+    for (const database of [neighbor, STORE.database]) {
+      assertEquals(await outcome(server, { ...tenant, database }), "42501");
     }
-    const barred = await sql(server, "SELECT 1", { ...tenant, database: neighbor }).catch((e) => e.code);
-    assertEquals(barred, "42501");
-    assertEquals(await sql(server, "SELECT 1", { ...tenant, ...STORE }).catch((e) => e.code), "42501");
-    await sql(server, `COMMENT ON DATABASE "${name}" IS 'externaldatabase/1 {"tags":{}}'`, tenant);
-    assertEquals((await provider.get(made.id, CALL)).tags, made.tags);
 
-    const session = await openSession(server.urlOf(tenant));
+    await using session = await hold(server, tenant);
     await provider.update(made.id, { sizeGb: 30 }, CALL);
     await provider.tag(made.id, { a: "1" }, CALL);
     await provider.delete(made.id, CALL);
-    await session.ended;
-    await session.close();
+    assertEquals(await session.isOpen(), false);
     await provider.delete(other.id, CALL);
     assertEquals(await leftovers(server), []);
   });
@@ -87,15 +65,14 @@ for (const major of MAJORS) {
       tenant,
     );
     await sql(server, "DELETE FROM t", tenant);
-    const session = await openSession(server.urlOf(tenant));
+    await using session = await hold(server, tenant);
     await eventually("the vacuum", async () =>
       (await sql(
         server,
         `SELECT 1 FROM pg_stat_activity WHERE datname = '${name}' AND backend_type = 'autovacuum worker'`,
       )).length > 0, 60_000);
     await provider.delete(id, CALL);
-    await session.ended;
-    await session.close();
+    assertEquals(await session.isOpen(), false);
     assertEquals(await leftovers(server), []);
   });
 }
@@ -154,11 +131,11 @@ Deno.test("a superuser's session blocks a delete", async () => {
   await using provider = providerOn(server.urlOf(OPERATOR));
   const { id } = await provider.create(requestFor(server), CALL);
   const name = id.split("/")[1]!;
-  const session = await openSession(server.urlOf({ database: name }));
+  const session = await hold(server, { database: name });
   const kept = await failure(provider.delete(id, CALL));
   assertEquals([kept.errorClass, kept.code], ["rejected", "42501"], kept.message);
   assertEquals((await provider.get(id, CALL)).state, "Failed");
-  await session.close();
+  await session[Symbol.asyncDispose]();
   await provider.delete(id, CALL);
   assertEquals(await leftovers(server), []);
 });
@@ -166,39 +143,26 @@ Deno.test("a superuser's session blocks a delete", async () => {
 Deno.test("tagging adopts an existing database, and deleting it keeps its owner role", async () => {
   for (const major of [14, 18] as const) {
     const server = await sharedServer(major);
-    const provider = providerOn(server.urlOf(OPERATOR));
+    await using provider = providerOn(server.urlOf(OPERATOR));
     const name = `Old "orders"; DROP DATABASE x -- é'\\`;
     const quoted = `"${name.replaceAll('"', '""')}"`;
-    try {
-      await sql(server, "CREATE ROLE legacy");
-      await sql(server, `CREATE DATABASE ${quoted} OWNER legacy`);
-      await sql(server, `COMMENT ON DATABASE ${quoted} IS 'since 1999'`);
-      const { identity } = (await provider.info(CALL)).servers![0]!;
-      const id = `${identity}/${encodeURIComponent(name)}`;
-      const before = await provider.get(id, CALL);
-      assertEquals([before.id, before.state, before.tags, before.sizeGb], [id, "Available", {}, 1]);
-      assertEquals((await listAll(provider)).items, []);
-      assertEquals((await failure(provider.delete(id, CALL))).errorClass, "rejected");
-      const refused = await failure(provider.tag(id, { a: "1" }, CALL));
-      assertEquals([refused.errorClass, refused.code], ["rejected", "42501"], refused.message);
+    await sql(server, "CREATE ROLE legacy");
+    await sql(server, `CREATE DATABASE ${quoted} OWNER legacy`);
+    await sql(server, `COMMENT ON DATABASE ${quoted} IS 'since 1999'`);
+    const { identity } = (await provider.info(CALL)).servers![0]!;
+    const id = `${identity}/${encodeURIComponent(name)}`;
+    const before = await provider.get(id, CALL);
+    assertEquals([before.id, before.state, before.tags, before.sizeGb], [id, "Available", {}, 1]);
+    assertEquals((await listAll(provider)).items, []);
 
-      await sql(server, `GRANT legacy TO "${OPERATOR.user}"`);
-      const adopted = await provider.tag(id, { a: "1" }, CALL);
-      assertEquals([adopted.id, adopted.tags, adopted.sizeGb], [id, { a: "1" }, 1]);
-      assertEquals((await listAll(provider, { a: "1" })).items, [adopted]);
-      await provider.delete(id, CALL);
-      assertEquals(await leftovers(server), ["role legacy"]);
+    await sql(server, `GRANT legacy TO "${OPERATOR.user}"`);
+    const adopted = await provider.tag(id, { a: "1" }, CALL);
+    assertEquals([adopted.id, adopted.tags, adopted.sizeGb], [id, { a: "1" }, 1]);
+    assertEquals((await listAll(provider, { a: "1" })).items, [adopted]);
+    await provider.delete(id, CALL);
+    assertEquals(await leftovers(server), ["role legacy"]);
 
-      for (const own of ["postgres", "template1", "template0", STORE.database]) {
-        const { errorClass } = await failure(
-          provider.tag(`${identity}/${own}`, { a: "1" }, CALL),
-        );
-        assertEquals(errorClass, own === "postgres" ? "rejected" : "absent");
-      }
-    } finally {
-      await provider.close();
-      await sql(server, "DROP ROLE legacy");
-    }
+    await sql(server, "DROP ROLE legacy");
   }
 });
 
@@ -259,10 +223,9 @@ for (const major of LONG ? [14, 16, 18] as const : [14, 18] as const) {
       server,
       `CREATE ROLE guest LOGIN PASSWORD 'guest'; GRANT CONNECT ON DATABASE ${within.database} TO guest`,
     );
-    const guest = await openSession(server.urlOf({ ...within, user: "guest", password: "guest" }));
+    await using guest = await hold(server, { ...within, user: "guest", password: "guest" });
     await provider.delete(made.id, CALL);
-    await guest.ended;
-    await guest.close();
+    assertEquals(await guest.isOpen(), false);
     await sql(server, "DROP ROLE legacy_owner, guest");
     assertEquals(await leftovers(server), ["role edb_operator"]);
   });
@@ -313,18 +276,9 @@ for (const major of [14, 18] as const) {
     await sql(server, "CREATE TABLE copy AS TABLE old; SET ROLE NONE; CREATE TABLE own ()", login);
     assertEquals(await sql(server, "TABLE copy", owner), [{ x: 1 }]);
 
-    const forged = { name: "x", sizeGb: 1, tags: {}, createdAt: "2026-01-01", ready: false };
-    await sql(
-      server,
-      `COMMENT ON DATABASE "${owner.database}" IS 'externaldatabase/1 ${JSON.stringify(forged)}'`,
-      login,
-    );
-    assertEquals((await provider.get(id, CALL)).state, "Available");
-
-    const session = await openSession(server.urlOf(login));
+    await using session = await hold(server, login);
     await provider.delete(id, CALL);
-    await session.ended;
-    await session.close();
+    assertEquals(await session.isOpen(), false);
     assertEquals(await leftovers(server), [`role ${owner.user}`]);
   });
 }

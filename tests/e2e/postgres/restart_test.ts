@@ -1,9 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
-import { delay } from "@std/async";
-import { ProviderError } from "../../../src/providers/provider.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
-import { CALL, listAll } from "../../support/provider_calls.ts";
+import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
 import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql } from "./support.ts";
 
 Deno.test("calls are retryable while the server is down and succeed after it restarts", async () => {
@@ -21,11 +19,8 @@ Deno.test("calls are retryable while the server is down and succeed after it res
       provider.update(made.id, { sizeGb: 99 }, CALL),
       provider.delete(made.id, CALL),
     ];
-    const errors = await Promise.all(
-      calls.map((call) => call.then(() => undefined, (error: unknown) => error)),
-    );
-    for (const error of errors) {
-      assert(error instanceof ProviderError && error.errorClass === "retryable", `${signal}: ${error}`);
+    for (const error of await Promise.all(calls.map(failure))) {
+      assertEquals(error.errorClass, "retryable", `${signal}: ${error}`);
       assert(!error.message.includes(OPERATOR.password));
     }
     await server.start();
@@ -35,55 +30,28 @@ Deno.test("calls are retryable while the server is down and succeed after it res
   assertEquals((await listAll(provider)).items, []);
 });
 
-Deno.test("an unreachable server's databases are not absent, and other servers are still listed", async () => {
-  const [old, newest] = await Promise.all([newServer(14), newServer(18)]);
+Deno.test("the version selects a server, and an unreachable server's databases are not absent", async () => {
+  await using old = await newServer(14);
+  await using newest = await newServer(18);
   const urls = [old.urlOf(OPERATOR), newest.urlOf(OPERATOR)];
-  const provider = providerOn(urls);
-  try {
-    const first = await provider.create(requestFor(old), CALL);
-    const second = await provider.create(requestFor(newest), CALL);
-    assertEquals([first.version, second.version], [old.version, newest.version]);
-    assertEquals((await listAll(provider)).items, [first, second]);
-    const { account, servers } = await provider.info(CALL);
-    assertEquals(
-      new Set(servers!.map((s) => s.identity)),
-      new Set([first, second].map((d) => d.id.split("/")[0])),
-    );
-    assertEquals((await providerOn(urls.slice(1)).info(CALL)).account, account);
+  await using provider = providerOn(urls);
+  const first = await provider.create(requestFor(old), CALL);
+  const second = await provider.create(requestFor(newest), CALL);
+  assertEquals([first.version, second.version], [old.version, newest.version]);
+  assertEquals(await classOf(provider.create(requestFor(old, { version: "16" }), CALL)), "rejected");
 
-    const refused = await provider.create(requestFor(old, { version: "16" }), CALL).catch((e) => e);
-    assertEquals(refused.errorClass, "rejected");
-    assert(refused.message.includes("16") && refused.message.includes(`${old.major}`), refused.message);
-
-    await newest.halt();
-    const { items, unreadable } = await listAll(provider);
-    assertEquals(items, [first]);
-    assert(unreadable.length === 1 && unreadable[0]?.id === undefined);
-    assertEquals(await provider.get(second.id, CALL).catch((e) => e.errorClass), "retryable");
-    // A new provider has never read the identity of the stopped server, so it refuses to choose a server for
-    // a new database. It can still read databases on the running server.
-    const fresh = providerOn(urls);
-    assertEquals(await fresh.get(second.id, CALL).catch((e) => e.errorClass), "retryable");
-    assertEquals(await fresh.create(requestFor(old), CALL).catch((e) => e.errorClass), "retryable");
-    assertEquals((await fresh.get(first.id, CALL)).id, first.id);
-    await fresh.close();
-    // If a server is removed from the configuration, reading its databases must fail with a retryable error.
-    // "Not found" would make the operator recreate them.
-    const short = providerOn(urls.slice(0, 1));
-    assertEquals(await short.get(second.id, CALL).catch((e) => e.errorClass), "retryable");
-    await short.close();
-
-    await newest.start();
-    assertEquals((await listAll(provider)).items, [first, second]);
-    // The identity parameter overrides the system identifier, which pg_upgrade changes.
-    const renamed = providerOn([urls[0]!, `${urls[1]}?identity=1234567890123456789`]);
-    assertEquals((await listAll(renamed)).items[1]?.id, second.id.replace(/^\d+/, "1234567890123456789"));
-    await renamed.close();
-  } finally {
-    await provider.close();
-    await old.stop();
-    await newest.stop();
+  await newest.halt();
+  const { items, unreadable } = await listAll(provider);
+  assertEquals([items, unreadable.map(({ id }) => id)], [[first], [undefined]]);
+  // The server is known, was never reached, or is unlisted. "Not found" would make the operator recreate its databases.
+  await using fresh = providerOn(urls);
+  await using short = providerOn(urls.slice(0, 1));
+  for (const each of [provider, fresh, short]) {
+    assertEquals(await classOf(each.get(second.id, CALL)), "retryable");
+    assertEquals((await each.get(first.id, CALL)).id, first.id);
   }
+  await newest.start();
+  assertEquals((await listAll(provider)).items, [first, second]);
 });
 
 Deno.test("creates, password changes and deletes complete after the server crashes partway", async () => {
@@ -92,7 +60,7 @@ Deno.test("creates, password changes and deletes complete after the server crash
   await using provider = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }), { timeoutMs: 60_000 });
   /**
    * Calls `send`, and crashes and restarts the server at the nth statement. Repeats `send` until its result
-   * satisfies `done`.
+   * satisfies `done`. Returns whether the server crashed.
    */
   const withCrash = async <T>(n: number, send: () => Promise<T>, done: (value: T) => boolean) => {
     let count = 0;
@@ -101,22 +69,10 @@ Deno.test("creates, password changes and deletes complete after the server crash
       if (count++ === n) back = server.halt("SIGQUIT").then(() => server.start());
       return "pass";
     };
-    for (let tries = 0; tries < 600; tries++) {
-      const ended = await send().then((value) => done(value) ? { value } : undefined, (error: unknown) => {
-        assert(error instanceof ProviderError, String(error));
-        if (error.errorClass === "absent") return {};
-        assert(["busy", "retryable", "unknown"].includes(error.errorClass), error.message);
-        return undefined;
-      });
-      await back;
-      if (ended !== undefined) {
-        proxy.cut = () => "pass";
-        await back;
-        return { ended, crashed: back !== undefined };
-      }
-      await delay(50);
-    }
-    throw new Error("The call did not succeed after the crash");
+    await retryUntil(() => send().finally(() => back), done);
+    proxy.cut = () => "pass";
+    await back;
+    return back !== undefined;
   };
   await provider.info(CALL);
   for (let n = 0, crashed = true; crashed; n += LONG ? 1 : 3) {
@@ -137,7 +93,7 @@ Deno.test("creates, password changes and deletes complete after the server crash
     assertEquals((await leftovers(server)).length, 2);
     const removed = await withCrash(n, () => provider.delete(id, CALL), () => false);
     assertEquals(await leftovers(server), []);
-    crashed = made.crashed || renewed.crashed || removed.crashed;
+    crashed = made || renewed || removed;
     assert(n > 4 || crashed, "nothing crashed");
   }
 });

@@ -162,8 +162,8 @@ for (const major of MAJORS) {
 
 Deno.test("slow size queries are skipped without hiding databases", async () => {
   const server = await sharedServer(18);
-  const provider = providerOn(server.urlOf(OPERATOR), { timeoutMs: 60_000 });
-  const hasty = providerOn(server.urlOf(OPERATOR), { timeoutMs: 8_000 });
+  await using provider = providerOn(server.urlOf(OPERATOR), { timeoutMs: 60_000 });
+  await using hasty = providerOn(server.urlOf(OPERATOR), { timeoutMs: 8_000 });
   const request = requestFor(server);
   try {
     const { id, usedBytes } = await provider.create(request, CALL);

@@ -187,18 +187,18 @@ export class TestCluster {
     return this.request("GET", `${RESOURCES}/${name}`);
   }
 
-  async rotatePassword(name: string, value: string): Promise<void> {
-    await this.request("PATCH", `${RESOURCES}/${name}`, {
-      metadata: { annotations: { [ANNOTATION.rotatePassword]: value } },
-    });
+  async annotate(name: string, key: string, value: string): Promise<void> {
+    await this.request("PATCH", `${RESOURCES}/${name}`, { metadata: { annotations: { [key]: value } } });
+  }
+
+  rotatePassword(name: string, value: string): Promise<void> {
+    return this.annotate(name, ANNOTATION.rotatePassword, value);
   }
 
   /** Makes the operator read the resource's database now. */
   async reconcile(name: string): Promise<void> {
     const value = crypto.randomUUID();
-    await this.request("PATCH", `${RESOURCES}/${name}`, {
-      metadata: { annotations: { [ANNOTATION.reconcile]: value } },
-    });
+    await this.annotate(name, ANNOTATION.reconcile, value);
     await this.#until(name, "reconciled", (resource) => resource?.status?.lastHandledReconcile === value);
   }
 

@@ -46,7 +46,7 @@ export interface Backend {
    */
   restore(): Promise<() => Promise<void>>;
   /** Upgrades a database to a newer minor version. */
-  upgrade?(database: Database): Promise<void>;
+  upgrade(database: Database): Promise<void>;
   /** Cleans up, and fails if any database is left. */
   close(): Promise<void>;
 }

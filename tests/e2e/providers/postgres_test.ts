@@ -19,16 +19,11 @@ async function setUp(): Promise<Backend> {
     readServers: () => Promise.resolve(server.urlOf({ ...OPERATOR, port: proxy?.port ?? server.port })),
   });
   const other = providerOn(another.urlOf(OPERATOR), options);
-  const [{ data }] = await sql<{ data: string }>(
-    server,
-    "SELECT current_setting('data_directory') AS data",
-  ) as [
-    { data: string },
-  ];
+
   /** Runs a shell script while the server is stopped. `$0` is the data folder. */
   const whileDown = async (script: string) => {
     await server.halt();
-    await runOrThrow("sh", ["-c", `set -e; ${script}`, data]);
+    await runOrThrow("sh", ["-c", `set -e; ${script}`, `${server.dir}/data`]);
     await server.start();
   };
   return {

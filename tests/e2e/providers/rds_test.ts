@@ -64,10 +64,7 @@ async function managedPassword(server: RdsServer, cluster: InProcessCluster): Pr
 }
 
 async function consoleChanges(server: RdsServer, cluster: InProcessCluster): Promise<void> {
-  const [id, lost] = await Promise.all([
-    cluster.create("orders"),
-    cluster.create("other", { onMissing: "Recreate" }),
-  ]);
+  const id = await cluster.create("orders");
   const identifier = (await cluster.database("orders")).identifier!;
   cluster.changes = [];
   await server.set(identifier, { allocated_storage: 35 });
@@ -76,18 +73,23 @@ async function consoleChanges(server: RdsServer, cluster: InProcessCluster): Pro
   await cluster.ready("orders", ({ observed }) => observed?.sizeGb === 50 && observed.version === "17.2");
   assertEquals(cluster.changes, ["modify sizeGb,version"]);
 
-  await cluster.backend.drop(await cluster.database("other"));
-  await cluster.ready("other", ({ providerId }) => providerId !== undefined && providerId !== lost);
-  assertEquals((await cluster.databases()).map(({ state }) => state), ["Available", "Available"]);
+  await cluster.edit("orders", { onMissing: "Recreate" });
+  await cluster.backend.drop(await cluster.database("orders"));
+  const { providerId, identifier: replacement } = await cluster.ready(
+    "orders",
+    ({ providerId }) => providerId !== undefined && providerId !== id,
+  );
 
   const snapshots = async () =>
-    (await server.snapshots()).filter(({ resourceId }) => resourceId === id).map(({ status }) => status);
-  await server.set(identifier, { deletion_protection: true });
+    (await server.snapshots()).filter(({ resourceId }) => resourceId === providerId).map(({ status }) =>
+      status
+    );
+  await server.set(replacement!, { deletion_protection: true });
   await cluster.delete("orders", { wait: false });
   await cluster.reports("orders", "DeletionProtected");
   assertEquals(await snapshots(), []);
-  await server.set(identifier, { deletion_protection: false });
-  await Promise.all([cluster.gone("orders"), cluster.delete("other")]);
+  await server.set(replacement!, { deletion_protection: false });
+  await cluster.gone("orders");
   assertEquals(await snapshots(), ["available"]);
 }
 

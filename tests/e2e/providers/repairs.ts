@@ -1,6 +1,5 @@
 /** The operator repairs a database only while it may change it. */
 import { assert, assertEquals } from "@std/assert";
-import { ANNOTATION } from "../../../src/api/constants.ts";
 import { readOnly } from "../../contract/provider/sql/reads.ts";
 import {
   editRecords,
@@ -9,7 +8,7 @@ import {
   type Subject,
   type Tests,
 } from "../../contract/provider/sql/subject.ts";
-import { RESOURCES, TestCluster } from "./cluster.ts";
+import { TestCluster } from "./cluster.ts";
 
 /** For each way to hold a resource: the spec that holds it, and the one that releases it. */
 const HOLDS = {
@@ -32,8 +31,7 @@ async function held(f: Subject, hold: object): Promise<TestCluster> {
 
 /** Makes the operator read the database, and waits until the status shows this state. */
 async function shows(cluster: TestCluster, providerState: string): Promise<void> {
-  const annotations = { [ANNOTATION.reconcile]: providerState };
-  await cluster.request("PATCH", `${RESOURCES}/shop`, { metadata: { annotations } });
+  await cluster.reconcile("shop");
   await cluster.until(
     providerState,
     async () => (await cluster.get("shop"))!.status!.providerState === providerState,

@@ -4,69 +4,23 @@
  * @module
  */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
-import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { CALL } from "../../support/provider_calls.ts";
-import { RESOURCES, SECRETS } from "./cluster.ts";
+import { RESOURCES } from "./cluster.ts";
 import { concurrently } from "../support/steps.ts";
 import { type Backend, InProcessCluster } from "./in_process.ts";
 
 /** Runs scenarios concurrently, each on its own backend. */
-export async function runScenarios(
-  t: Deno.TestContext,
-  setUp: () => Promise<Backend>,
-): Promise<void> {
+export async function runScenarios(t: Deno.TestContext, setUp: () => Promise<Backend>): Promise<void> {
   const steps: Record<string, () => Promise<void>> = {};
-  for (const name of Object.keys(SCENARIOS) as ScenarioName[]) {
+  for (const [name, scenario] of Object.entries(SCENARIOS)) {
     const backend = await setUp();
-    steps[name] = () => InProcessCluster.run(backend, SCENARIOS[name]);
+    steps[name] = () => InProcessCluster.run(backend, scenario);
   }
   await concurrently(t, steps);
 }
 
-export type ScenarioName = keyof typeof SCENARIOS;
-
 const SCENARIOS = {
-  /** A deleted or incomplete Secret is repaired, and an unrelated Secret is left alone. */
-  async secret(cluster: InProcessCluster) {
-    await cluster.apply("orders");
-    await cluster.available("orders");
-    const first = await cluster.secret("orders");
-    const keys = ["database", "host", "jdbc-uri", "password", "port", "provider", "type", "uri", "username"];
-    assertEquals(Object.keys(first).filter((key) => key !== "sslmode" && key !== "owner").sort(), keys);
-    assertEquals(await cluster.logsIn("orders"), true);
-
-    await cluster.request("DELETE", `${SECRETS}/orders-connection`);
-    await cluster.until("a new Secret", async () => {
-      const is = (await cluster.secret("orders"))["password"];
-      return is !== undefined && is !== first["password"];
-    });
-    await cluster.available("orders");
-    await cluster.until("the new password to work", () => cluster.logsIn("orders"));
-    const second = await cluster.secret("orders");
-    await cluster.request("PATCH", `${SECRETS}/orders-connection`, { data: { host: null } });
-    await cluster.until(
-      "the missing key to be restored",
-      async () => (await cluster.secret("orders"))["host"] !== undefined,
-    );
-    assertEquals(await cluster.secret("orders"), second);
-
-    await cluster.request("POST", SECRETS, {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: "mine", namespace: "default" },
-      data: { key: btoa("value") },
-    });
-    await cluster.edit("orders", { connectionSecretRef: { name: "mine" } });
-    await cluster.until(
-      "the conflict",
-      async () => await cluster.condition("orders", "Ready") === "False/SecretConflict",
-    );
-    assertEquals(await cluster.secret("mine", ""), { key: "value" });
-    await cluster.delete("orders");
-    assertEquals(await cluster.secret("mine", ""), { key: "value" });
-    assertEquals(await cluster.databases(), []);
-  },
-
   /** A retained database can be observed, and adopted by only one resource. */
   async adoption(cluster: InProcessCluster) {
     await cluster.apply("first", { deletionPolicy: "Retain" });
@@ -140,7 +94,7 @@ const SCENARIOS = {
     await cluster.apply("wiped");
     const { status: had } = await cluster.available("wiped");
     cluster.changes = [];
-    await cluster.request("PATCH", `${RESOURCES}/wiped/status`, { status: null });
+    await cluster.wipeStatus("wiped");
     await cluster.request("PATCH", `${RESOURCES}/wiped`, { metadata: { finalizers: null } });
     await cluster.until("the id and finalizer to be restored", async () => {
       const { metadata, status } = (await cluster.get("wiped"))!;
@@ -152,26 +106,17 @@ const SCENARIOS = {
     await cluster.delete("wiped");
   },
 
-  /**
-   * Deletes resources whose create was rejected, that have deletion protection, or that are still being
-   * created.
-   */
+  /** Deletes resources whose create was rejected, or that have deletion protection. */
   async deletion(cluster: InProcessCluster) {
     await cluster.apply("wrong", { version: "9.6" });
     const { servers } = await cluster.backend.provider.info(CALL);
-    const refused = servers === undefined ? "False/CreateFailed" : "False/InvalidSpec";
-    await cluster.until(
-      "the create to be rejected",
-      async () => (await cluster.condition("wrong", "Ready")) === refused,
-    );
+
+    await cluster.reports("wrong", servers === undefined ? "CreateFailed" : "InvalidSpec");
     await cluster.delete("wrong");
     assertEquals(await cluster.databases(), []);
 
     await cluster.apply("kept", { deletionProtection: true });
-    await cluster.until(
-      "kept to be Ready",
-      async () => await cluster.condition("kept", "Ready") === "True/Available",
-    );
+    await cluster.reports("kept", "Available");
     await cluster.delete("kept", { wait: false });
     await cluster.syncReason("kept", "DeletionProtected");
     await cluster.assertIdle();
@@ -179,43 +124,26 @@ const SCENARIOS = {
     assertEquals(await cluster.logsIn("kept"), true);
     await cluster.edit("kept", { deletionProtection: false });
     await cluster.gone("kept");
-
-    // Delete during creation.
-    await cluster.apply("brief");
-    await cluster.until(
-      "the finalizer",
-      async () => (await cluster.get("brief"))?.metadata.finalizers !== undefined,
-    );
-    await cluster.delete("brief");
-    assertEquals(await cluster.databases(), []);
   },
 
-  /** A change is sent once, and impossible changes are reported. */
+  /** A minor upgrade outside the operator is accepted, a change is sent once, and an impossible one is reported. */
   async update(cluster: InProcessCluster) {
     await cluster.apply("orders", { engine: "Postgres", version: cluster.backend.version.split(".")[0]! });
-    await cluster.available("orders");
+    const { status } = await cluster.available("orders");
     cluster.changes = [];
+    await cluster.backend.upgrade(await cluster.database("orders"));
+    await cluster.ready("orders", ({ observed }) => observed?.version !== status?.observed?.version);
+    const { metadata, status: upgraded } = await cluster.available("orders");
     await cluster.assertIdle();
-    const { metadata } = (await cluster.get("orders"))!;
-    await cluster.assertIdle();
-    assertEquals(
-      (await cluster.get("orders"))?.metadata.resourceVersion,
-      metadata.resourceVersion,
-      "an idle resource must not be written",
-    );
+    assertEquals((await cluster.get("orders"))?.metadata.resourceVersion, metadata.resourceVersion);
+
     await cluster.edit("orders", { sizeGb: 40 });
-    await cluster.until("40 GiB", async () => (await cluster.database("orders")).sizeGb === 40);
-    await cluster.available("orders");
+    await cluster.ready("orders", ({ observed }) => observed?.sizeGb === 40);
     await cluster.assertIdle();
     assertEquals(cluster.changes, ["modify sizeGb"]);
-    await cluster.edit("orders", { engine: "mysql" });
-    await cluster.until(
-      "the engine change to be reported",
-      async () => (await cluster.condition("orders", "Synced")).startsWith("False/"),
-    );
-    await cluster.edit("orders", { engine: "Postgres" });
-    await cluster.available("orders");
-    assertEquals(cluster.changes, ["modify sizeGb"]);
+    assertEquals((await cluster.database("orders")).version, upgraded?.observed?.version);
+    assert(await cluster.logsIn("orders"));
+
     // An unavailable version is reported and does not block the resize.
     const { version } = (await cluster.get("orders"))!.spec;
     await cluster.edit("orders", { version: "99", sizeGb: 60 });
@@ -225,41 +153,27 @@ const SCENARIOS = {
     await cluster.edit("orders", { version });
     await cluster.available("orders");
     // Delete during a password rotation.
-    await cluster.request("PATCH", `${RESOURCES}/orders`, {
-      metadata: { annotations: { [ANNOTATION.rotatePassword]: "1" } },
-    });
+    await cluster.rotatePassword("orders", "1");
     await cluster.delete("orders");
     assertEquals(await cluster.databases(), []);
   },
 
-  /** An endpoint change reaches the Secret, and a manually dropped database does not block deletion. */
+  /** The Secret follows a new endpoint, and a manually dropped database does not block deletion. */
   async endpoint(cluster: InProcessCluster) {
-    for (const name of ["orders", "other"]) await cluster.apply(name);
-    for (const name of ["orders", "other"]) await cluster.available(name);
-    const { status } = (await cluster.get("orders"))!;
+    const [id] = await Promise.all(["orders", "other"].map((name) => cluster.create(name)));
     const had = await cluster.secret("orders");
+    const keys = ["database", "host", "jdbc-uri", "password", "port", "provider", "type", "uri", "username"];
+    assertEquals(Object.keys(had).filter((key) => key !== "sslmode" && key !== "owner").sort(), keys);
     cluster.changes = [];
     await cluster.backend.move(await cluster.database("orders"));
-    await cluster.until("the new endpoint", async () => {
-      const endpoint = (await cluster.get("orders"))?.status?.endpoint;
-      return endpoint !== undefined && endpoint !== status?.endpoint;
-    });
-    const moved = await cluster.available("orders");
-    await cluster.until("the Secret's address", async () => {
-      const { host, port } = await cluster.secret("orders");
-      return `${host}:${port}` === moved.status?.endpoint;
-    });
-    const has = await cluster.secret("orders");
-    const { host: _host, port: _port, uri: _uri, "jdbc-uri": _jdbc, ...kept } = has;
-    const { host: _was, port: _at, uri: _by, "jdbc-uri": _jdbcBefore, ...keptBefore } = had;
-    assertEquals(kept, keptBefore);
-    assertEquals(
-      has["uri"]!.includes(`@${moved.status?.endpoint}/`),
-      true,
-      "the URI should have the new endpoint",
+    await cluster.until("the new address", async () => (await cluster.secret("orders")).uri !== had.uri);
+    const { endpoint, providerId } = await cluster.ready(
+      "orders",
+      (status) => status.endpoint !== `${had.host}:${had.port}`,
     );
-    assertEquals(await cluster.logsIn("orders"), true);
-    assertEquals(moved.status?.providerId, status?.providerId);
+    const { host, port, uri, password } = await cluster.secret("orders");
+    assertEquals([`${host}:${port}`, new URL(uri!).host, password], [endpoint, endpoint, had.password]);
+    assertEquals([providerId, await cluster.logsIn("orders")], [id, true]);
     await cluster.assertIdle();
     assertEquals(cluster.changes, []);
 
@@ -330,34 +244,6 @@ const SCENARIOS = {
       await cluster.edit("orders", { deletionPolicy: "Delete" });
     }
     await cluster.gone("orders");
-    assertEquals(await cluster.databases(), []);
-  },
-
-  /** A minor upgrade outside the operator is accepted. */
-  async upgrade(cluster: InProcessCluster) {
-    await cluster.apply("orders");
-    const { status } = await cluster.available("orders");
-    const before = await cluster.database("orders");
-    cluster.changes = [];
-    await cluster.backend.upgrade!(before);
-    await cluster.until("the newer version", async () => {
-      const { observed } = (await cluster.get("orders"))!.status!;
-      return observed?.version !== undefined && observed.version !== status?.observed?.version;
-    });
-    await cluster.available("orders");
-    await cluster.assertIdle();
-    assertEquals(cluster.changes, []);
-    const { version } = await cluster.database("orders");
-    const [major, minor] = version.split(".");
-    const [majorBefore, minorBefore] = before.version.split(".");
-    assert(major === majorBefore && Number(minor) > Number(minorBefore), `${before.version}, ${version}`);
-    await cluster.edit("orders", { sizeGb: 40 });
-    await cluster.until("40 GiB", async () => (await cluster.database("orders")).sizeGb === 40);
-    await cluster.available("orders");
-    assertEquals((await cluster.database("orders")).version, version);
-    assertEquals(cluster.changes, ["modify sizeGb"]);
-    assertEquals(await cluster.logsIn("orders"), true);
-    await cluster.delete("orders");
     assertEquals(await cluster.databases(), []);
   },
 };

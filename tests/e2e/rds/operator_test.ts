@@ -4,11 +4,10 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { ANNOTATION } from "../../../src/api/constants.ts";
 import { awsProtocol, FaultProxy } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
 import { CALL, createRequest, waitFor } from "../../support/provider_calls.ts";
-import { RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
+import { CLASSES, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { concurrently } from "../support/steps.ts";
 import type { RdsServer } from "../support/rds.ts";
 import { disruptions } from "./disruptions.ts";
@@ -138,27 +137,23 @@ async function connectionSecrets(t: Deno.TestContext, server: RdsServer): Promis
   );
 
   await t.step("managedMasterPassword affects only new instances", async () => {
-    await cluster.request("PATCH", "/apis/crd.my.domain/v1/externaldatabaseclasses/production", {
-      spec: { parameters: { managedMasterPassword: "true" } },
-    });
+    const manage = (managedMasterPassword: string | null) =>
+      cluster.request("PATCH", `${CLASSES}/production`, { spec: { parameters: { managedMasterPassword } } });
+    await manage("true");
     await cluster.edit("orders", { sizeGb: 40 });
     await cluster.ready("orders", ({ observed }) => observed?.sizeGb === 40);
     await cluster.create("managed", { connectionSecretRef: undefined });
     assertEquals(await cluster.request("GET", `${SECRETS}/managed-connection`), undefined);
     assertEquals(await cluster.secret("orders"), original);
 
-    await cluster.request("PATCH", "/apis/crd.my.domain/v1/externaldatabaseclasses/production", {
-      spec: { parameters: { managedMasterPassword: null } },
-    });
+    await manage(null);
     await cluster.edit("managed", { sizeGb: 40 });
     await cluster.ready("managed", ({ observed }) => observed?.sizeGb === 40 && !!observed.passwordSecret);
   });
 
   await t.step("a rotation just after a restart is published only once RDS has applied it", async () => {
     await cluster.restart();
-    await cluster.request("PATCH", `${RESOURCES}/orders`, {
-      metadata: { annotations: { [ANNOTATION.rotatePassword]: "1" } },
-    });
+    await cluster.rotatePassword("orders", "1");
     const rotated = await waitFor("a new password", async () => {
       const { password } = await cluster.secret("orders");
       assert(password !== undefined);

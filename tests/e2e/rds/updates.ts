@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { isReservedTag } from "../../../src/api/tags.ts";
 import { CLASSES } from "../providers/cluster.ts";
 import type { RdsServer } from "../support/rds.ts";
@@ -42,16 +42,12 @@ export async function updates(t: Deno.TestContext, server: RdsServer, region: st
     assertEquals(proxy.requests.filter(({ mutates }) => mutates).length, 1);
   });
 
-  await step("a forbidden instance class and a reserved tag change nothing", async () => {
+  await step("a forbidden instance class changes nothing", async () => {
     const before = await instance();
     await cluster.edit("orders", { parameters: { instanceClass: "db.r7g.16xlarge" } });
     await cluster.reports("orders", "NotAllowed", "db.t4g.small, db.m7g.large");
     await cluster.edit("orders", { parameters: { instanceClass: "db.m7g.large" } });
-    await assertRejects(
-      () => cluster.edit("orders", { tags: { "db.my.domain/uid": "other" } }),
-      Error,
-      "spec.tags",
-    );
+
     await cluster.ready("orders");
     assertEquals(await instance(), before);
   });

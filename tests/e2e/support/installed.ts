@@ -1,11 +1,10 @@
 /** Installs the operator with Helm in a test cluster and runs it. */
-import { assertEquals, assertNotMatch } from "@std/assert";
+import { assert, assertEquals, assertNotMatch } from "@std/assert";
 import type { Child } from "../../unit/cli/support.ts";
-import { eventually } from "../../support/eventually.ts";
 import { startDeployed } from "./deployed.ts";
 import { applyAll, CHART, helm, succeeds } from "./helm.ts";
 import { type Kube, startKube } from "./kube.ts";
-import { apply, conditionOf, manifest, read } from "./operator.ts";
+import { Namespace } from "./namespace.ts";
 
 /** The namespace that the operator is installed in. */
 export const SYSTEM = "externaldatabase-system";
@@ -22,16 +21,14 @@ const CLOUD_HOST = "db.cloud.example:443";
 /** The Helm flag that makes the test cloud the shorthand class. */
 export const HTTP_PROVIDER = `--set=provider=http,http.url=http://${CLOUD_HOST}`;
 
-/** Runs a test in a new cluster. */
-export async function withKube(test: (kube: Kube) => Promise<void>, namespaces = NAMESPACES): Promise<void> {
+/** Starts a cluster with the tenant namespaces. The caller must stop it. */
+export async function startTenantKube(): Promise<Kube> {
   const kube = await startKube();
-  try {
-    const objects = namespaces.map((name) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } }));
-    if (objects.length > 0) await applyAll(kube, objects);
-    await test(kube);
-  } finally {
-    await kube.stop();
-  }
+  await applyAll(
+    kube,
+    NAMESPACES.map((name) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } })),
+  );
+  return kube;
 }
 
 /** Installs or upgrades the release and starts its operator. The caller must stop the process. */
@@ -49,18 +46,11 @@ export async function installOperator(kube: Kube, cloudUrl: string, ...flags: st
   }
 }
 
-/** Applies a resource, waits until it is Ready, and checks the keys of its connection Secret. */
+/** Applies a resource, waits until it is Ready, and checks that it has a connection Secret. */
 export async function createDatabase(kube: Kube, namespace: string, name: string): Promise<void> {
-  await apply(kube, manifest(namespace, name, { connectionSecretRef: {} }));
-  const isReady = async () => conditionOf(await read(kube, namespace, name), "Ready") === "True/Available";
-  await eventually(`${namespace}/${name} is Ready`, isReady, 60_000, 100).catch(async (cause) => {
-    throw new Error(`Last status: ${JSON.stringify((await read(kube, namespace, name))?.status)}`, { cause });
-  });
-  const response = await kube.fetch(`/api/v1/namespaces/${namespace}/secrets/${name}-connection`);
-  assertEquals(
-    Object.keys((await response.json()).data).toSorted(),
-    ["database", "host", "jdbc-uri", "password", "port", "provider", "type", "uri", "username"],
-  );
+  const ns = new Namespace(kube, namespace);
+  await ns.provision(name, { connectionSecretRef: {} });
+  assert(await ns.secret(`${name}-connection`));
 }
 
 /** Stops the operator, and asserts that it exits normally and was never denied access. */

@@ -7,7 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
 import { type Manifest, succeeds } from "./helm.ts";
 import { freshNamespace, type Kube } from "./kube.ts";
-import { apply, conditionOf, list, manifest, read } from "./operator.ts";
+import { apply, conditionOf, manifest, read } from "./operator.ts";
 
 export const CLASSES = `/apis/${API_VERSION}/externaldatabaseclasses`;
 const FLEET_TIMEOUT_MS = LONG ? 300_000 : 120_000;
@@ -91,8 +91,8 @@ export class Namespace {
     return read(this.kube, this.name, name);
   }
 
-  list(): Promise<ExternalDatabase[]> {
-    return list(this.kube, this.name);
+  async list(): Promise<ExternalDatabase[]> {
+    return (await this.#send<Manifest>("GET", this.path)).items;
   }
 
   /** Patches a resource, or its status if `name` ends with `/status`. */

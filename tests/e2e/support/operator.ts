@@ -70,11 +70,3 @@ export function conditionOf(object: ExternalDatabase | undefined, type: string):
 export function messageOf(object: ExternalDatabase | undefined, type: string): string {
   return object?.status?.conditions?.find((c) => c.type === type)?.message ?? "";
 }
-
-/** Lists the resources in a namespace. */
-export async function list(kube: Kube, namespace: string): Promise<ExternalDatabase[]> {
-  const response = await kube.fetch(`/apis/crd.my.domain/v1/namespaces/${namespace}/externaldatabases`);
-  const body = await response.json();
-  if (!response.ok) throw new Error(`${response.status} ${body.message}`);
-  return body.items as ExternalDatabase[];
-}

@@ -41,7 +41,7 @@ export interface PostgresServer extends AsyncDisposable {
 }
 
 /** An older minor version, for upgrade tests. */
-export const OLDER = "16.13.0-beta.17";
+const OLDER = "16.13.0-beta.17";
 
 /** The build of an older minor version for this machine. */
 export function olderBuild(version = OLDER): Build {
