@@ -35,7 +35,7 @@ export class Progress {
 }
 
 /** Formats the bar, count, rate and remaining time. */
-export function progressLine(
+function progressLine(
   done: number,
   total: number,
   seconds: number,

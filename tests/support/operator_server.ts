@@ -5,13 +5,12 @@
  */
 import { systemClock } from "../../src/util/clock.ts";
 import { serveOperator, type ServeOperatorOptions } from "../../src/dashboard/server/http.ts";
-import type { Listener } from "../../src/dashboard/server/listener.ts";
 import { createMetrics } from "../../src/telemetry/prometheus.ts";
 
 /** Starts a server on a free port. By default it is healthy, ready and uses the system clock. */
 export function serveView(
   options: Pick<ServeOperatorOptions, "view"> & Partial<ServeOperatorOptions>,
-): Listener & { readonly url: string } {
+) {
   const server = serveOperator({
     listen: { hostname: "127.0.0.1", port: 0 },
     clock: systemClock,
@@ -20,7 +19,8 @@ export function serveView(
     metrics: createMetrics(),
     ...options,
   });
-  return Object.assign(server, { url: `http://127.0.0.1:${server.address.port}` });
+  const url = `http://127.0.0.1:${server.address.port}`;
+  return Object.assign(server, { url, [Symbol.asyncDispose]: () => server.close() });
 }
 
 /** Runs a server for the duration of `work`. */
@@ -28,12 +28,8 @@ export async function withOperatorServer(
   options: Parameters<typeof serveView>[0],
   work: (url: string) => Promise<void>,
 ): Promise<void> {
-  const server = serveView(options);
-  try {
-    await work(server.url);
-  } finally {
-    await server.close();
-  }
+  await using server = serveView(options);
+  await work(server.url);
 }
 
 /**

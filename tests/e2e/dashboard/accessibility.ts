@@ -34,88 +34,40 @@ async function axeViolations(page: Page): Promise<string[]> {
   );
 }
 
-/**
- * The pages to check. `ready` waits for a page to load and opens its collapsed sections. A page with `once`
- * is checked in only one theme and screen size.
- */
-const VIEWS: readonly {
-  readonly name: string;
-  readonly path: string;
-  readonly once?: boolean;
-  readonly ready: (page: Page) => Promise<unknown>;
-}[] = [
-  {
-    name: "fleet",
-    path: "/",
-    ready: async (page) => {
-      await waitForText(page, "DeletionProtected");
-      await page.click(".attention .more");
-    },
-  },
-  { name: "classes", path: "/classes", ready: (page) => page.waitForSelector(".recoverable li") },
-  {
-    name: "chart",
-    path: "/chart",
-    ready: async (page) => {
-      await page.waitForSelector("svg.all .total");
-    },
-  },
-  {
-    name: "database",
-    path: "/databases/shop/orders",
-    ready: async (page) => {
-      await page.waitForSelector("svg.one .active");
-      for (let i = 0; i < 4; i++) await page.keyboard.press("ArrowLeft");
-      await page.waitForSelector(".step.selected");
-      await page.evaluate(() => scrollTo(0, 0));
-    },
-  },
-  {
-    name: "reasons",
-    path: "/reasons/Conflict",
-    ready: (page) => page.waitForSelector(".entry.selected"),
-  },
-  {
-    name: "opened",
-    path: "/chart",
-    ready: async (page) => {
-      await page.waitForSelector("svg.all .total");
-      await page.click('.diagram-tabs a[href$="Drifted"]');
-      await page.waitForSelector(".opened");
-    },
-  },
-  {
-    name: "stuck",
-    path: "/databases/shop/stuck",
-    ready: async (page) => {
-      await page.waitForSelector("svg.one .active");
-      await page.waitForSelector(".conditions details[open]");
-    },
-  },
-  {
-    name: "filtered",
-    path: "/?detail=Drifted.spec.updating&q=o",
-    once: true,
-    ready: (page) => waitForText(page, "of", ".match-count"),
-  },
-  {
-    name: "no-results",
-    path: "/?q=nosuch",
-    once: true,
-    ready: (page) => waitForText(page, "No databases"),
-  },
-  {
-    name: "missing",
-    path: "/databases/shop/none",
-    once: true,
-    ready: (page) => waitForText(page, "not found"),
-  },
-  {
-    name: "invalid-path",
-    path: "/databases/%E0/x",
-    once: true,
-    ready: (page) => waitForText(page, "not found"),
-  },
+/** A page to check. `ready` waits for it to load and opens its collapsed sections. */
+type View = readonly [name: string, path: string, ready: (page: Page) => Promise<unknown>];
+
+const VIEWS: readonly View[] = [
+  ["fleet", "/", async (page) => {
+    await waitForText(page, "DeletionProtected");
+    await page.click(".attention .more");
+  }],
+  ["classes", "/classes", (page) => page.waitForSelector(".recoverable li")],
+  ["chart", "/chart", (page) => page.waitForSelector("svg.all .total")],
+  ["database", "/databases/shop/orders", async (page) => {
+    await page.waitForSelector("svg.one .active");
+    for (let i = 0; i < 4; i++) await page.keyboard.press("ArrowLeft");
+    await page.waitForSelector(".step.selected");
+    await page.evaluate(() => scrollTo(0, 0));
+  }],
+  ["reasons", "/reasons/Conflict", (page) => page.waitForSelector(".entry.selected")],
+  ["opened", "/chart", async (page) => {
+    await page.waitForSelector("svg.all .total");
+    await page.click('.diagram-tabs a[href$="Drifted"]');
+    await page.waitForSelector(".opened");
+  }],
+  ["stuck", "/databases/shop/stuck", async (page) => {
+    await page.waitForSelector("svg.one .active");
+    await page.waitForSelector(".conditions details[open]");
+  }],
+];
+
+/** These are checked in only one theme and screen size. */
+const SIMPLE_VIEWS: readonly View[] = [
+  ["filtered", "/?detail=Drifted.spec.updating&q=o", (page) => waitForText(page, "of", ".match-count")],
+  ["no-results", "/?q=nosuch", (page) => waitForText(page, "No databases")],
+  ["missing", "/databases/shop/none", (page) => waitForText(page, "not found")],
+  ["invalid-path", "/databases/%E0/x", (page) => waitForText(page, "not found")],
 ];
 
 /** Themes and screen sizes to check. Only `test:long` uses more than the first two. */
@@ -159,8 +111,7 @@ async function inspect(browser: BrowserContext, url: string, folder: string | un
   const found: string[] = [];
   for (const display of LONG ? DISPLAYS : DISPLAYS.slice(0, 2)) {
     const { page, errors } = await openPage(browser, display);
-    for (const { name, path, once, ready } of VIEWS) {
-      if (once && display !== DISPLAYS[0]) continue;
+    for (const [name, path, ready] of display === DISPLAYS[0] ? [...VIEWS, ...SIMPLE_VIEWS] : VIEWS) {
       await page.goto(url + path);
       await page.waitForSelector(".connection.live");
       await ready(page);

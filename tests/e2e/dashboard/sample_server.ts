@@ -30,6 +30,5 @@ export function serveSamples(
     update(row: FleetRow): void {
       byUid.set(row.uid, row);
     },
-    [Symbol.asyncDispose]: () => server.close(),
   });
 }

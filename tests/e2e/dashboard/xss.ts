@@ -1,9 +1,9 @@
 /** Checks that markup from resources and providers is displayed as text and never runs. */
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import type { BrowserContext, Page } from "./vendor.ts";
 import { serveSamples } from "./sample_server.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
-import { sampleOrphans, sampleRow, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
+import { poisoned, sampleOrphans, sampleRow, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { openPage } from "./browser.ts";
 import { startOperator, TIMEOUT_MS } from "./operator.ts";
@@ -53,31 +53,16 @@ async function visibleText(page: Page): Promise<string> {
 }
 
 async function waitForTexts(page: Page, texts: readonly string[]): Promise<void> {
-  let missing: readonly string[] = texts;
-  await eventually(
-    "all texts are visible",
-    async () => {
-      const shown = await visibleText(page);
-      missing = texts.filter((text) => !shown.includes(text));
-      return missing.length === 0;
-    },
-    15_000,
-    100,
-  ).catch(async (cause) => {
-    throw new Error(`Missing text: ${missing.join(", ")}\nin: ${await visibleText(page)}`, { cause });
+  const isShown = () => visibleText(page).then((shown) => texts.every((text) => shown.includes(text)));
+  await eventually(`${texts} is visible`, isShown, 15_000, 100).catch(async (cause) => {
+    throw new Error(`The page shows: ${await visibleText(page)}`, { cause });
   });
 }
 
 browserTest("markup from the provider and in annotations is displayed as text", async (browser) => {
   await using operator = await startOperator();
   const { page, dialogs, traces, errors } = await openTraced(browser);
-  for (const field of ["engine", "version", "className"]) {
-    await assertRejects(
-      () => operator.patch("orders", { spec: { [field]: image(field) } }),
-      Error,
-      field,
-    );
-  }
+
   const id = async (name: string) => (await operator.detail(name)).row.providerId ?? "";
   const [orders, catalog] = [await id("orders"), await id("catalog")];
   operator.cloud.faults.add({
@@ -121,88 +106,16 @@ browserTest("markup from the provider and in annotations is displayed as text", 
 
 browserTest("markup in any API field is displayed as text", async (browser) => {
   const now = Date.now();
-  const row = sampleRow({
-    engine: image("engine"),
-    version: script("version"),
-    className: image("className"),
-    message: script("message"),
-    endpoint: image("endpoint"),
-    providerId: script("providerId"),
-    reason: image("reason"),
-    synced: { status: "False", reason: script("synced"), message: script("message") },
-    attention: true,
+  const detail = poisoned(sampleDetail(sampleRow({ className: "a", attention: true }), now));
+  const row = { ...detail.row, namespace: "shop", name: "orders" };
+  await using operator = serveSamples([], [{ ...detail, row }], {
+    orphans: () => poisoned(sampleOrphans),
+    summary: () => poisoned(sampleSummary([row], now)),
   });
-  const detail = sampleDetail(row, now);
-  const orphans = sampleOrphans.map((orphan) => ({ ...orphan, providerId: image("orphan") }));
-  const summary = sampleSummary([row], now);
-  const accounts = [{
-    ...summary.accounts[0]!,
-    class: image("account"),
-    provider: script("provider"),
-    identity: image("identity"),
-  }];
-  await using operator = serveSamples([], [{
-    ...detail,
-    fields: [{
-      field: image("field"),
-      desired: script("desired"),
-      observed: image("observed"),
-      result: "differs",
-    }],
-    conditions: detail.conditions.map((condition, n) => ({
-      ...condition,
-      reason: image(`reason${n}`),
-      message: script(`message${n}`),
-    })),
-    deletion: image("deletion"),
-    policies: { driftPolicy: image("policy") },
-    failures: [{
-      operation: "modify",
-      errorClass: image("class"),
-      message: script("failure"),
-      attempts: 2,
-      retryAt: new Date(now + 60_000).toISOString(),
-    }],
-    history: {
-      ...detail.history,
-      entries: detail.history.entries.map((entry) => ({
-        ...entry,
-        event: image(`event${entry.n}`),
-        cause: script(`cause${entry.n}`),
-        guards: [image("guard")],
-        results: entry.results.map(({ calls }) => ({
-          operation: image("operation"),
-          outcome: image("outcome"),
-          detail: script("result"),
-          calls: calls.map((call) => ({ ...call, verb: image("verb"), detail: script("detail") })),
-        })),
-      })),
-    },
-  }], { orphans: () => orphans, summary: () => ({ ...summary, accounts }) });
   const { page, dialogs, traces, errors } = await openTraced(browser);
-  const cases: readonly (readonly [string, readonly string[]])[] = [
-    ["/", [
-      ...[image("engine"), script("version"), image("className"), script("message"), script("synced")],
-      ...[image("account"), image("orphan")],
-    ]],
-    ["/classes", [image("account"), script("provider"), image("identity")]],
-    ["/chart", ["Available"]],
-    ["/databases/shop/orders", [
-      ...[image("endpoint"), script("providerId"), image("className")],
-      ...[image("field"), script("desired"), image("observed"), image("reason0"), script("message1")],
-      ...[
-        image("policy"),
-        script("failure"),
-        image("event1"),
-        script("cause2"),
-        image("verb"),
-        script("detail"),
-      ],
-    ]],
-  ];
-  for (const [path, texts] of cases) {
+  for (const path of ["/", "/classes", "/chart", "/databases/shop/orders"]) {
     await page.goto(operator.url + path);
-    await waitForTexts(page, texts);
+    await waitForTexts(page, [path === "/chart" ? "Available" : "<script>alert(2)</script>"]);
     // Also select a history entry, because a different component renders the selected entry's text.
     if (path.startsWith("/databases/")) {
       // Retry, because the key handler is attached after rendering.

@@ -91,7 +91,7 @@ async function campaign(flags: Flags): Promise<number> {
     progress.add(flags.exhaustive ? 1 : batch.count, failed);
   };
   try {
-    await runJobs(jobs, flags, take);
+    await runJobs(jobs, flags.workers, take);
   } catch (error) {
     progress.clear();
     printLine(error instanceof Error ? error.message : String(error));

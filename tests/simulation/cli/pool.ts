@@ -8,17 +8,10 @@ import { type Job, nameOf, runJob } from "./job.ts";
  */
 const DEADLINE_MS = 300_000;
 
-export interface PoolOptions {
-  readonly workers: number;
-  /** The worker's entry point. Defaults to `worker.ts`. */
-  readonly module?: URL;
-  readonly deadlineMs?: number;
-}
-
 /** Runs all jobs and passes each result to `take`. Rejects if a worker crashes or times out. */
 export async function runJobs(
   jobs: readonly Job[],
-  { workers, module = new URL("./worker.ts", import.meta.url), deadlineMs = DEADLINE_MS }: PoolOptions,
+  workers: number,
   take: (batch: Batch) => void,
 ): Promise<void> {
   if (workers === 1) {
@@ -30,7 +23,7 @@ export async function runJobs(
   let next = 0;
   const one = () =>
     new Promise<void>((resolve, reject) => {
-      const worker = new Worker(module, { type: "module" });
+      const worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
       alive.push(worker);
       let deadline: ReturnType<typeof setTimeout> | undefined;
       let job: Job | undefined;
@@ -44,7 +37,7 @@ export async function runJobs(
         forget();
         job = jobs[next++];
         if (job === undefined) return resolve();
-        deadline = setTimeout(() => fail(`no response within ${deadlineMs / 1_000} s`), deadlineMs);
+        deadline = setTimeout(() => fail(`no response within ${DEADLINE_MS / 1_000} s`), DEADLINE_MS);
         deadlines.add(deadline);
         worker.postMessage(job);
       };

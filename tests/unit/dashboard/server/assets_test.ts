@@ -7,25 +7,19 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ASSETS_CSP } from "../../../../src/dashboard/server/assets.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { rawGet, withOperatorServer } from "../../../support/operator_server.ts";
+import { tempDirectory } from "../../cli/support.ts";
 
 const HASHED = "assets/page.0a1b2c3d4e5f.js";
 
-async function withAssets(
-  files: Readonly<Record<string, string>>,
-  work: (url: string, folder: string) => Promise<void>,
-): Promise<void> {
-  const outer = await Deno.makeTempDir();
-  const folder = `${outer}/page`;
-  await Deno.writeTextFile(`${outer}/secret.js`, "outside");
-  for (const [path, text] of Object.entries(files)) {
-    await Deno.mkdir(`${folder}/${path}`.replace(/\/[^/]*$/, ""), { recursive: true });
-    await Deno.writeTextFile(`${folder}/${path}`, text);
-  }
-  try {
-    await withOperatorServer({ view: viewOf(() => []), dashboardDir: folder }, (url) => work(url, folder));
-  } finally {
-    await Deno.remove(outer, { recursive: true });
-  }
+/** Serves a folder with these files. A secret file is next to the folder, and `link.js` points to it. */
+async function withAssets(files: Readonly<Record<string, string>>, work: (url: string) => Promise<void>) {
+  await using outer = await tempDirectory();
+  const folder = `${outer.path}/page`;
+  await Deno.mkdir(`${folder}/assets`, { recursive: true });
+  await Deno.writeTextFile(`${outer.path}/secret.js`, "outside");
+  await Deno.symlink(`${outer.path}/secret.js`, `${folder}/link.js`);
+  for (const [path, text] of Object.entries(files)) await Deno.writeTextFile(`${folder}/${path}`, text);
+  await withOperatorServer({ view: viewOf(() => []), dashboardDir: folder }, work);
 }
 
 const PAGE = {
@@ -70,8 +64,7 @@ Deno.test("compresses assets and marks only content-hashed files as immutable", 
   }));
 
 Deno.test("never serves a file outside the dashboard folder", () =>
-  withAssets(PAGE, async (url, folder) => {
-    await Deno.symlink(`${folder}/../secret.js`, `${folder}/link.js`);
+  withAssets(PAGE, async (url) => {
     for (
       const path of [
         "/../secret.js",

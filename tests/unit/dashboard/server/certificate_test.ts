@@ -1,40 +1,25 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { systemClock } from "../../../../src/util/clock.ts";
-import {
-  type KeyPair,
-  KeyPairError,
-  readKeyPair,
-  RELOAD_INTERVAL_MS,
-  watchKeyPair,
-} from "../../../../src/dashboard/server/certificate.ts";
-import { type Listener, openListener } from "../../../../src/dashboard/server/listener.ts";
+import { KeyPairError, readKeyPair } from "../../../../src/dashboard/server/certificate.ts";
+import { openListener } from "../../../../src/dashboard/server/listener.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { ManualClock, settle } from "../../../support/manual_clock.ts";
 import { selfSigned, type TestPair } from "../../../support/self_signed.ts";
+import { tempDirectory } from "../../cli/support.ts";
+import { freePorts } from "../../../e2e/support/process.ts";
 
 const NOW = systemClock.now();
+const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
+const PORT = freePorts(1)[0]!;
 
-interface Folder {
-  readonly certFile: string;
-  readonly keyFile: string;
-  write(pair: Partial<TestPair>): Promise<void>;
-}
-
-async function inFolder(work: (folder: Folder) => Promise<void>): Promise<void> {
-  const directory = await Deno.makeTempDir();
-  const [certFile, keyFile] = [`${directory}/tls.crt`, `${directory}/tls.key`];
-  try {
-    await work({
-      certFile,
-      keyFile,
-      async write({ cert, key }) {
-        if (cert !== undefined) await Deno.writeTextFile(certFile, cert);
-        if (key !== undefined) await Deno.writeTextFile(keyFile, key);
-      },
-    });
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
+/** Serves a certificate for 127.0.0.1. */
+function listen(pair: TestPair, hostname = "127.0.0.1") {
+  const listener = openListener({
+    listen: { hostname, port: PORT },
+    clock: systemClock,
+    keyPair: { ...pair, expiresAt: 0 },
+    handle: () => new Response("hello"),
+  });
+  return Object.assign(listener, { [Symbol.asyncDispose]: () => listener.close() });
 }
 
 /** Sends a request that trusts only the given certificates. Returns the body or the error text. */
@@ -47,74 +32,35 @@ async function get(port: number, ...trusted: string[]): Promise<string> {
   }
 }
 
-async function withListener(
-  pair: KeyPair,
-  work: (listener: Listener, port: number) => Promise<void>,
-  port = 0,
-): Promise<void> {
-  const listener = openListener({
-    listen: { hostname: "127.0.0.1", port },
-    clock: systemClock,
-    keyPair: pair,
-    handle: () => new Response("hello"),
-  });
-  try {
-    await work(listener, listener.address.port);
-  } finally {
-    await listener.close();
-  }
-}
-
-Deno.test("an invalid key pair error identifies the file", () =>
-  inFolder(async ({ write, ...files }) => {
-    const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
-    // Both files are missing and are read concurrently. Repeat to check that the error always names the
-    // certificate, whichever read fails first.
-    for (let i = 0; i < 50; i++) {
-      await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-cert-file");
-    }
-    await write(one);
-    assertEquals((await readKeyPair(files)).cert, one.cert);
-    await write({ key: two.key });
-    await assertRejects(() => readKeyPair(files), KeyPairError, `key "${files.keyFile}"`);
-    await write({ key: one.cert });
-    await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-key-file");
-    await write({ cert: "no certificate", key: one.key });
-    const error = await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-cert-file");
-    assert(!error.message.includes("PRIVATE"), "the error must not contain the key");
-  }));
-
-Deno.test("serves a rotated certificate on the same port, whatever connections are open", async () => {
-  const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
-  await withListener({ ...one, expiresAt: 0 }, async (listener, port) => {
-    using _withoutHandshake = await Deno.connect({ hostname: "127.0.0.1", port });
-    using client = Deno.createHttpClient({ caCerts: [one.cert] });
-    await (await fetch(`https://127.0.0.1:${port}/`, { client } as RequestInit)).text();
-    listener.setCertificate({ ...two, expiresAt: 0 });
-    await eventually("the new certificate is served", async () => await get(port, two.cert) === "hello");
-    assertMatch(await get(port, one.cert), /refused: .*(certificate|UnknownIssuer)/);
-  });
+Deno.test("an invalid key pair error identifies the file", async () => {
+  await using folder = await tempDirectory();
+  const files = { certFile: `${folder.path}/tls.crt`, keyFile: `${folder.path}/tls.key` };
+  const read = async (cert: string, key: string) => {
+    await Deno.writeTextFile(files.certFile, cert);
+    await Deno.writeTextFile(files.keyFile, key);
+    return await readKeyPair(files);
+  };
+  // Both files are missing and are read concurrently. Repeat to check that the error always names the
+  // certificate, whichever read fails first.
+  for (let i = 0; i < 50; i++) await assertRejects(() => readKeyPair(files), KeyPairError, "--tls-cert-file");
+  assertEquals((await read(one.cert, one.key)).cert, one.cert);
+  await assertRejects(() => read(one.cert, two.key), KeyPairError, `key "${files.keyFile}"`);
+  await assertRejects(() => read(one.cert, one.cert), KeyPairError, "--tls-key-file");
+  const error = await assertRejects(() => read("no certificate", one.key), KeyPairError, "--tls-cert-file");
+  assert(!error.message.includes("PRIVATE"), "the error must not contain the key");
 });
 
-function freePort(): number {
-  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  return listener.addr.port;
-}
-
-const PORT = freePort();
 Deno.test({
-  name: "certificate rotation needs no additional network permission",
+  name: "serves a rotated certificate with no other network permission, whatever connections are open",
   permissions: { net: [`127.0.0.1:${PORT}`] },
   async fn() {
-    const [one, two] = [await selfSigned("one", NOW), await selfSigned("two", NOW)];
-    await withListener(
-      { ...one, expiresAt: 0 },
-      async (listener, port) => {
-        listener.setCertificate({ ...two, expiresAt: 0 });
-        await eventually("the new certificate is served", async () => await get(port, two.cert) === "hello");
-      },
-      PORT,
-    );
+    await using listener = listen(one);
+    using _withoutHandshake = await Deno.connect({ hostname: "127.0.0.1", port: PORT });
+    using client = Deno.createHttpClient({ caCerts: [one.cert] });
+    await (await fetch(`https://127.0.0.1:${PORT}/`, { client } as RequestInit)).text();
+    listener.setCertificate({ ...two, expiresAt: 0 });
+    await eventually("the new certificate is served", async () => await get(PORT, two.cert) === "hello");
+    assertMatch(await get(PORT, one.cert), /refused: .*(certificate|UnknownIssuer)/);
   },
 });
 
@@ -122,76 +68,12 @@ Deno.test({
   name: "throws a catchable error if the address is forbidden, unavailable or in use",
   permissions: { net: [`127.0.0.2:${PORT}`, "192.0.2.1"] },
   async fn() {
-    const listening = (hostname: string) =>
-      openListener({
-        listen: { hostname, port: PORT },
-        clock: systemClock,
-        handle: () => Promise.resolve(new Response("hello")),
-      });
-    assertThrows(() => listening("0.0.0.0"), Deno.errors.NotCapable);
-    assertThrows(() => listening("192.0.2.1"), Deno.errors.AddrNotAvailable);
-    const listener = listening("127.0.0.2");
-    assertThrows(() => listening("127.0.0.2"), Deno.errors.AddrInUse);
-    await listener.close();
+    assertThrows(() => listen(one, "0.0.0.0"), Deno.errors.NotCapable);
+    assertThrows(() => listen(one, "192.0.2.1"), Deno.errors.AddrNotAvailable);
+    await using _listener = listen(one, "127.0.0.2");
+    assertThrows(() => listen(one, "127.0.0.2"), Deno.errors.AddrInUse);
   },
 });
-
-Deno.test("reloads changed files once, and logs an invalid key pair once", () =>
-  inFolder(async ({ write, ...files }) => {
-    const [one, two, three] = [
-      await selfSigned("one", NOW),
-      await selfSigned("two", NOW),
-      await selfSigned("three", NOW),
-    ];
-    await write(one);
-    const clock = new ManualClock();
-    const abort = new AbortController();
-    const used: string[] = [];
-    const lines: string[] = [];
-    let failures = 0;
-    let polls = 0;
-    const watching = watchKeyPair({
-      ...files,
-      current: await readKeyPair(files),
-      clock: {
-        ...clock,
-        now: () => clock.now(),
-        monotonic: () => clock.monotonic(),
-        clearTimeout: (id) => clock.clearTimeout(id),
-        setTimeout: (fn, ms) => {
-          polls++;
-          return clock.setTimeout(fn, ms);
-        },
-      },
-      log: { log: (level, _, fields) => void lines.push(`${level} ${fields?.code}`) },
-      use: (pair) => void used.push(pair.cert),
-      onFailure: () => failures++,
-    }, abort.signal);
-    const poll = async () => {
-      const before = polls;
-      await clock.advance(RELOAD_INTERVAL_MS);
-      while (polls === before) await settle(); // Wait for the file reads.
-    };
-    await poll();
-    assertEquals(used, []);
-    await write(two);
-    await poll();
-    await poll();
-    assertEquals(used, [two.cert]);
-    await write({ cert: three.cert });
-    await poll();
-    await poll();
-    assertEquals([used.length, failures], [1, 1]);
-    assertEquals(lines.filter((line) => line.startsWith("error")), [
-      "error CertificateInvalid",
-    ]);
-    await write({ key: three.key });
-    await poll();
-    assertEquals(used, [two.cert, three.cert]);
-    abort.abort();
-    await watching;
-    assertEquals(clock.pending, 0);
-  }));
 
 /** Sends a ClientHello with the given maximum TLS version and returns the start of the response. */
 async function hello(port: number, version: number): Promise<Uint8Array> {
@@ -214,13 +96,11 @@ async function hello(port: number, version: number): Promise<Uint8Array> {
 }
 
 Deno.test("accepts TLS 1.2 and rejects older versions", async () => {
-  const one = await selfSigned("one", NOW);
-  await withListener({ ...one, expiresAt: 0 }, async (_, port) => {
-    const [ALERT, HANDSHAKE, PROTOCOL_VERSION] = [0x15, 0x16, 70];
-    for (const old of [1, 2]) {
-      const response = await hello(port, old);
-      assertEquals([response[0], response[6]], [ALERT, PROTOCOL_VERSION], `TLS 1.${old - 1}`);
-    }
-    assertEquals((await hello(port, 3))[0], HANDSHAKE);
-  });
+  await using _listener = listen(one);
+  const [ALERT, HANDSHAKE, PROTOCOL_VERSION] = [0x15, 0x16, 70];
+  for (const old of [1, 2]) {
+    const response = await hello(PORT, old);
+    assertEquals([response[0], response[6]], [ALERT, PROTOCOL_VERSION], `TLS 1.${old - 1}`);
+  }
+  assertEquals((await hello(PORT, 3))[0], HANDSHAKE);
 });

@@ -4,23 +4,32 @@ import { fleetRows, type RunnerView } from "../../../../src/dashboard/server/ope
 import { TAG } from "../../../../src/api/constants.ts";
 import { buildDatabase, buildResource } from "../../../support/builders.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
+import type { Database } from "../../../../src/providers/provider.ts";
 
 const history = { namespace: "default", name: "orders", uid: "u-1", dropped: 0, entries: [] };
 const stores = { cache: {}, failures: [] };
+const object = buildResource({ spec: { version: "14", sizeGb: 20 } });
+
+function detail(runner: object) {
+  return detailOf({ object, stores, ...runner } as unknown as RunnerView, history, new ManualClock());
+}
+
+/** Returns the stores of a resource whose cache holds this database. It is the resource's own by default. */
+function having(fields: Partial<Database>) {
+  const tags = { [TAG.uid]: object.metadata.uid, ...fields.tags };
+  const database = buildDatabase({ version: "14.2", sizeGb: 20, ...fields, tags });
+  return { ...stores, cache: { observation: { kind: "present", database, sentAt: 0 } } };
+}
+
+function differences(runner: object): string[] {
+  return detail(runner).fields.filter(({ result }) => result !== "same").map(({ field }) => field);
+}
 
 Deno.test("masks URL credentials in a failure message wherever it is truncated", () => {
   for (let before = 440; before < 520; before++) {
     const message = `${"x".repeat(before)} postgres://operator:hunter2-hunter2@db.example/x`;
     const observe = { operation: "observe", errorClass: "retryable", message, attempt: 1, until: 60_000 };
-    const runner = {
-      object: {
-        metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
-        spec: { engine: "postgres", version: "14", sizeGb: 20 },
-      },
-      stores: { ...stores, failures: [observe] },
-      hibernating: false,
-    } as unknown as RunnerView;
-    const { failures } = detailOf(runner, history, new ManualClock());
+    const { failures } = detail({ stores: { ...stores, failures: [observe] } });
     assertEquals(failures.length, 1);
     assert(!failures[0]!.message.includes("hunter2"), failures[0]!.message);
   }
@@ -64,51 +73,22 @@ Deno.test("builds a row and a detail from a malformed stored resource", () => {
 });
 
 Deno.test("another database name or a missing extension is drift, but an additional extension is not", () => {
-  const base = { engine: "postgres", version: "14", sizeGb: 20 };
-  const differences = (observed: object) => {
-    const object = {
-      metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
-      spec: { ...base, databaseName: "shop", extensions: ["citext"] },
-    };
-    const database = buildDatabase({ ...base, ...observed, tags: { [TAG.uid]: "u-1" } });
-    const cache = { observation: { kind: "present", database, sentAt: 0 } };
-    return detailOf(
-      { object, stores: { ...stores, cache } } as unknown as RunnerView,
-      history,
-      new ManualClock(),
-    ).fields
-      .filter(({ result }) => result !== "same").map(({ field }) => field);
-  };
-  assertEquals(
-    differences({ databaseName: "shop", configuration: { extensions: ["citext", "hstore"] } }),
-    [],
-  );
-  assertEquals(differences({ databaseName: "other", configuration: { extensions: [] } }), [
-    "databaseName",
-    "extensions",
-  ]);
+  const named = { ...object, spec: { ...object.spec, databaseName: "shop", extensions: ["citext"] } };
+  const of = (databaseName: string, extensions: string[]) =>
+    differences({ object: named, stores: having({ databaseName, configuration: { extensions } }) });
+  assertEquals(of("shop", ["citext", "hstore"]), []);
+  assertEquals(of("other", []), ["databaseName", "extensions"]);
 });
 
 Deno.test("a different engine or major version is drift, but a newer minor version or larger disk is not", () => {
-  const differences = (observed: Record<string, unknown>) => {
-    const runner = {
-      object: {
-        metadata: { namespace: "default", name: "orders", uid: "u-1", generation: 1 },
-        spec: { engine: "postgres", version: "14", sizeGb: 20 },
-        status: { observed: { engine: "postgres", version: "14.2", sizeGb: 20, ...observed } },
-      },
-      stores,
-      snapshot: undefined,
-      hibernating: true,
-    } as unknown as RunnerView;
-    return detailOf(runner, history, new ManualClock()).fields.filter(({ result }) => result !== "same")
-      .map(({ field, result }) => `${field} ${result}`);
+  const of = (change: object) => {
+    const observed = { engine: "postgres", version: "14.2", sizeGb: 20, ...change };
+    return differences({ object: { ...object, status: { observed } }, hibernating: true });
   };
-  assertEquals(differences({ version: "16.1" }), ["version differs"]);
-  assertEquals(differences({ version: "13.9" }), ["version differs"]);
-  assertEquals(differences({ engine: "mysql" }), ["engine differs"]);
-  assertEquals(differences({ version: "14.9", sizeGb: 50 }), []);
-  assertEquals(differences({ sizeGb: 10 }), ["sizeGb differs"]);
+  for (const change of [{ version: "16.1" }, { version: "13.9" }, { engine: "mysql" }, { sizeGb: 10 }]) {
+    assertEquals(of(change), Object.keys(change));
+  }
+  assertEquals(of({ version: "14.9", sizeGb: 50 }), []);
 });
 
 Deno.test("a row shows the actor's state, condition and next retry, or the status if the actor hibernates", () => {
@@ -139,18 +119,15 @@ Deno.test("compares the instance class, the tags and the class parameters", () =
     ...buildResource({ spec: { parameters: { instanceClass: "db.b" }, tags: { a: "1" } } }),
     class: { name: "rds", parameters: [{ name: "instanceClass" }], tags: { b: "2" } },
   };
-  const database = buildDatabase({
-    tags: { a: "1", b: "2", [TAG.uid]: object.metadata.uid },
+  const stores = having({
+    tags: { a: "1", b: "2" },
     configuration: {
       settings: { instanceClass: { actual: "db.a" } },
       userTags: { a: "1", b: "2" },
       parameterDrift: { multiAz: { desired: "true", actual: "false", action: "report" } },
     },
   });
-  const cache = { observation: { kind: "present", database, sentAt: 0 } };
-  const runner = { object, stores: { ...stores, cache } };
-  const { fields } = detailOf(runner as unknown as RunnerView, history, new ManualClock());
-  assertEquals(fields.slice(-3), [
+  assertEquals(detail({ object, stores }).fields.slice(-3), [
     { field: "tags", desired: '{"a":"1","b":"2"}', observed: '{"a":"1","b":"2"}', result: "same" },
     { field: "parameters.instanceClass", desired: "db.b", observed: "db.a", result: "differs" },
     { field: "parameters.multiAz", desired: "true", observed: "false", result: "differs" },
@@ -158,14 +135,10 @@ Deno.test("compares the instance class, the tags and the class parameters", () =
 });
 
 Deno.test("reveals no settings of a database that belongs to another resource", () => {
-  const database = buildDatabase({ databaseName: "theirs", tags: { [TAG.uid]: "another" } });
-  const cache = { observation: { kind: "present", database, sentAt: 0 } };
-  const object = buildResource();
-  const runner = {
-    object,
-    stores: { ...stores, cache },
-    snapshot: { value: "Pending", context: { object, cache } },
-  };
-  const { fields } = detailOf(runner as unknown as RunnerView, history, new ManualClock());
+  const stores = having({ databaseName: "theirs", tags: { [TAG.uid]: "another" } });
+  const { fields } = detail({
+    stores,
+    snapshot: { value: "Pending", context: { object, cache: stores.cache } },
+  });
   assertEquals(fields.map(({ observed }) => observed), [undefined, undefined, undefined]);
 });

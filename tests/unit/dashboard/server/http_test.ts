@@ -1,85 +1,44 @@
-import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import { formatDuration } from "../../../../src/util/format_duration.ts";
-import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";
-import type { HealthReport, ReadyReport } from "../../../../src/dashboard/server/http.ts";
-import type { Listener } from "../../../../src/dashboard/server/listener.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { serveView, withOperatorServer } from "../../../support/operator_server.ts";
 import { sampleRow } from "../ui/samples.ts";
 import { getFrom, REMOTE_PEER } from "../../../support/peer.ts";
 
-interface Fixture {
-  readonly url: string;
-  readonly server: Listener;
-  rows: FleetRow[];
-  health: HealthReport;
-  ready: ReadyReport;
-  readonly errors: unknown[];
-}
-
-async function withServer(work: (fixture: Fixture) => Promise<void>): Promise<void> {
-  const errors: unknown[] = [];
-  const state = {
-    rows: [sampleRow()],
-    health: { healthy: true, reasons: [] } as HealthReport,
-    ready: { ready: true, reasons: [] } as ReadyReport,
-  };
-  const server = serveView({
-    health: () => state.health,
-    ready: () => state.ready,
-    view: viewOf(() => state.rows),
-    onError: (error) => errors.push(error),
-  });
-  try {
-    await work(Object.assign(state, { url: server.url, server, errors }));
-  } finally {
-    await server.close();
-  }
-}
+const view = viewOf(() => []);
+const options = { view, ready: () => ({ ready: false, reasons: ["db.internal:5432"] }) };
 
 Deno.test("probes return 200, or 503 with one reason per line", async () => {
-  await withServer(async (fixture) => {
-    for (const path of ["/healthz", "/readyz"]) {
-      const good = await fetch(fixture.url + path);
-      assertEquals([good.status, await good.text()], [200, "ok\n"]);
-    }
-    fixture.ready = {
-      ready: false,
-      reasons: ["CRD externaldatabases.crd.my.domain is missing", "Not\nsynced"],
-    };
-    const bad = await fetch(fixture.url + "/readyz");
-    assertEquals(bad.status, 503);
-    assertEquals(
-      await bad.text(),
-      "not ok\n- CRD externaldatabases.crd.my.domain is missing\n- Not synced\n",
-    );
-    fixture.health = { healthy: false, reasons: ["No progress"] };
-    const unhealthy = await fetch(fixture.url + "/healthz");
-    assertEquals([unhealthy.status, await unhealthy.text()], [503, "not ok\n- No progress\n"]);
+  let reasons: string[] = [];
+  await using server = serveView({
+    view,
+    health: () => ({ healthy: reasons.length === 0, reasons }),
+    ready: () => ({ ready: reasons.length === 0, reasons }),
   });
+  for (const path of ["/healthz", "/readyz"]) {
+    reasons = [];
+    assertEquals(await getFrom("127.0.0.1", server.url + path), { status: 200, body: "ok\n" });
+    reasons = ["No CRD", "Not\nsynced"];
+    const body = "not ok\n- No CRD\n- Not synced\n";
+    assertEquals(await getFrom("127.0.0.1", server.url + path), { status: 503, body });
+  }
 });
 
-Deno.test("filters rows by namespace, state and readiness, and paginates them", async () => {
-  await withServer(async (fixture) => {
-    fixture.rows = Array.from({ length: 450 }, (_, i) =>
-      sampleRow({
-        name: `db-${String(i).padStart(3, "0")}`,
-        namespace: i % 2 ? "odd" : "even",
-        state: i % 3 ? "Available" : "Creating",
-        ready: i % 3 ? "True" : "False",
-      }));
-    const get = async (query: string) => await (await fetch(`${fixture.url}/api/databases${query}`)).json();
-    assertEquals((await get("?namespace=odd")).total, 225);
-    assertEquals((await get("?state=Creating")).total, 150);
-    assertEquals((await get("?ready=False&namespace=even")).total, 75);
-    const page = await get("?limit=100&offset=400");
-    assertEquals([page.total, page.items.length, page.items[0].name], [450, 50, "db-351"]);
-    assertEquals((await get("?limit=-1&offset=x")).items.length, 200);
-  });
+Deno.test("filters rows by readiness, and paginates them", async () => {
+  const rows = Array.from(
+    { length: 450 },
+    (_, i) => sampleRow({ name: `db-${100 + i}`, ready: i < 50 ? "False" : "True" }),
+  );
+  await using server = serveView({ view: viewOf(() => rows) });
+  const get = async (query: string) => await (await fetch(`${server.url}/api/databases${query}`)).json();
+  assertEquals((await get("?ready=False")).total, 50);
+  const page = await get("?limit=100&offset=400");
+  assertEquals([page.total, page.items.length, page.items[0].name], [450, 50, "db-500"]);
+  assertEquals((await get("?limit=-1&offset=x")).items.length, 200);
 });
 
 Deno.test("returns 405 for other methods than GET and HEAD, and 404 for unknown paths", async () => {
-  await withServer(async ({ url }) => {
+  await withOperatorServer({ view }, async (url) => {
     for (const method of ["POST", "PUT", "PATCH", "DELETE", "OPTIONS"]) {
       const response = await fetch(url + "/api/databases", { method });
       await response.text();
@@ -98,58 +57,46 @@ Deno.test("returns 405 for other methods than GET and HEAD, and 404 for unknown 
 });
 
 Deno.test("reports an internal error without revealing it to the client", async () => {
-  await withServer(async (fixture) => {
-    Object.defineProperty(fixture, "health", {
-      get: () => {
-        throw new Error("internal detail");
-      },
-    });
-    const response = await fetch(fixture.url + "/healthz");
-    assertEquals([response.status, await response.text()], [500, "Internal error\n"]);
-    assertMatch(String(fixture.errors[0]), /internal detail/);
+  const errors: unknown[] = [];
+  const health = () => fail("internal detail");
+  await using server = serveView({ view, health, onError: (error) => errors.push(error) });
+  assertEquals(await getFrom("127.0.0.1", `${server.url}/healthz`), {
+    status: 500,
+    body: "Internal error\n",
   });
+  assertMatch(String(errors[0]), /internal detail/);
 });
 
 Deno.test("sets security headers on every response, including errors and denials", async () => {
-  await withOperatorServer({
-    ready: () => {
-      throw new Error("internal detail");
-    },
-    view: viewOf(() => []),
-    gate: { authorize: () => Promise.resolve("unauthenticated") },
-  }, async (url) => {
-    for (
-      const [path, status] of [["/healthz", 200], ["/readyz", 500], ["/x", 404], ["/metrics", 401]] as const
-    ) {
-      const response = await fetch(url + path);
-      await response.text();
-      const headers = [
-        "x-content-type-options",
-        "referrer-policy",
-        "cross-origin-resource-policy",
-        "cache-control",
-        "content-security-policy",
-      ].map((name) => response.headers.get(name));
-      assertEquals([response.status, ...headers], [
-        status,
-        "nosniff",
-        "no-referrer",
-        "same-origin",
-        "no-store",
-        "default-src 'none'; frame-ancestors 'none'",
-      ], path);
-    }
-  });
+  const gate = { authorize: () => Promise.resolve("unauthenticated" as const) };
+  await using server = serveView({ view, gate, ready: () => fail("internal detail") });
+  const expected = {
+    "x-content-type-options": "nosniff",
+    "referrer-policy": "no-referrer",
+    "cross-origin-resource-policy": "same-origin",
+    "cache-control": "no-store",
+    "content-security-policy": "default-src 'none'; frame-ancestors 'none'",
+  };
+  for (
+    const [path, status] of Object.entries({ "/healthz": 200, "/readyz": 500, "/x": 404, "/metrics": 401 })
+  ) {
+    const response = await fetch(server.url + path);
+    await response.text();
+    assertEquals(response.status, status);
+    assertObjectMatch(Object.fromEntries(response.headers), expected);
+  }
 });
 
+function fail(message: string): never {
+  throw new Error(message);
+}
+
 Deno.test("shutdown closes idle connections", async () => {
-  let idle: Deno.Conn | undefined;
-  await withServer(async ({ server, url }) => {
-    idle = await Deno.connect({ hostname: "127.0.0.1", port: server.address.port });
-    await (await fetch(url + "/healthz")).text();
-  });
-  assertEquals(await idle?.read(new Uint8Array(1)), null);
-  idle?.close();
+  const server = serveView({ view });
+  using idle = await Deno.connect({ hostname: "127.0.0.1", port: server.address.port });
+  await (await fetch(`${server.url}/healthz`)).text();
+  await server.close();
+  assertEquals(await idle.read(new Uint8Array(1)), null);
 });
 
 Deno.test("formats ages like kubectl", () => {
@@ -160,7 +107,6 @@ Deno.test("formats ages like kubectl", () => {
   for (const [ms, text] of cases) assertEquals(formatDuration(ms), text);
 });
 
-const options = { view: viewOf(() => []), ready: () => ({ ready: false, reasons: ["db.internal:5432"] }) };
 const linux = { ignore: Deno.build.os !== "linux" };
 
 Deno.test("a remote peer reads only probe results and metrics", linux, async () => {

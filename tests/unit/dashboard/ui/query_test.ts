@@ -86,29 +86,11 @@ Deno.test("parses routes, including escaped names and invalid paths", () => {
 });
 
 Deno.test("formats durations, relative times and counts", () => {
-  assertEquals([duration(0.4), duration(850), duration(1_900), duration(179_400)], [
-    "0 ms",
-    "850 ms",
-    "1.9 s",
-    "2 m 59 s",
-  ]);
-  assertEquals([roundedDuration(12_300), roundedDuration(3 * 3_600_000), roundedDuration(5 * 86_400_000)], [
-    "12 s",
-    "3 h",
-    "5 d",
-  ]);
-  assertEquals([
-    relative(at(42), NOW),
-    relative(at(-200), NOW),
-    relative(at(0), NOW),
-    relative("no time", NOW),
-  ], [
-    "in 42 s",
-    "3 m 20 s ago",
-    "now",
-    "–",
-  ]);
-  assertEquals([count(0), count(999), count(1_234_567)], ["0", "999", "1,234,567"]);
+  assertEquals([0.4, 850, 1_900, 179_400].map(duration), ["0 ms", "850 ms", "1.9 s", "2 m 59 s"]);
+  assertEquals([12_300, 3 * 3_600_000, 5 * 86_400_000].map(roundedDuration), ["12 s", "3 h", "5 d"]);
+  const times = [at(42), at(-200), at(0), "no time"];
+  assertEquals(times.map((time) => relative(time, NOW)), ["in 42 s", "3 m 20 s ago", "now", "–"]);
+  assertEquals([0, 999, 1_234_567].map(count), ["0", "999", "1,234,567"]);
 });
 
 Deno.test("visible rows keep their slots, and freed slots are reused", () => {

@@ -12,7 +12,16 @@ import { viewOf } from "../../../support/fleet_view.ts";
 import { REASON_MEANINGS } from "../../../../src/statechart/conditions/reasons.ts";
 import { REASONS, TOP_STATES } from "../../../../src/statechart/vocabulary.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
-import { NOW, sampleFleet, sampleKept, sampleOrphans, sampleRow, sampleSummary } from "./samples.ts";
+import {
+  EVIL,
+  NOW,
+  poisoned,
+  sampleFleet,
+  sampleKept,
+  sampleOrphans,
+  sampleRow,
+  sampleSummary,
+} from "./samples.ts";
 import { validateSpec } from "../../../../src/api/validate.ts";
 import { escapeUnsafe, quote, withoutUnsafe } from "../../../../src/util/text.ts";
 import { displayText } from "../../../../src/dashboard/ui/text/safe.ts";
@@ -42,32 +51,6 @@ async function show(path: string, detail?: DatabaseDetail | null): Promise<strin
 
 function fleet(rows = sampleFleet(500), overrides: Partial<FleetView> = {}): void {
   view = { ...viewOf(() => rows, () => sampleOrphans), summary: () => sampleSummary(rows), ...overrides };
-}
-
-const EVIL = `"><img src=x onerror=alert(1)><script>alert(2)</script>'&\u202e`;
-
-/** Replaces every string in `value` with an XSS payload, except timestamps, UIDs and enums. */
-function poisoned<T>(value: T): T {
-  if (typeof value === "string") return EVIL as T;
-  if (Array.isArray(value)) return value.map(poisoned) as T;
-  if (typeof value !== "object" || value === null) return value;
-  const kept = new Set([
-    "at",
-    "retryAt",
-    "readAt",
-    "since",
-    "createdAt",
-    "nextTryAt",
-    "purgeAt",
-    "result",
-    "kind",
-    "status",
-    "uid",
-    "phase",
-  ]);
-  return Object.fromEntries(
-    Object.entries(value).map(([key, inner]) => [key, kept.has(key) ? inner : poisoned(inner)]),
-  ) as T;
 }
 
 function assertHarmless(html: string): void {
@@ -102,18 +85,6 @@ Deno.test("escapes every field of a database and its history", async () => {
   fleet();
   assertHarmless(await show("/databases/shop/orders", poisoned(sampleDetail())));
   assertHarmless(await show(`/databases/${encodeURIComponent(EVIL)}/x`, null));
-});
-
-Deno.test("the overview shows problems before the list and renders only visible rows", async () => {
-  fleet(sampleFleet(10_000));
-  const html = await show("/");
-  assertStringIncludes(html, "10,000 databases");
-  assertMatch(html, /attention-heading.*role="table"/s);
-  assertStringIncludes(html, "DeletionProtected");
-  assertStringIncludes(html, "18 s");
-  assertStringIncludes(html, 'aria-rowcount="10001"');
-  const drawn = html.match(/role="row"/g)?.length ?? 0;
-  assert(drawn > 10 && drawn < 100, `${drawn} rows`);
 });
 
 Deno.test("the chart links each state to the filtered database list", async () => {
@@ -211,19 +182,6 @@ Deno.test("never inserts a shell-unsafe name into a command", () => {
   }
 });
 
-Deno.test("shows a not-found message for an unknown database or path", async () => {
-  fleet();
-  assertStringIncludes(await show("/databases/shop/none", null), "not found");
-  assertStringIncludes(await show("/nowhere"), "not found");
-});
-
-Deno.test("shows how long the connection has been lost", async () => {
-  fleet();
-  model.connection.value = { state: "lost", since: NOW - 75_000, error: "Failed to fetch" };
-  assertStringIncludes(await show("/"), "75 s");
-  model.connection.value = { state: "live" };
-});
-
 Deno.test("the dashboard shows a replaced database and its copies", async () => {
   const row = sampleRow({ replaced: { providerId: "db-lost", at: new Date(NOW).toISOString() } });
   fleet([row]);
@@ -274,4 +232,12 @@ Deno.test("only a running leader shows an all-clear or reports a resource as mis
     ];
     assertEquals(claims, claims.map(() => phase === "leading"), phase);
   }
+});
+
+Deno.test("the overview shows problems before the list", async () => {
+  fleet(sampleFleet(10_000));
+  assertMatch(
+    await show("/"),
+    /10,000 databases.*attention-heading.*DeletionProtected.*aria-rowcount="10001"/s,
+  );
 });

@@ -209,3 +209,19 @@ export function sampleKept(now = NOW): KeptRow[] {
     },
   ];
 }
+
+/** Markup that must be shown as text. */
+export const EVIL = `"><img src=x onerror=alert(1)><script>alert(2)</script>'&\u202e`;
+
+/** The fields that hold timestamps, UIDs and enums. */
+const TRUSTED = /^(at|since|(retry|read|created|nextTry|purge)At|result|kind|status|uid|phase)$/;
+
+/** Replaces every other string in `value` with {@linkcode EVIL}. */
+export function poisoned<T>(value: T): T {
+  if (typeof value === "string") return EVIL as T;
+  if (Array.isArray(value)) return value.map(poisoned) as T;
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [key, TRUSTED.test(key) ? inner : poisoned(inner)]),
+  ) as T;
+}
