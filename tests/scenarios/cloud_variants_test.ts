@@ -23,6 +23,15 @@ function withQuirks(
   });
 }
 
+/** Like `withQuirks`, but first starts an operator and provisions the resource `orders`. */
+function withOrders(quirks: Quirks, body: (world: World, proxy: CloudProxy) => Promise<void>): Promise<void> {
+  return withQuirks(quirks, async (world, proxy, start) => {
+    start();
+    await provision(world);
+    await body(world, proxy);
+  });
+}
+
 /** Asserts that three poll intervals pass with no changes and few provider calls. */
 async function assertIdle(world: World, proxy: CloudProxy): Promise<void> {
   const versions = () => world.cluster.all().map((o) => o.metadata.resourceVersion);
@@ -80,31 +89,14 @@ for (const [label, quirks] of Object.entries(VARIANTS)) {
     }));
 }
 
-for (const nulls of [false, true]) {
-  const label = nulls ? "null" : "absent";
-  Deno.test(`a pending update is sent once when unchanged fields are ${label}`, () =>
-    withQuirks(
-      { nulls, deferred: "sizeGb" },
-      async (world, proxy, start) => {
-        start();
-        await provision(world);
-        world.cluster.edit("default", "orders", { sizeGb: 50 });
-        await world.run(4 * POLL_INTERVAL);
-        assertEquals(proxy.patches(), [{ sizeGb: 50 }]);
-        assertEquals(world.condition("orders", "Synced"), "False/Updating");
-      },
-    ));
-}
-
 const WAITING: Record<string, Quirks> = {
   "an update deferred to a maintenance window": { deferred: "sizeGb" },
-  "a missing endpoint": {
-    override: ({ sizeGb }) => sizeGb === 50 ? { endpoint: null } : {},
-  },
+  "an update deferred while other fields are null": { deferred: "sizeGb", nulls: true },
+  "a missing endpoint": { override: ({ sizeGb }) => sizeGb === 50 ? { endpoint: null } : {} },
 };
 
 for (const [label, quirks] of Object.entries(WAITING)) {
-  Deno.test(`${label} is polled with backoff`, () =>
+  Deno.test(`${label} is polled with backoff, and the update is sent once`, () =>
     withQuirks(quirks, async (world, proxy, start) => {
       start();
       await provision(world);
@@ -114,6 +106,8 @@ for (const [label, quirks] of Object.entries(WAITING)) {
       await world.run(60 * MINUTE);
       const reads = proxy.calls.slice(calls).filter((c) => c.path.startsWith("/v1/databases/"));
       assert(reads.length < 150, `${reads.length} reads in an hour`);
+      assertEquals(proxy.patches(), [{ sizeGb: 50 }]);
+      if (quirks.deferred) assertEquals(world.condition("orders", "Synced"), "False/Updating");
       proxy.quirks.override = undefined;
       for (const record of world.cloud.databases()) {
         Object.assign(record, record.pending, { pending: undefined });
@@ -123,9 +117,7 @@ for (const [label, quirks] of Object.entries(WAITING)) {
 }
 
 Deno.test("a deferred upgrade does not block a resize", () => {
-  return withQuirks({ deferred: "version" }, async (world, proxy, start) => {
-    start();
-    await provision(world);
+  return withOrders({ deferred: "version" }, async (world, proxy) => {
     world.cluster.edit("default", "orders", { version: "15.1" });
     await world.run(MINUTE);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
@@ -221,27 +213,10 @@ Deno.test("a 503 with Retry-After pauses the whole account, like a 429", () =>
     assertEquals(world.cloud.databases().length, names.length);
   }));
 
-Deno.test("no request is sent before the Retry-After of a failed update has elapsed", () =>
-  withQuirks({}, async (world, proxy, start) => {
-    start();
-    await provision(world);
-    proxy.quirks.intercept = ({ method }) => method === "PATCH" ? wait(503) : undefined;
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => proxy.patches().length === 1);
-    const { at } = proxy.calls.at(-1)!;
-    const sent = proxy.calls.length;
-    await world.run(119_000);
-    assertEquals(proxy.calls.slice(sent), []);
-    proxy.quirks.intercept = undefined;
-    await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 50, 5 * MINUTE);
-    assert((proxy.calls.filter((c) => c.method === "PATCH")[1]?.at ?? 0) >= at + 120_000);
-  }));
-
-Deno.test("Retry-After on a 503 is capped at five minutes, and normal backoff applies without it", async () => {
-  for (const [header, first, last] of [["86400", 300_000, 331_000], [undefined, 0, 61_000]] as const) {
-    await withQuirks({}, async (world, proxy, start) => {
-      start();
-      await provision(world);
+Deno.test("Retry-After on a 503 applies for up to five minutes, and normal backoff applies without it", async () => {
+  const cases = [["120", 120_000, 151_000], ["86400", 300_000, 331_000], [undefined, 0, 61_000]] as const;
+  for (const [header, first, last] of cases) {
+    await withOrders({}, async (world, proxy) => {
       let refusals = 0;
       proxy.quirks.intercept = ({ method }) =>
         method === "PATCH" && refusals++ === 0
@@ -323,9 +298,7 @@ Deno.test("a create rejected for a name conflict is retried slowly, or immediate
 });
 
 Deno.test("a database in an unrecognized state is deleted after a delay", () =>
-  withQuirks({}, async (world, proxy, start) => {
-    start();
-    await provision(world);
+  withOrders({}, async (world, proxy) => {
     proxy.quirks.override = ({ state }) => state === "Available" ? { state: "Stopped" } : {};
     world.cluster.delete("default", "orders");
     await world.run(2 * MINUTE);
@@ -335,10 +308,7 @@ Deno.test("a database in an unrecognized state is deleted after a delay", () =>
   }));
 
 Deno.test("a stopped database is polled with backoff until it recovers", () =>
-  withQuirks({}, async (world, proxy, start) => {
-    start();
-    await provision(world);
-
+  withOrders({}, async (world, proxy) => {
     proxy.quirks.override = () => ({ state: "Stopped" });
     await world.run(2 * 60 * MINUTE);
     const from = proxy.calls.length;
@@ -409,9 +379,7 @@ for (const [label, id] of Object.entries(VARYING)) {
 
 for (const engine of ["postgresql", "PostgreSQL", "pgsql"]) {
   Deno.test(`${engine} is treated as an alias of postgres`, () =>
-    withQuirks({ override: () => ({ engine }) }, async (world, proxy, start) => {
-      start();
-      await provision(world);
+    withOrders({ override: () => ({ engine }) }, async (world, proxy) => {
       assertEquals(world.condition("orders", "Synced"), "True/Available");
       world.cluster.edit("default", "orders", { sizeGb: 50, engine });
       await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 50);
@@ -441,9 +409,7 @@ Deno.test("the Secret of an engine variant uses the base engine's type and URI s
   }));
 
 Deno.test("size and version are updated separately if the provider rejects the combination", () => {
-  return withQuirks({}, async (world, proxy, start) => {
-    start();
-    await provision(world);
+  return withOrders({}, async (world, proxy) => {
     proxy.quirks.intercept = async (request) => {
       if (request.method !== "PATCH") return undefined;
       const { version, sizeGb } = JSON.parse(await request.clone().text());
@@ -480,9 +446,7 @@ for (const code of ["NotFound", "Gone"]) {
 }
 
 Deno.test("an update rejected as busy is retried quickly at first, then every few minutes", () =>
-  withQuirks({}, async (world, proxy, start) => {
-    start();
-    await provision(world);
+  withOrders({}, async (world, proxy) => {
     proxy.quirks.intercept = ({ method }) =>
       method === "PATCH" ? refusal(409, "InvalidState", "storage optimization") : undefined;
     world.cluster.edit("default", "orders", { sizeGb: 50 });

@@ -105,10 +105,12 @@ export class Accounts {
 }
 
 /** Runs a test with several accounts and stops all operators afterward. */
-export async function withAccounts(test: (accounts: Accounts) => Promise<void>): Promise<void> {
+export async function withAccounts(
+  test: (accounts: Accounts, world: World, classes: FakeClasses) => Promise<void>,
+): Promise<void> {
   const accounts = new Accounts();
   try {
-    await test(accounts);
+    await test(accounts, accounts.world, accounts.classes);
   } finally {
     accounts.world.end();
   }

@@ -25,7 +25,7 @@ import {
 } from "../simulation/harness/world/process.ts";
 import { waitFailed } from "./conditions.ts";
 import { ManualClock, settle } from "./manual_clock.ts";
-import { FakeKube } from "./kube/api.ts";
+import { FakeKube, type KubeVerb } from "./kube/api.ts";
 import { FakeClasses } from "./kube/classes.ts";
 import { KubeStore } from "./kube/store.ts";
 import { createTestCluster } from "./kube/test_cluster.ts";
@@ -250,6 +250,13 @@ export class World implements Observed {
   delete(name: string, limitMs?: number, stepMs?: number): Promise<void> {
     this.cluster.delete("default", name);
     return this.gone(name, limitMs, stepMs);
+  }
+
+  /** Makes the API server refuse all requests with this verb, until `cluster.fault` is replaced. */
+  refuse(refused: KubeVerb, error: Error): void {
+    this.cluster.fault = ({ verb, phase }) => {
+      if (verb === refused && phase === "before") throw error;
+    };
   }
 
   /** Returns the fields of each log line with the given code. */

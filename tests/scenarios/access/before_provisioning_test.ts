@@ -28,8 +28,7 @@ function addClasses({ classes, infos }: Accounts): void {
 for (const [mistake, { spec, synced }] of Object.entries(MISTAKES)) {
   for (const restarts of [false, true]) {
     Deno.test(`className can be corrected after ${mistake}${restarts ? " and a restart" : ""}`, () =>
-      withAccounts(async (accounts) => {
-        const { world } = accounts;
+      withAccounts(async (accounts, world) => {
         addClasses(accounts);
         if (synced === "Unknown/Unauthorized") accounts.tokens.set("silver", "unknown");
         world.cluster.create("default", "orders", spec);
@@ -49,8 +48,7 @@ for (const [mistake, { spec, synced }] of Object.entries(MISTAKES)) {
 
 for (const className of ["silver", ""]) {
   Deno.test(`className cannot be changed after a lost create, a crash and stripped metadata (class "${className}")`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       classes.apply("silver", SILVER);
       classes.apply("gold", GOLD);
       const cloud = className === "" ? world.cloud : accounts.cloud(className);
@@ -71,8 +69,7 @@ for (const className of ["silver", ""]) {
 }
 
 Deno.test("a resource that only looks new gets no second database", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     const cloud = accounts.cloud("gold");
     cloud.configure({ clientTokens: false });
     (await ordersInGold(accounts)).crash();
@@ -88,8 +85,7 @@ Deno.test("a resource that only looks new gets no second database", () =>
   }));
 
 Deno.test("a resource with an unsupported deletion policy can be deleted before or after it is corrected", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     addClasses(accounts);
     accounts.start();
     for (const name of ["kept", "fixed"]) {

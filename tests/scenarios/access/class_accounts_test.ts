@@ -14,8 +14,7 @@ import { GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/a
 import { message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 
 Deno.test("rotated class credentials are used immediately, even during backoff", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     accounts.tokens.set("gold", "first");
     classes.writeSecret(OWN_NAMESPACE, "gold-token", { token: "first" });
     classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold-token" } });
@@ -51,8 +50,7 @@ Deno.test("rotated class credentials are used immediately, even during backoff",
   }));
 
 Deno.test("pointing a class at another account causes conflicts and no mutations", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD);
     accounts.start();
     for (const name of ["a", "b"]) world.cluster.create("default", name, { className: "gold" });
@@ -71,8 +69,7 @@ Deno.test("pointing a class at another account causes conflicts and no mutations
   }));
 
 Deno.test("orphans are detected in class accounts", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", { ...GOLD, defaults: { pollInterval: "10s" } });
     const { operator } = accounts.start();
     await provision(world, "a", { className: "gold" });
@@ -83,8 +80,7 @@ Deno.test("orphans are detected in class accounts", () =>
 
 for (const className of [undefined, "gold"]) {
   Deno.test(`a resource waits for ${className ? "its" : "a default"} class, and can be deleted meanwhile`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       classes.apply("silver", SILVER);
       accounts.start({ provider: undefined });
       for (const name of ["a", "deleted"]) world.cluster.create("default", name, { className });
@@ -102,8 +98,7 @@ for (const className of [undefined, "gold"]) {
 }
 
 Deno.test("after a class changes, mutations wait until its account is verified", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     world.waive(["S2", "S3"], "The test itself sends a create, which belongs to no resource");
     classes.apply("gold", GOLD);
     const { operator } = accounts.start();
@@ -133,8 +128,7 @@ Deno.test("after a class changes, mutations wait until its account is verified",
 const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
 
 Deno.test("each account has its own circuit breaker", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const often = { defaults: { pollInterval: "10s" } };
     classes.apply("gold", { ...GOLD, ...often });
     classes.apply("silver", { ...SILVER, ...often });
@@ -162,8 +156,7 @@ Deno.test("each account has its own circuit breaker", () =>
 
 for (const problem of ["an outage", "the removal"]) {
   Deno.test(`${problem} of one class does not delay work in another`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       classes.apply("silver", SILVER);
       await ordersInGold(accounts);
       for (const name of ["x", "y"]) await provision(world, name, { className: "silver" });
@@ -187,8 +180,7 @@ for (const problem of ["an outage", "the removal"]) {
 }
 
 Deno.test("each account has its own rate limit", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", { ...GOLD, rateLimit: { perSecond: 2, concurrency: 1 } });
     classes.apply("silver", SILVER);
     const { operator } = accounts.start();
@@ -207,8 +199,7 @@ Deno.test("each account has its own rate limit", () =>
   }));
 
 Deno.test("deleting an unused class closes its provider", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     let opened = 0;
     let closed = 0;
     classes.apply("gold", { provider: "simulated" });
@@ -241,8 +232,7 @@ for (const [what, change] of Object.entries(METADATA_EDITS)) {
   for (const latencyMs of [600, 3_000]) {
     for (const flags of ["configured", "none"] as const) {
       Deno.test(`a database stays in its class if ${what} during a ${latencyMs} ms create (shorthand class: ${flags})`, () =>
-        withAccounts(async (accounts) => {
-          const { world, classes } = accounts;
+        withAccounts(async (accounts, world, classes) => {
           classes.apply("silver", SILVER);
           classes.apply("gold", GOLD, { isDefault: true });
           accounts.start(flags === "none" ? { provider: undefined } : {});
@@ -270,8 +260,7 @@ for (const [what, change] of Object.entries(METADATA_EDITS)) {
 }
 
 Deno.test("changing the class annotation does not move a database out of the shorthand class", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD);
     accounts.start();
     await world.run(5_000);
@@ -288,8 +277,7 @@ Deno.test("changing the class annotation does not move a database out of the sho
 
 for (const action of ["change", "delete"] as const) {
   Deno.test(`a pending ${action} is canceled when the class switches to another account`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       world.waive("ownership", "The oracles do not see these accounts, which have the same IDs");
       const { clock } = world;
       for (const account of ["gold", "other"]) {

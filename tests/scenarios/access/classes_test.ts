@@ -15,8 +15,7 @@ import { message, MINUTE, provision } from "../../support/fleet.ts";
 const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
 
 Deno.test("a database is created in its class's account, or in that of the shorthand class if it names none", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD);
     classes.apply("silver", SILVER);
     accounts.start();
@@ -46,8 +45,7 @@ Deno.test("a database is created in its class's account, or in that of the short
   }));
 
 Deno.test("the newest default class wins, and changing the default moves no database", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD, { isDefault: true });
     const process = accounts.start();
     await provision(world, "a");
@@ -73,8 +71,7 @@ Deno.test("the newest default class wins, and changing the default moves no data
 
 Deno.test("databases stay in their accounts if the default class changes and the operator crashes at any write", async () => {
   for (let n = 1, crashed = true; crashed; n++) {
-    await withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    await withAccounts(async (accounts, world, classes) => {
       classes.apply("gold", GOLD, { isDefault: true });
       let process = accounts.start();
       await world.run(1_000);
@@ -111,8 +108,7 @@ Deno.test("databases stay in their accounts if the default class changes and the
 });
 
 Deno.test("changing spec.className during a create is reported as a conflict", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD);
     classes.apply("silver", SILVER);
     accounts.cloud("gold").configure({ latencyMs: 3_000 });
@@ -131,8 +127,7 @@ Deno.test("changing spec.className during a create is reported as a conflict", (
   }));
 
 Deno.test("deleting a class blocks updates and deletions until it is recreated", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD);
     const process = accounts.start();
     for (const name of ["a", "b", "c"]) world.cluster.create("default", name, { className: "gold" });
@@ -162,8 +157,7 @@ Deno.test("deleting a class blocks updates and deletions until it is recreated",
   }));
 
 Deno.test("class limits block creates and updates, state the allowed values, and leave existing databases unchanged", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const allowed = { engines: ["postgres"], versions: ["14", "15.2"], sizeGb: { min: 10, max: 40 } };
     classes.apply("gold", { ...GOLD, allowed: { ...allowed, deletionPolicies: ["Delete"] } });
     accounts.start();
@@ -198,8 +192,7 @@ Deno.test("class limits block creates and updates, state the allowed values, and
   }));
 
 Deno.test("class defaults apply to unset policies, except for adopted databases", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", { ...GOLD, defaults: { deletionPolicy: "Retain", driftPolicy: "Report" } });
     accounts.start();
     world.cluster.create("default", "kept", { className: "gold" });
@@ -224,8 +217,7 @@ Deno.test("class defaults apply to unset policies, except for adopted databases"
   }));
 
 Deno.test("resources wait for the class list, unless the class CRD is not installed", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD, { isDefault: true });
     classes.fault = new KubeError("unavailable", "service unavailable");
     accounts.start();
@@ -236,8 +228,7 @@ Deno.test("resources wait for the class list, unless the class CRD is not instal
     await world.available("a");
     assertEquals(accounts.names("gold"), ["a"]);
   }).then(() =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       classes.fault = new KubeError("notFound", "not found");
       accounts.start();
       await provision(world, "a");
@@ -247,8 +238,7 @@ Deno.test("resources wait for the class list, unless the class CRD is not instal
 
 Deno.test("without permission to list classes, the operator proceeds after ten seconds", async () => {
   for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
-    await withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    await withAccounts(async (accounts, world, classes) => {
       classes.fault = new KubeError("forbidden", "forbidden");
       accounts.start({ random: seededRandom(seed) });
       world.cluster.create("default", "a");
@@ -269,8 +259,7 @@ function accepted({ classes }: Accounts): string {
 }
 
 Deno.test("a class's poll interval is raised to the minimum, and the Accepted condition reports it", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", { ...GOLD, defaults: { pollInterval: "1ms" } });
     accounts.start();
     await provision(world, "orders", { className: "gold" });
@@ -306,8 +295,7 @@ const INVALID_CLASSES: readonly (readonly [string, Record<string, unknown>, RegE
 
 for (const [what, fault, field] of INVALID_CLASSES) {
   Deno.test(`a class with ${what} is rejected until it is fixed`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       classes.apply("gold", { ...GOLD, ...fault } as never);
       accounts.start();
       world.cluster.create("default", "orders", { className: "gold" });
@@ -330,8 +318,7 @@ for (const [what, fault, field] of INVALID_CLASSES) {
 }
 
 Deno.test("databases in an invalid class are observed but not changed", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const process = await ordersInGold(accounts);
     process.crash();
     classes.apply("gold", { ...GOLD, rateLimit: { concurrency: 0 } });
@@ -373,8 +360,7 @@ async function whileReading(
 }
 
 Deno.test("a queued delete is canceled when the class default changes to Retain", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     await whileReading(accounts, () => world.cluster.delete("default", "orders"), {
       deletionPolicy: "Retain",
     });
@@ -383,8 +369,7 @@ Deno.test("a queued delete is canceled when the class default changes to Retain"
   }));
 
 Deno.test("a queued update is canceled when the class default changes to Report", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     await whileReading(accounts, () => world.cluster.edit("default", "orders", { sizeGb: 50 }), {
       driftPolicy: "Report",
     });
@@ -394,8 +379,7 @@ Deno.test("a queued update is canceled when the class default changes to Report"
 
 for (const adopts of [false, true]) {
   Deno.test(`a queued ${adopts ? "adoption" : "create"} is canceled when the class no longer allows it`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       const rateLimit = { concurrency: 1 };
       classes.apply("gold", { ...GOLD, rateLimit });
       accounts.start();
@@ -421,8 +405,7 @@ for (const adopts of [false, true]) {
 const NOWHERE = { ...GOLD, allowed: { namespaceSelector: { matchLabels: { tier: "gold" } } } };
 
 Deno.test("a class creates nothing for a namespace outside its selector", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", NOWHERE);
     accounts.start();
     world.cluster.create("default", "orders", { className: "gold" });
@@ -432,8 +415,7 @@ Deno.test("a class creates nothing for a namespace outside its selector", () =>
   }));
 
 Deno.test("a resource is not locked to a class that became the default after its namespace was checked", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const patch = classes.patch.bind(classes);
     classes.patch = async (...args) => {
       classes.apply("open", GOLD, { isDefault: false });
@@ -449,8 +431,7 @@ Deno.test("a resource is not locked to a class that became the default after its
   }));
 
 Deno.test("a removed finalizer is restored even if the class no longer allows the namespace", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     await ordersInGold(accounts);
     classes.apply("gold", NOWHERE);
     await world.run(1_000);
@@ -460,8 +441,7 @@ Deno.test("a removed finalizer is restored even if the class no longer allows th
   }));
 
 Deno.test("a waiting delete takes a final snapshot if the class asks for one meanwhile", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const cloud = accounts.cloud("gold");
     const slow = { ...GOLD, rateLimit: { perSecond: 1 } };
     classes.apply("gold", slow);
@@ -481,8 +461,7 @@ Deno.test("a waiting delete takes a final snapshot if the class asks for one mea
   }));
 
 Deno.test("removing a class's Retain default does not affect existing databases", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", { ...GOLD, defaults: { deletionPolicy: "Retain" } });
     accounts.start();
     await provision(world, "orders", { className: "gold" });

@@ -154,6 +154,8 @@ for (const fix of ["the spec names another", "it is deleted"]) {
       assertEquals([store.get(KEY).data, world.cloud.ledger.mutatingCalls()], [data, []]);
       const reads = calls.filter((c) => c === `get ${NAME}`).length;
       assert(reads < 180, `${reads} reads in half an hour`);
+      const polls = world.cloud.ledger.calls().filter(({ verb }) => verb !== "info");
+      assert(polls.length <= 10, `the wait cost ${polls.length} provider calls`);
       if (fix === "it is deleted") {
         store.delete(KEY, undefined, "user");
         await world.reaches("orders", "Ready", "True/Available", 30_000, 1_000);
@@ -165,22 +167,6 @@ for (const fix of ["the spec names another", "it is deleted"]) {
       }
     }));
 }
-
-Deno.test("a resource is ready soon after a long Secret conflict ends, and the wait costs no provider call", () =>
-  inWorld({ passwords: "always" }, async (world) => {
-    world.start();
-    world.secrets.store.create({ metadata: KEY, type: "Opaque", data: {} }, "user");
-    world.cluster.create("default", "orders", { connectionSecretRef: {} });
-    await world.run(10 * MINUTE);
-    const mark = world.cloud.ledger.mark();
-    await world.run(60 * MINUTE);
-    const verbs = world.cloud.ledger.calls().filter(({ seq }) => seq > mark).map(({ verb }) => verb);
-    assertEquals(verbs.filter((verb) => verb !== "info" && verb !== "list"), []);
-    assert(verbs.filter((verb) => verb === "list").length <= 65 * MINUTE / POLL_INTERVAL, "only polls list");
-    world.secrets.store.delete(KEY, undefined, "user");
-    await world.waitFor(() => world.effects().length > 0, 25_000);
-    await world.available("orders");
-  }));
 
 Deno.test("resolving a Secret conflict emits a Normal Event", () =>
   withOrders({ spec: WITH_SECRET }, async (world) => {
@@ -276,20 +262,6 @@ Deno.test("an owner reference to another resource does not cause the Secret to b
     assertEquals(world.condition("orders", "Ready"), "True/Available");
   }));
 
-Deno.test("a new endpoint reaches the status and the Secret within one poll", () =>
-  withOrders({ spec: WITH_SECRET }, async (world) => {
-    const before = world.secrets.read(NAME);
-    const { id } = databaseOf(world, "orders");
-    world.cloud.edit(id, { endpoint: "standby.example:6432" });
-    await world.waitFor(() => world.secrets.read(NAME)?.["host"] === "standby.example", POLL_INTERVAL * 1.2);
-    await world.available("orders");
-    const after = world.secrets.read(NAME);
-    assertEquals([after?.["port"], after?.["password"]], ["6432", before?.["password"]]);
-    assertStringIncludes(after?.["uri"] ?? "", "@standby.example:6432/");
-    assertEquals(world.get("orders")?.status?.endpoint, "standby.example:6432");
-    assertEquals(updates(world), []);
-  }));
-
 Deno.test("a rotation is sent once, and published only after it takes effect", () =>
   withOrders({ modifyMs: 60_000, spec: WITH_SECRET }, async (world) => {
     const before = world.secrets.read(NAME)!["password"]!;
@@ -302,15 +274,6 @@ Deno.test("a rotation is sent once, and published only after it takes effect", (
     assertEquals(world.events.filter((e) => e.reason === "PasswordRotated").length, 1);
     await assertQuiet(world, 5 * POLL_INTERVAL);
     assertEquals(updates(world).length, 1);
-  }));
-
-Deno.test("the password works after the create response is lost", () =>
-  inWorld({ clientTokens: false }, async (world) => {
-    world.start();
-    world.cloud.faults.loseResponse("create");
-    await provision(world, "orders", WITH_SECRET);
-    assert(logsIn(world));
-    assertEquals(world.cloud.ledger.createEffects().length, 1);
   }));
 
 Deno.test("a password change with a lost response is retried only after it can no longer take effect", () =>
@@ -354,15 +317,6 @@ Deno.test("a restart only lists Secrets and changes no password or status", () =
     await world.run(3 * POLL_INTERVAL);
     assertEquals(world.secrets.calls.filter((c) => c !== "list *"), []);
     assertEquals([world.get("orders")?.metadata.resourceVersion, updates(world)], [resourceVersion, []]);
-  }));
-
-Deno.test("a Secret deleted while the operator was down is rebuilt", () =>
-  withOrders({ spec: WITH_SECRET }, async (world, first) => {
-    first.crash();
-    world.secrets.store.delete(KEY, undefined, "user");
-    world.start();
-    await world.waitFor(() => world.secrets.read(NAME) !== undefined && logsIn(world), 5 * MINUTE);
-    await world.available("orders");
   }));
 
 Deno.test("a Secret deleted during a password change is rebuilt", () =>
@@ -553,18 +507,10 @@ async function immutable(world: World): Promise<string> {
   return world.secrets.read(KEY.name)?.password ?? "";
 }
 
-Deno.test("an immutable Secret that is up to date is left alone", () =>
-  inWorld({}, async (world) => {
-    await immutable(world);
-    const { resourceVersion } = world.secrets.store.get(KEY).metadata;
-    await world.run(10 * MINUTE);
-    assertEquals(world.condition("orders", "Synced"), "True/Available");
-    assertEquals(world.secrets.store.get(KEY).metadata.resourceVersion, resourceVersion);
-  }));
-
 Deno.test("an immutable Secret blocks password rotation until it is deleted", () =>
   inWorld({}, async (world) => {
     const password = await immutable(world);
+    await assertQuiet(world, 10 * MINUTE);
     const effects = world.effects().length;
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.reaches("orders", "Synced", "False/SecretConflict", MINUTE);

@@ -11,8 +11,7 @@ import { MINUTE, provision } from "../../support/fleet.ts";
 const NO_SHORTHAND = { provider: undefined };
 
 Deno.test("resources of the shorthand class record its name, whether or not they ask for it", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     accounts.start();
     await provision(world, "unnamed");
     await provision(world, "named", { className: "simulated" });
@@ -22,8 +21,7 @@ Deno.test("resources of the shorthand class record its name, whether or not they
   }));
 
 Deno.test("when a default class appears, the shorthand class keeps its resources and takes no new ones", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const process = accounts.start();
     await provision(world, "old");
     classes.apply("gold", GOLD, { isDefault: true });
@@ -46,8 +44,7 @@ Deno.test("when a default class appears, the shorthand class keeps its resources
   }));
 
 Deno.test("a create in the shorthand class is retried there after a default class appears", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     world.cloud.faults.add({
       verbs: ["create"],
       times: 1,
@@ -65,8 +62,7 @@ Deno.test("a create in the shorthand class is retried there after a default clas
   }));
 
 Deno.test("without the flag, resources of the shorthand class wait, and no other class touches them", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const first = accounts.start();
     for (const name of ["kept", "deleted"]) await provision(world, name);
     world.cloud.configure({ latencyMs: 3_000 });
@@ -92,8 +88,7 @@ Deno.test("without the flag, resources of the shorthand class wait, and no other
   }));
 
 Deno.test("a stored class takes over from the shorthand class only if it has the same account", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const process = accounts.start();
     await provision(world, "orders");
     process.crash();
@@ -109,8 +104,7 @@ Deno.test("a stored class takes over from the shorthand class only if it has the
   }));
 
 Deno.test("a stored class with the name of the shorthand class is refused, and has no effect", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("simulated", { ...GOLD, allowed: { engines: ["mysql"] } }, { isDefault: true });
     accounts.start();
     await provision(world, "first");
@@ -132,8 +126,7 @@ Deno.test("a stored class with the name of the shorthand class is refused, and h
   }));
 
 Deno.test("a resource that brings its own finalizer gets the default class", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD, { isDefault: true });
     world.cluster.create("default", "orders");
     world.cluster.meta("default", "orders", { finalizers: [FINALIZER] });

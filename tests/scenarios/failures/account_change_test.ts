@@ -178,9 +178,7 @@ async function crashActor(world: World): Promise<void> {
 }
 
 Deno.test("an actor crash and a wiped status do not cause a duplicate in another account", () =>
-  inWorld({ provisionMs: 500 }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ provisionMs: 500 }, async (world) => {
     await crashActor(world);
     world.cloud.settings.account = "another";
     world.cluster.setStatus("default", "orders", {});
@@ -192,9 +190,7 @@ for (const ends of ["actor crashed", "process restarted"] as const) {
   Deno.test(`an unrecorded database is not duplicated in another account after the ${ends}`, () =>
     inWorld({ provisionMs: 500 }, async (world) => {
       const first = world.start();
-      world.cluster.fault = ({ verb, phase }) => {
-        if (verb === "patchStatus" && phase === "before") throw new KubeError("unavailable", "try later");
-      };
+      world.refuse("patchStatus", new KubeError("unavailable", "try later"));
       world.cluster.create("default", "orders");
       await world.waitFor(() => world.cloud.ledger.createEffects().length > 0, 20_000, 10);
       await world.run(30_000);

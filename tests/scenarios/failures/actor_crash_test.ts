@@ -49,29 +49,6 @@ for (const [label, spec] of Object.entries(INVALID_SPECS)) {
     }));
 }
 
-Deno.test("a crashing actor restarts with backoff and does not affect other resources", () =>
-  inWorld({}, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
-    const { operator } = world.start();
-    const names = await fleet(world, 5);
-    const bad = names[0]!;
-    const good = world.get(bad)!.status!;
-    world.cluster.setStatus("default", bad, { ...good, conditions: 7 } as unknown as ExternalDatabaseStatus);
-    world.cluster.edit("default", bad, { sizeGb: 50 });
-    const crashes = () => world.logged("ActorCrashed").length;
-    await world.run(10 * MINUTE);
-    assert(crashes() >= 5 && crashes() <= 25, `${crashes()} crashes in ten minutes`);
-    for (const name of names.slice(1)) {
-      world.cluster.edit("default", name, { sizeGb: 30 });
-    }
-    await world.waitFor(() => names.slice(1).every((n) => databaseOf(world, n).sizeGb === 30));
-    world.cluster.setStatus("default", bad, good);
-    await world.waitFor(() => databaseOf(world, bad).sizeGb === 50, 70_000);
-    await world.available(...names);
-    assertEquals(operator.supervisor.size, 5);
-    world.assertSafe();
-  }));
-
 const statusWrites = (world: World, name: string) =>
   world.cluster.writes.filter((w) => w.verb === "patchStatus" && w.key.name === name).length;
 
@@ -91,16 +68,19 @@ async function withDefect(world: World) {
   return { operator, bad, other, fix: () => breaker.isBlocked = real };
 }
 
-Deno.test("an actor crash is reported once as ActorFailed and cleared after recovery", () =>
+Deno.test("a crashing actor is reported once, restarts with backoff and does not affect other resources", () =>
   inWorld({}, async (world) => {
     const { bad, other, fix } = await withDefect(world);
     await world.reaches(bad!, "Synced", "Unknown/ActorFailed", 5_000);
     assertMatch(message(world, bad!), /injected defect/);
-    assertEquals(world.condition(other!, "Ready"), "True/Available");
+    world.cluster.edit("default", other!, { sizeGb: 30 });
+    await world.waitFor(() => databaseOf(world, other!).sizeGb === 30);
     await world.run(5 * MINUTE);
     const writes = statusWrites(world, bad!);
     await world.run(10 * MINUTE);
     assertEquals(statusWrites(world, bad!), writes, "the same crash is not written again");
+    const crashes = world.logged("ActorCrashed").length;
+    assert(crashes >= 5 && crashes <= 35, `${crashes} crashes in 15 minutes`);
     fix();
     await world.reaches(bad!, "Synced", "True/Available", 70_000);
     assertEquals(world.condition(bad!, "Ready"), "True/Available");

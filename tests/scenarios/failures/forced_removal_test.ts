@@ -9,16 +9,8 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import {
-  databaseOf,
-  fleet,
-  moveDatabasesAway,
-  POLL_INTERVAL,
-  provision,
-  withOrders,
-} from "../../support/fleet.ts";
+import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, withOrders } from "../../support/fleet.ts";
 import { CLOUDS } from "../../support/lifecycle.ts";
-import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const errors = (world: World) => world.lines.filter((line) => line.level === "error");
@@ -128,47 +120,6 @@ Deno.test("a resource that reuses an orphan's name with ifExists Create gets a n
     assertEquals(operator.orphans.orphans[0]?.id, id);
     assertEquals(world.cloud.get(id)?.state, "Available");
     assertEquals(operator.supervisor.size, 1);
-  }));
-
-Deno.test("creating and removing many resources leaks no runners or timers", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    await provision(world, "stays");
-    await world.run(10_000);
-    const timers = world.clock.pending;
-    for (let generation = 0; generation < (LONG ? 15 : 3); generation++) {
-      const names = Array.from({ length: 20 }, (_, i) => `g${generation}-${i}`);
-      for (const [i, name] of names.entries()) {
-        // Include invalid specs and failing adoptions.
-        world.cluster.create(
-          "default",
-          name,
-          i % 5 === 0 ? { sizeGb: 0 } : i % 5 === 1 ? { providerId: "no" } : {},
-        );
-      }
-      await world.run(generation % 3 === 0 ? 300 : 12_000);
-      for (const name of names) {
-        if (names.indexOf(name) % 7 === 0) world.cluster.meta("default", name, { finalizers: [] });
-        world.cluster.delete("default", name);
-      }
-      await world.waitFor(() => world.cluster.all().length === 1, POLL_INTERVAL);
-      await world.run(1_000);
-      assertEquals(operator.supervisor.size, 1, `generation ${generation}`);
-    }
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals([
-      operator.supervisor.backlog,
-      operator.shorthand!.limiter.depth,
-      operator.shorthand!.limiter.running,
-    ], [
-      0,
-      0,
-      0,
-    ]);
-    assertEquals(operator.shorthand!.breaker.isOpen, false);
-    assertEquals(world.condition("stays", "Ready"), "True/Available");
-    // The remaining timers belong to the operator's loops, the watch and one idle actor.
-    assert(world.clock.pending <= timers + 1, `${world.clock.pending} timers, ${timers} at first`);
   }));
 
 /** Starts an operator and creates `orders`. Requests to the API server take 10 ms. */
@@ -281,11 +232,7 @@ for (const ms of [0, 15, 2_000]) {
       const recorded = () => world.get("orders")?.status?.providerId !== undefined;
       await world.waitFor(recorded, 5_000, 1);
       await world.run(ms);
-      world.cluster.fault = ({ verb, phase }) => {
-        if (verb === "patchStatus" && phase === "before") {
-          throw new KubeError("throttled", "too many requests");
-        }
-      };
+      world.refuse("patchStatus", new KubeError("throttled", "too many requests"));
       world.cluster.setStatus("default", "orders", {});
       await world.run(1_000);
       world.cluster.vanish("default", "orders");

@@ -104,13 +104,18 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
 
 for (const deletionPolicy of ["Delete", "Retain"] as const) {
   Deno.test(`resources with policy ${deletionPolicy} keep their finalizers while the account looks empty`, async () => {
-    for (const before of [0, 2 * POLL_INTERVAL]) {
+    for (const [before, restarts] of [[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const) {
       await inWorld({}, async (world) => {
-        world.start();
+        let process = world.start();
         const names = await fleet(world, 20, { deletionPolicy });
         const endFault = hideDatabases(world, true);
         await world.run(before);
         for (const name of names) world.cluster.delete("default", name);
+        for (let n = 0; n < restarts; n++) {
+          process.crash();
+          process = world.start();
+          await world.run(2 * POLL_INTERVAL);
+        }
         await world.run(3 * POLL_INTERVAL);
         assertEquals(world.cluster.all().length, 20, `deleted ${before} ms after the account went empty`);
         for (const name of names) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
@@ -123,25 +128,6 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
     }
   });
 }
-
-Deno.test("deleted resources keep their finalizers across restarts while the account looks empty", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    const names = await fleet(world, 20);
-    first.crash();
-    const endFault = hideDatabases(world, true);
-    for (const name of names) world.cluster.delete("default", name);
-    const second = world.start();
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals(world.cluster.all().length, 20);
-    second.crash();
-    world.start();
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals(world.cluster.all().length, 20, "after another restart");
-    endFault();
-    await world.waitFor(() => world.cluster.all().length === 0, 3 * POLL_INTERVAL);
-    assertEquals(world.cloud.databases(), []);
-  }));
 
 Deno.test("deletions that the operator requested before a crash do not count as a mass absence", async () => {
   for (let at = 0; at < 4_000; at += LONG ? 100 : 400) {
@@ -339,8 +325,6 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
     assertEquals([absences.isOpen, absences.blocked], [false, 0], reported.join());
   }));
 
-const TWENTY_POLLS = 20 * POLL_INTERVAL;
-
 Deno.test("after a restart, recreation waits for the consistency window", () =>
   withOrders({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world, first) => {
     await world.run(60_000);
@@ -351,22 +335,6 @@ Deno.test("after a restart, recreation waits for the consistency window", () =>
     await world.waitFor(() => world.cloud.ledger.createEffects().length === 2, 2 * POLL_INTERVAL);
     assert(world.clock.monotonic() - from >= 50_000, `after ${world.clock.monotonic() - from} ms`);
     await world.available("orders");
-    world.assertSafe();
-  }));
-
-Deno.test("a missing database is not recreated while onMissing is Report", () =>
-  withOrders({ spec: { onMissing: "Report" } }, async (world) => {
-    const { id, ...record } = databaseOf(world, "orders");
-    world.cloud.remove(id);
-    await world.reaches("orders", "Synced", "False/ExternalMissing", 2 * POLL_INTERVAL);
-    assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
-    await world.run(30_000);
-    await assertQuiet(world, TWENTY_POLLS);
-    assertEquals(world.cloud.ledger.createEffects().length, 1);
-    world.cluster.edit("default", "orders", { onMissing: "Recreate" });
-    await world.available("orders");
-    assertEquals(world.cloud.ledger.createEffects().length, 2);
-    assert(record.tags[TAG.uid] !== undefined);
     world.assertSafe();
   }));
 

@@ -107,8 +107,7 @@ for (
   })
 ) {
   Deno.test(`the backlog of an account that ${problem} does not delay another account`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       classes.apply("gold", GOLD);
       accounts.start();
       await provision(world, "first", { className: "gold" });

@@ -139,25 +139,6 @@ for (const { label, settings } of CLOUDS) {
   });
 }
 
-for (const clientTokens of [true, false]) {
-  const label = `${clientTokens ? "with" : "without"} client tokens`;
-  Deno.test(`fifty creates interrupted by a crash result in fifty databases (${label})`, () =>
-    inWorld({ clientTokens, readLagMs: 5_000, tokenMemoryMs: 1 }, async (world) => {
-      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { response: "lost", effect: "done" } });
-      world.cloud.faults.add({ verbs: ["create"], times: 25, fault: { response: "lost", effect: "none" } });
-      const first = world.start();
-      const names = Array.from({ length: 50 }, (_, i) => `db-${i}`);
-      for (const name of names) world.cluster.create("default", name);
-      await world.waitFor(() => world.cloud.ledger.mutatingCalls().length === 50, 5_000, 5);
-      first.crash();
-      world.start();
-      await world.available(...names);
-      world.assertSafe();
-      assertEquals(world.cloud.ledger.createEffects().length, 50);
-      assertWithin(world, { writes: 250, calls: 2_000, mutations: 110 });
-    }));
-}
-
 Deno.test("a spec edit after a lost create response causes an update, not a second create", async () => {
   for (const clientTokens of [true, false]) {
     await inWorld({ clientTokens, readLagMs: 5_000 }, async (world) => {

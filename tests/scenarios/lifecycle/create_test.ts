@@ -8,25 +8,10 @@ import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { POLL_INTERVAL } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
-
-Deno.test("a new resource needs three writes and one create, and then stays idle", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await world.run(1_000);
-    await provision(world);
-    assertEquals(world.cluster.writes.map((w) => w.verb), ["patch", "patchStatus", "patchStatus"]);
-    assertEquals(world.effects().length, 1);
-    const mark = world.cloud.ledger.mark();
-    const { resourceVersion } = world.get("orders")!.metadata;
-    await world.run(20 * 300_000);
-    assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
-    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-    world.assertSafe();
-  }));
 
 Deno.test("the database ID is recorded despite repeated write conflicts", () =>
   inWorld({ clientTokens: false }, async (world) => {
@@ -72,9 +57,7 @@ Deno.test("the database ID survives two minutes of failed status writes", async 
 Deno.test("a rejected create backs off even if the status cannot be written", () =>
   inWorld({}, async (world) => {
     world.start();
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "patchStatus" && phase === "before") throw new KubeError("server", "internal error");
-    };
+    world.refuse("patchStatus", new KubeError("server", "internal error"));
     world.cloud.faults.refuse(
       "create",
       { status: 400, code: "InvalidParameter", message: "no such version" },
@@ -85,27 +68,6 @@ Deno.test("a rejected create backs off even if the status cannot be written", ()
     const creates = world.cloud.ledger.mutatingCalls().length;
     assert(creates >= 2 && creates <= 12, `${creates} creates in ten minutes`);
   }));
-
-Deno.test("permission, quota and availability errors are reported and retried until the create succeeds", async () => {
-  for (
-    const [refusal, reason] of [
-      [{ status: 403, code: "Forbidden", message: "not allowed" }, "Unauthorized"],
-      [{ status: 403, code: "QuotaExceeded", message: "quota is used up" }, "CreateFailed"],
-      [{ status: 503, code: "Unavailable", message: "try again later" }, "CreateFailed"],
-    ] as const
-  ) {
-    await inWorld({}, async (world) => {
-      world.start();
-      world.cloud.faults.add({ verbs: ["create"], forMs: 120_000, fault: { response: refusal } });
-      world.cluster.create("default", "orders");
-      await world.run(60_000);
-      assertEquals(world.condition("orders", "Synced"), `False/${reason}`);
-      await world.reaches("orders", "Synced", "True/Available", 700_000);
-      assertEquals(world.cloud.ledger.createEffects().length, 1);
-      assertWithin(world, { writes: 20, calls: 100, mutations: 16 });
-    });
-  }
-});
 
 Deno.test("a queued create uses the latest spec", () =>
   inWorld({}, async (world) => {

@@ -224,9 +224,7 @@ Deno.test("deletion survives outages of the provider and the API server", async 
 
 Deno.test("deletion finishes even if the status cannot be written", () =>
   withOrders({}, async (world) => {
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "patchStatus" && phase === "before") throw new KubeError("forbidden", "write rejected");
-    };
+    world.refuse("patchStatus", new KubeError("forbidden", "write rejected"));
     await world.delete("orders");
     assertEquals(world.cloud.databases(), []);
   }));

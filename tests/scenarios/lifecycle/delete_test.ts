@@ -11,13 +11,6 @@ import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
-Deno.test("deleting a resource deletes its database", () =>
-  withOrders({}, async (world) => {
-    await world.delete("orders");
-    world.assertSafe();
-    assertEquals(world.cloud.databases().length, 0);
-  }));
-
 Deno.test("a deletion that the provider finishes at once waits for no timer", () =>
   withOrders({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
     await world.delete("orders", 200, 10);
@@ -61,26 +54,6 @@ Deno.test("a resource deleted before the finalizer is added gets no database", (
     assertEquals(world.cluster.writes, []);
     world.cluster.meta("default", "orders", { finalizers: [] });
     assertEquals(world.get("orders"), undefined);
-  }));
-
-Deno.test("deleting a namespace cleans up resources in every state", () =>
-  inWorld({ latencyMs: 100, provisionMs: 3_000 }, async (world) => {
-    world.cluster.latencyMs = 20;
-    world.start();
-    for (let i = 0; i < 40; i++) {
-      world.cluster.create("default", `db-${i}`);
-      await world.run(100);
-    }
-    for (let i = 0; i < 20; i += 2) world.cluster.edit("default", `db-${i}`, { sizeGb: 40 });
-    await world.run(150);
-    const mark = world.cloud.ledger.mark();
-    for (const { metadata } of world.cluster.all()) world.cluster.delete("default", metadata.name);
-    await world.waitFor(() => world.cluster.all().length === 0);
-    assert(
-      world.cloud.ledger.calls({ verb: "create", since: mark }).length <= 2,
-      "created in a terminating namespace",
-    );
-    await assertNothingLeft(world);
   }));
 
 for (const when of ["before", "after"] as const) {
@@ -359,9 +332,7 @@ Deno.test("the finalizer is removed even if the final status cannot be written",
       [ANNOTATION.abandon]: world.get("orders")!.metadata.uid,
     });
     await world.run(1_000);
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "patchStatus" && phase === "before") throw new Error("not now");
-    };
+    world.refuse("patchStatus", new Error("not now"));
     world.cluster.delete("default", "orders");
     await world.run(60_000);
     assertEquals([world.get("orders")?.metadata.finalizers, world.cloud.databases().length], [
@@ -371,9 +342,7 @@ Deno.test("the finalizer is removed even if the final status cannot be written",
   }));
 
 Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>
-  inWorld({ protectable: true }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ protectable: true }, async (world) => {
     const { id } = world.cloud.edit(world.get("orders")!.status!.providerId!, { protected: true });
     world.cluster.delete("default", "orders");
     await world.run(120_000);

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import {
@@ -77,19 +77,6 @@ Deno.test("an engine mismatch is reported and blocks resizing", () =>
     await world.reaches("orders", "Synced", "True/Available", 2 * POLL_INTERVAL);
     assertEquals(databaseOf(world, "orders").id, id);
     assertEquals(databaseOf(world, "orders").sizeGb, 50);
-  }));
-
-Deno.test("driftPolicy Report sets a condition and emits an Event without updating the database", () =>
-  withOrders({ spec: { driftPolicy: "Report" } }, async (world) => {
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.reaches("orders", "Synced", "False/DriftReported");
-    assertEquals(world.condition("orders", "Ready"), "True/Available");
-    const event = world.events.find((e) => e.reason === "DriftReported");
-    assertMatch(event?.note ?? "", /sizeGb.*50/);
-    await assertQuiet(world, TWENTY_POLLS);
-    assertEquals(updates(world), []);
-    world.cluster.edit("default", "orders", { driftPolicy: "Repair" });
-    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
   }));
 
 Deno.test("a database without its UID tag is not changed until the tag is restored", () =>

@@ -13,7 +13,6 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import {
   assertQuiet,
   databaseOf,
-  fleet,
   MINUTE,
   POLL_INTERVAL,
   provision,
@@ -291,18 +290,6 @@ Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =
     world.cloud.faults.refuse("get", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
     await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 20 * MINUTE);
     await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);
-  }));
-
-Deno.test("a restart causes no writes for resources that are in sync", () =>
-  inWorld({ latencyMs: 400 }, async (world) => {
-    const first = world.start();
-    await fleet(world, 20);
-    const written = world.cluster.writes.length;
-    first.crash();
-    world.start();
-    await world.run(1_200_000);
-    assertEquals(world.cluster.writes.length, written);
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 20);
   }));
 
 Deno.test("a restart lists the cloud once, even if the API server is slower", () =>

@@ -63,11 +63,7 @@ Deno.test("deleting the CRD retains databases that are being created or updated"
 
 Deno.test("deletion waits while the CRD cannot be read", () =>
   withOrders({}, async (world) => {
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "crdState" && phase === "before") {
-        throw new KubeError("forbidden", "access denied by RBAC", { status: 403 });
-      }
-    };
+    world.refuse("crdState", new KubeError("forbidden", "access denied by RBAC", { status: 403 }));
     world.cluster.delete("default", "orders");
     await world.run(600_000);
     assertEquals(world.cloud.ledger.calls({ verb: "delete" }), []);

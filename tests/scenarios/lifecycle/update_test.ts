@@ -244,11 +244,7 @@ Deno.test("a rejected update reports the provider's error, backs off, and is ret
 Deno.test("update attempts are limited even if the status cannot be written", () =>
   withOrders({ stubborn: ["sizeGb"] }, async (world) => {
     world.cluster.edit("default", "orders", { sizeGb: 50 });
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "patchStatus" && phase === "before") {
-        throw new KubeError("forbidden", "denied by a webhook");
-      }
-    };
+    world.refuse("patchStatus", new KubeError("forbidden", "denied by a webhook"));
     await world.run(600_000);
     assert(updates(world).length <= 4, `${updates(world).length} changes in ten minutes`);
   }));

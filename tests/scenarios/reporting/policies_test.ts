@@ -112,8 +112,7 @@ Deno.test("status.policies follows the class, and keeps the safer deletion polic
   }));
 
 Deno.test("the policies of an earlier spec are not shown while the class is unusable", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const { orders } = await provision(accounts, { spec: { deletionPolicy: "Retain" } });
     classes.apply("gold", { ...GOLD, parameters: { unknown: "x" } }, { isDefault: true });
     await world.run(MINUTE);

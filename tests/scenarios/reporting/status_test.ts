@@ -66,9 +66,7 @@ Deno.test("failing status writes are retried and do not block updates", async ()
     const kind of ["server", "conflict", "invalid", "network", "throttled", "forbidden", "tooLarge"] as const
   ) {
     await withOrders({}, async (world) => {
-      world.cluster.fault = ({ verb, phase }) => {
-        if (verb === "patchStatus" && phase === "before") throw new KubeError(kind, "write rejected");
-      };
+      world.refuse("patchStatus", new KubeError(kind, "write rejected"));
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
       const calls = world.cloud.ledger.calls().length;

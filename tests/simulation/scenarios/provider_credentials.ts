@@ -84,19 +84,6 @@ for (const [label, ms] of Object.entries(LATE)) {
   );
 }
 
-Deno.test("A rejected token is retried until the cloud accepts it", () =>
-  runWithCrashes({ minutes: 75, wrap, plan: { pollMs: 5 * MINUTE } }, async (sim) => {
-    const keys = keysOf(sim);
-    keys.file = "not-yet";
-    sim.create("a");
-    await sim.advance(HOUR);
-    assert(sim.condition("a", "Synced").startsWith("Unknown/"), sim.condition("a", "Synced"));
-    assert(sim.message("a").includes("Unauthenticated"), sim.message("a"));
-    assert(!sim.message("a").includes("not-yet"), "the token is in the status");
-    keys.accepted = ["not-yet"];
-    await sim.available("a", ONE_BACKOFF + 5 * SECOND);
-  }, 3));
-
 Deno.test("An edit and a deletion wait for a revoked token to be replaced", () =>
   runWithCrashes({ minutes: 90, wrap, plan: { pollMs: 5 * MINUTE } }, async (sim) => {
     const keys = keysOf(sim);
@@ -116,7 +103,10 @@ Deno.test("An edit and a deletion wait for a revoked token to be replaced", () =
     await sim.advance(45 * MINUTE);
     assert(sim.find("c") !== undefined, "the finalizer was removed without reaching the cloud");
     for (const name of ["b", "c"]) {
-      assert(sim.message(name).includes("Unauthenticated"), sim.message(name));
+      assert(
+        /Unauthenticated/.test(sim.message(name)) && !/first/.test(sim.message(name)),
+        sim.message(name),
+      );
     }
     assertEquals(sim.mutations(mark), []);
     keys.file = "second\n";

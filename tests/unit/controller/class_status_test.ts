@@ -51,8 +51,7 @@ function startWithoutSecret({ world, classes, cloud }: Accounts): void {
 
 for (const [where, most] of [["two minutes", 6], ["two hours", 24]] as const) {
   Deno.test(`two operators that disagree about a class write its status at most ${most} times in ${where}`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       accounts.cloud = accounts.cloud.bind(accounts);
       classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold" } });
       classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
@@ -65,8 +64,7 @@ for (const [where, most] of [["two minutes", 6], ["two hours", 24]] as const) {
 }
 
 Deno.test("two operators agree about a class that sets its Secret's namespace", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     accounts.cloud = accounts.cloud.bind(accounts);
     classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold", namespace: OWN_NAMESPACE } });
     classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
@@ -80,8 +78,7 @@ Deno.test("two operators agree about a class that sets its Secret's namespace", 
   }));
 
 Deno.test("a pruned class status is rewritten with increasing backoff", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     pruneAccount(accounts);
     classes.apply("gold", GOLD);
     accounts.start();
@@ -92,8 +89,7 @@ Deno.test("a pruned class status is rewritten with increasing backoff", () =>
   }));
 
 Deno.test("a new spec or condition is written despite the backoff", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     pruneAccount(accounts);
     classes.apply("gold", GOLD);
     accounts.start();
@@ -106,8 +102,7 @@ Deno.test("a new spec or condition is written despite the backoff", () =>
   }));
 
 Deno.test("a repeated error with changing request IDs is written once", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     let problem = "AccessDenied";
     accounts.tokens.get = () => {
       throw new ProviderError("unauthorized", `${problem} (request id: ${crypto.randomUUID()})`);
@@ -122,8 +117,7 @@ Deno.test("a repeated error with changing request IDs is written once", () =>
   }));
 
 Deno.test("a forbidden class status write is retried", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     let tries = 0;
     const patch = classes.patchStatus.bind(classes);
     classes.patchStatus = () => {
@@ -139,8 +133,7 @@ Deno.test("a forbidden class status write is retried", () =>
   }));
 
 Deno.test("a class status change does not wake hibernating actors", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const process = await ordersInGold(accounts);
     const [runner] = [...process.operator.supervisor.runners];
     await world.until("asleep", () => runner?.hibernating === true, 1_200_000, 1_000);
