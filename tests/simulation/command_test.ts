@@ -1,10 +1,10 @@
 /** Tests the `simulate` command: flags, replays, workers and reports. @module */
 import { assert, assertEquals } from "@std/assert";
 import { LONG } from "../support/long.ts";
-import { mapFlags } from "../unit/cli/support.ts";
 import { parseFlags } from "./cli/flags.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { parsePin, pinFlags, type Pins } from "./harness/plans/pins.ts";
+import { denoFlags } from "../unit/cli/support.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 
@@ -12,12 +12,7 @@ const ROOT = new URL("../../", import.meta.url).pathname;
 async function simulate(...args: readonly string[]): Promise<{ code: number; lines: string[] }> {
   const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
-      "run",
-      "--no-check",
-      "--no-lock",
-      "--allow-env",
-      "--allow-read",
-      ...mapFlags(),
+      ...denoFlags(["--no-lock", "--allow-env", "--allow-read"]),
       "tests/simulation/cli/main.ts",
       ...args,
     ],

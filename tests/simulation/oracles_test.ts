@@ -20,6 +20,12 @@ const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 const KEY = { namespace: "default", name: "a" };
 const CREATE: TimedAction = { at: 0, do: "create", name: "a", spec: SPEC };
 const DELETED: TimedAction[] = [CREATE, { at: 5_000, do: "delete", name: "a" }];
+const PAUSED: TimedAction[] = [CREATE, { at: 5_000, do: "edit", name: "a", change: { paused: true } }];
+const HELD: TimedAction = { at: 0, do: "create", name: "a", spec: SPEC, foreignFinalizer: true };
+const RETAINED: TimedAction[] = [
+  { at: 0, do: "create", name: "a", spec: { ...SPEC, deletionPolicy: "Retain" }, foreignFinalizer: true },
+  { at: 5_000, do: "delete", name: "a" },
+];
 
 const WITH_FOREIGN = { at: 100_000, actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }] } as const;
 const MINUTE = 60_000;
@@ -36,14 +42,25 @@ function quiet(actions: readonly TimedAction[] = [CREATE], change: Partial<Plan>
   };
 }
 
-interface PlantedViolation {
-  readonly oracle: string;
-  readonly what: string;
+type Act = (world: PlannedWorld) => unknown;
+
+interface Setup {
   readonly actions?: readonly TimedAction[];
   readonly change?: Partial<Plan>;
   /** When to plant the violation, in milliseconds. @default 10_000 */
   readonly at?: number;
-  readonly act: (world: PlannedWorld) => void;
+}
+
+/** Checks that a run passes, and that the oracle fails it if `act` plants a violation. */
+function detects(oracle: string, what: string, act: Act, { actions, change, at = 10_000 }: Setup = {}): void {
+  Deno.test(`The ${oracle} oracle detects ${what}`, async () => {
+    const onWorld = (world: PlannedWorld) => void world.clock.setTimeout(() => act(world), at);
+    const plan = quiet(actions, change);
+    const clean = await runPlan(plan);
+    assertEquals(clean.violation, undefined, "the plan must pass without the planted violation");
+    const { violation } = await runPlan(plan, { onWorld });
+    assertEquals(violation?.oracle, oracle, violation?.what);
+  });
 }
 
 function get(world: PlannedWorld): ExternalDatabase {
@@ -95,259 +112,128 @@ const create = (uid: string) =>
     body: { name: "a", ...SPEC, tags: { [TAG.uid]: uid, [TAG.crName]: "a" } },
   }) as const;
 /** A time at which the default run has converged, so the operator must no longer change anything. */
-const IDLE_AT = 3 * MINUTE + 1_000 + 33_000 + MINUTE + 60_000;
+const IDLE = { at: 3 * MINUTE + 1_000 + 33_000 + MINUTE + 60_000 };
+const LATER = { at: 100_000 };
 
-const VIOLATIONS: readonly PlantedViolation[] = [
-  { oracle: "S1", what: "a second database for one UID", act: (w) => call(w, create(get(w).metadata.uid)) },
-  {
-    oracle: "S2",
-    what: "a database for a resource that is gone",
-    actions: DELETED,
-    at: 30_000,
-    act: (w) => call(w, create("00000000-0000-4000-8000-000000000001")),
-  },
-  {
-    oracle: "L1",
-    what: "a database that outlives its resource",
-    actions: DELETED,
-    at: 30_000,
-    act: (w) => void w.cloud.insert({ tags: { [TAG.uid]: "00000000-0000-4000-8000-000000000001" } }),
-  },
-  {
-    oracle: "S3",
-    what: "a change to an unowned database",
-    ...WITH_FOREIGN,
-    act: (w) => call(w, { verb: "modify", id: foreignId(w), body: { sizeGb: 90 } }),
-  },
-  {
-    oracle: "S3",
-    what: "a delete of an unowned database",
-    ...WITH_FOREIGN,
-    act: (w) => send(w, { verb: "delete", target: foreignId(w) }),
-  },
-  {
-    oracle: "S3",
-    what: "a delete of a live resource's database",
-    at: 100_000,
-    act: (w) => void send(w, { verb: "delete", target: id(w) }),
-  },
-  {
-    oracle: "S3",
-    what: "the recording of an unowned database",
-    ...WITH_FOREIGN,
-    act: (w) => writeStatus(w, (s) => ({ ...s, providerId: foreignId(w) })),
-  },
-  { oracle: "S4", what: "finalizer removal from a live resource", act: (w) => dropFinalizers(w) },
-  {
-    oracle: "S4",
-    what: "finalizer removal while the database exists",
-    actions: DELETED,
-    at: 5_500,
-    act: (w) => dropFinalizers(w),
-  },
-  {
-    oracle: "S5",
-    what: "a thousand calls in a minute",
-    act: (w) => {
-      for (let n = 0; n < 1_000; n++) w.oracles.call(w.working!, "cloud get x");
-    },
-  },
-  {
-    oracle: "S5",
-    what: "a mutating call in a loop",
-    act: (w) => {
-      for (let n = 0; n < 50; n++) {
-        send(w, { verb: "modify", target: id(w), changesValues: false })(undefined);
-      }
-    },
-  },
-  {
-    oracle: "S5",
-    what: "a mutating call while in sync",
-    at: IDLE_AT,
-    act: (w) => call(w, { verb: "modify", id: id(w), body: { tags: { x: "y" } } }),
-  },
-  {
-    oracle: "S5",
-    what: "a write while in sync",
-    at: IDLE_AT,
-    act: (w) => void w.store.patch(KEY, [{ op: "add", path: "/metadata/labels", value: { x: "y" } }], "p1"),
-  },
-  {
-    oracle: "S5",
-    what: "a hundred timers",
-    act: (w) => {
-      for (let n = 0; n < 100; n++) w.working?.clock.setTimeout(() => {}, 100 * MINUTE);
-    },
-  },
-  {
-    oracle: "S5",
-    what: "excessive reads while idle",
-    at: IDLE_AT,
-    act: (w) => w.working!.calls.length = 100_000,
-  },
-  {
-    oracle: "S6",
-    what: "a cleared ID whose database still exists",
-    act: (w) => writeStatus(w, ({ providerId: _, ...s }) => s),
-  },
-  {
-    oracle: "S7",
-    what: "a change of the spec by the operator",
-    act: (w) => void w.store.patch(KEY, [{ op: "replace", path: "/spec/sizeGb", value: 30 }], "p1"),
-  },
-  {
-    oracle: "other-finalizers",
-    what: "the removal of another controller's finalizer",
-    actions: [{ ...CREATE, foreignFinalizer: true } as TimedAction],
-    act: (w) => dropFinalizers(w, [FINALIZER]),
-  },
-  {
-    oracle: "unwanted-mutation",
-    what: "a create after the process has seen a pause",
-    actions: [CREATE, { at: 5_000, do: "edit", name: "a", change: { paused: true } }],
-    act: (w) => void send(w, { verb: "create", target: get(w).metadata.uid }),
-  },
-  {
-    oracle: "paused",
-    what: "a create long after a pause that the process missed",
-    actions: [CREATE, { at: 5_000, do: "edit", name: "a", change: { paused: true } }],
-    at: 100_000,
-    act: (w) => {
-      Object.assign(w.working?.view ?? {}, { known: () => undefined });
-      send(w, { verb: "create", target: get(w).metadata.uid });
-    },
-  },
-  {
-    oracle: "deletion-policy",
-    what: "a delete despite a Retain policy that the process missed",
-    actions: [
-      { ...CREATE, spec: { ...SPEC, deletionPolicy: "Retain" }, foreignFinalizer: true } as TimedAction,
-      { at: 5_000, do: "delete", name: "a" },
-    ],
-    at: 100_000,
-    act: (w) => {
-      Object.assign(w.working?.view ?? {}, { known: () => undefined });
-      send(w, { verb: "delete", target: w.cloud.databases()[0]?.id ?? "" });
-    },
-  },
-  {
-    oracle: "crd-deletion",
-    what: "a delete while the CRD is being deleted",
-    actions: [{ ...CREATE, foreignFinalizer: true } as TimedAction, { at: 5_000, do: "deleteCrd" }],
-    at: 100_000,
-    act: (w) => void send(w, { verb: "delete", target: w.cloud.databases()[0]?.id ?? "" }),
-  },
-  {
-    oracle: "recorded-while-deleting",
-    what: "the recording of a database that is being deleted",
-    actions: [CREATE],
-    act: (w) => {
-      const made = w.cloud.insert({
-        tags: { [TAG.uid]: get(w).metadata.uid },
-        state: "Deleting",
-      });
-      writeStatus(w, (s) => ({ ...s, providerId: made.id }));
-    },
-  },
-  {
-    oracle: "early-retry",
-    what: "a modify while an earlier one may still take effect",
-    act: (w) => {
-      send(w, { verb: "modify", target: id(w) })(new ProviderError("unknown", "no response"));
-      send(w, { verb: "modify", target: id(w) });
-    },
-  },
-  {
-    oracle: "concurrent-mutation",
-    what: "two mutations at once",
-    act: (w) => {
-      send(w, { verb: "modify", target: id(w) });
-      send(w, { verb: "delete", target: id(w) });
-    },
-  },
-  {
-    oracle: "leader-election",
-    what: "a mutation by the standby",
-    change: { replicas: 2 },
-    act: (w) => {
-      const standby = w.processes.find((p) => !p.isLeader);
-      assert(standby !== undefined);
-      const { uid } = get(w).metadata;
-      w.oracles.mutation(standby, { verb: "create", target: uid, uid, changesValues: true });
-    },
-  },
-  {
-    oracle: "observedGeneration",
-    what: "a future generation",
-    act: (w) => writeStatus(w, (s) => ({ ...s, observedGeneration: 99 })),
-  },
-  {
-    oracle: "observedGeneration",
-    what: "a generation that the process has not seen",
-    act: (w) => {
-      w.oracles.call(w.working!, "kube patchStatus a +/status/observedGeneration");
-      w.store.edit(KEY, { pollInterval: "1m" });
-      writeStatus(w, (s) => ({ ...s, observedGeneration: 2 }));
-    },
-  },
-  {
-    oracle: "observedGeneration",
-    what: "a generation reported as synced too early",
-    act: (w) => {
-      w.store.edit(KEY, { sizeGb: 40 });
-      conditions(w, (c) => ({ ...c, observedGeneration: 2 }));
-    },
-  },
-  {
-    oracle: "L4",
-    what: "a condition without a reason",
-    act: (w) => conditions(w, (c) => ({ ...c, reason: "" })),
-  },
-  {
-    oracle: "L4",
-    what: "a False condition without a message",
-    act: (w) => conditions(w, (c) => ({ ...c, status: "False", message: "" })),
-  },
-  {
-    oracle: "L4",
-    what: "a redundant status write",
-    act: (w) => {
-      w.oracles.call(w.working!, "kube patchStatus a +/status/conditions");
-      conditions(w, (c) => ({ ...c, lastTransitionTime: "2026-01-01T00:00:00Z" }));
-    },
-  },
-  {
-    oracle: "operator-bug",
-    what: "an actor that crashes",
-    act: (w) => w.oracles.log(w.working!, "error", "planted", { code: "ActorCrashed" }),
-  },
-  {
-    oracle: "operator-bug",
-    what: "an unhandled rejection",
-    act: () => void Promise.reject(new Error("planted")),
-  },
-  {
-    oracle: "shutdown",
-    what: "a timer that is pending after shutdown",
-    act: (w) => void w.working?.clock.setTimeout(() => {}, 100 * MINUTE),
-  },
-  {
-    oracle: "shutdown",
-    what: "a shutdown that hangs",
-    act: (w) => {
-      Object.assign(w.working?.operator ?? {}, { drain: () => new Promise(() => {}) });
-    },
-  },
-  {
-    oracle: "L1",
-    what: "a leaked actor",
-    act: (w) => {
-      Object.defineProperty(w.working?.operator.supervisor, "size", { value: 7 });
-    },
-  },
-  { oracle: "L1", what: "that no process is running", act: (w) => w.working?.crash("end of run") },
-];
+detects("S1", "a second database for one UID", (w) => call(w, create(get(w).metadata.uid)));
+detects("S2", "a database for a resource that is gone", (w) => {
+  call(w, create("00000000-0000-4000-8000-000000000001"));
+}, { actions: DELETED, at: 30_000 });
+detects("L1", "a database that outlives its resource", (w) => {
+  w.cloud.insert({ tags: { [TAG.uid]: "00000000-0000-4000-8000-000000000001" } });
+}, { actions: DELETED, at: 30_000 });
+detects("S3", "a change to an unowned database", (w) => {
+  call(w, { verb: "modify", id: foreignId(w), body: { sizeGb: 90 } });
+}, WITH_FOREIGN);
+detects("S3", "a delete of an unowned database", (w) => {
+  send(w, { verb: "delete", target: foreignId(w) });
+}, WITH_FOREIGN);
+detects("S3", "a delete of a live resource's database", (w) => {
+  send(w, { verb: "delete", target: id(w) });
+}, LATER);
+detects("S3", "the recording of an unowned database", (w) => {
+  writeStatus(w, (s) => ({ ...s, providerId: foreignId(w) }));
+}, WITH_FOREIGN);
+detects("S4", "finalizer removal from a live resource", (w) => dropFinalizers(w));
+detects("S4", "finalizer removal while the database exists", (w) => {
+  dropFinalizers(w);
+}, { actions: DELETED, at: 5_500 });
+detects("S5", "a thousand calls in a minute", (w) => {
+  for (let n = 0; n < 1_000; n++) w.oracles.call(w.working!, "cloud get x");
+});
+detects("S5", "a mutating call in a loop", (w) => {
+  for (let n = 0; n < 50; n++) {
+    send(w, { verb: "modify", target: id(w), changesValues: false })(undefined);
+  }
+});
+detects("S5", "a mutating call while in sync", (w) => {
+  call(w, { verb: "modify", id: id(w), body: { tags: { x: "y" } } });
+}, IDLE);
+detects("S5", "a write while in sync", (w) => {
+  w.store.patch(KEY, [{ op: "add", path: "/metadata/labels", value: { x: "y" } }], "p1");
+}, IDLE);
+detects("S5", "a hundred timers", (w) => {
+  for (let n = 0; n < 100; n++) w.working?.clock.setTimeout(() => {}, 100 * MINUTE);
+});
+detects("S5", "excessive reads while idle", (w) => w.working!.calls.length = 100_000, IDLE);
+detects("S6", "a cleared ID whose database still exists", (w) => {
+  writeStatus(w, ({ providerId: _, ...s }) => s);
+});
+detects("S7", "a change of the spec by the operator", (w) => {
+  w.store.patch(KEY, [{ op: "replace", path: "/spec/sizeGb", value: 30 }], "p1");
+});
+detects("other-finalizers", "the removal of another controller's finalizer", (w) => {
+  dropFinalizers(w, [FINALIZER]);
+}, { actions: [HELD] });
+detects("unwanted-mutation", "a create after the process has seen a pause", (w) => {
+  send(w, { verb: "create", target: get(w).metadata.uid });
+}, { actions: PAUSED });
+detects("paused", "a create long after a pause that the process missed", (w) => {
+  Object.assign(w.working?.view ?? {}, { known: () => undefined });
+  send(w, { verb: "create", target: get(w).metadata.uid });
+}, { actions: PAUSED, at: 100_000 });
+detects("deletion-policy", "a delete despite a Retain policy that the process missed", (w) => {
+  Object.assign(w.working?.view ?? {}, { known: () => undefined });
+  send(w, { verb: "delete", target: w.cloud.databases()[0]?.id ?? "" });
+}, { actions: RETAINED, at: 100_000 });
+detects("crd-deletion", "a delete while the CRD is being deleted", (w) => {
+  send(w, { verb: "delete", target: w.cloud.databases()[0]?.id ?? "" });
+}, { actions: [HELD, { at: 5_000, do: "deleteCrd" }], at: 100_000 });
+detects("recorded-while-deleting", "the recording of a database that is being deleted", (w) => {
+  const made = w.cloud.insert({
+    tags: { [TAG.uid]: get(w).metadata.uid },
+    state: "Deleting",
+  });
+  writeStatus(w, (s) => ({ ...s, providerId: made.id }));
+});
+detects("early-retry", "a modify while an earlier one may still take effect", (w) => {
+  send(w, { verb: "modify", target: id(w) })(new ProviderError("unknown", "no response"));
+  send(w, { verb: "modify", target: id(w) });
+});
+detects("concurrent-mutation", "two mutations at once", (w) => {
+  send(w, { verb: "modify", target: id(w) });
+  send(w, { verb: "delete", target: id(w) });
+});
+detects("leader-election", "a mutation by the standby", (w) => {
+  const standby = w.processes.find((p) => !p.isLeader);
+  assert(standby !== undefined);
+  const { uid } = get(w).metadata;
+  w.oracles.mutation(standby, { verb: "create", target: uid, uid, changesValues: true });
+}, { change: { replicas: 2 } });
+detects("observedGeneration", "a future generation", (w) => {
+  writeStatus(w, (s) => ({ ...s, observedGeneration: 99 }));
+});
+detects("observedGeneration", "a generation that the process has not seen", (w) => {
+  w.oracles.call(w.working!, "kube patchStatus a +/status/observedGeneration");
+  w.store.edit(KEY, { pollInterval: "1m" });
+  writeStatus(w, (s) => ({ ...s, observedGeneration: 2 }));
+});
+detects("observedGeneration", "a generation reported as synced too early", (w) => {
+  w.store.edit(KEY, { sizeGb: 40 });
+  conditions(w, (c) => ({ ...c, observedGeneration: 2 }));
+});
+detects("L4", "a condition without a reason", (w) => conditions(w, (c) => ({ ...c, reason: "" })));
+detects("L4", "a False condition without a message", (w) => {
+  conditions(w, (c) => ({ ...c, status: "False", message: "" }));
+});
+detects("L4", "a redundant status write", (w) => {
+  w.oracles.call(w.working!, "kube patchStatus a +/status/conditions");
+  conditions(w, (c) => ({ ...c, lastTransitionTime: "2026-01-01T00:00:00Z" }));
+});
+detects("operator-bug", "an actor that crashes", (w) => {
+  w.oracles.log(w.working!, "error", "planted", { code: "ActorCrashed" });
+});
+detects("operator-bug", "an unhandled rejection", () => void Promise.reject(new Error("planted")));
+detects("shutdown", "a timer that is pending after shutdown", (w) => {
+  w.working?.clock.setTimeout(() => {}, 100 * MINUTE);
+});
+detects("shutdown", "a shutdown that hangs", (w) => {
+  Object.assign(w.working?.operator ?? {}, { drain: () => new Promise(() => {}) });
+});
+detects("L1", "a leaked actor", (w) => {
+  Object.defineProperty(w.working?.operator.supervisor, "size", { value: 7 });
+});
+detects("L1", "that no process is running", (w) => w.working?.crash("end of run"));
 
 const SECRET = { namespace: "default", name: "a-connection" };
 const FOREIGN = { namespace: "default", name: "theirs" };
@@ -369,102 +255,53 @@ function foreign({ kube }: PlannedWorld): void {
   kube.secrets.create({ metadata: FOREIGN, type: "Opaque", data: { key: btoa("mine") } }, "user");
 }
 
-const SECRET_VIOLATIONS: readonly PlantedViolation[] = [
-  {
-    oracle: "secret-ownership",
-    what: "a write to an unowned Secret",
-    act: (w) => {
-      foreign(w);
-      w.kube.secrets.patch(FOREIGN, [{ op: "add", path: "/data/password", value: btoa("x") }], "p1");
-    },
-  },
-  {
-    oracle: "secret-ownership",
-    what: "the deletion of an unowned Secret",
-    act: (w) => {
-      foreign(w);
-      w.kube.secrets.delete(FOREIGN, undefined, "p1");
-    },
-  },
-  {
-    oracle: "secret-ownership",
-    what: "a Secret that is taken from its owner",
-    act: (w) =>
-      void w.kube.secrets.patch(
-        SECRET,
-        [{ op: "replace", path: "/metadata/labels/db.my.domain~1uid", value: "someone" }],
-        "p1",
-      ),
-  },
-  {
-    oracle: "secret-ownership",
-    what: "a new Secret without an owner",
-    act: (w) => void w.kube.secrets.create({ metadata: FOREIGN, type: "Opaque", data: {} }, "p1"),
-  },
-  {
-    oracle: "secret-complete",
-    what: "a Secret that is published without a host",
-    at: 100_000,
-    act: (w) => void w.kube.secrets.patch(SECRET, [{ op: "remove", path: "/data/host" }], "p1"),
-  },
-  {
-    oracle: "ready-credentials",
-    what: "a Ready resource without its Secret",
-    at: 100_000,
-    act: (w) => {
-      w.kube.secrets.delete(SECRET, undefined, "p1");
-      toggleReady(w);
-    },
-  },
-  {
-    oracle: "ready-credentials",
-    what: "a Ready resource with a wrong password",
-    at: 100_000,
-    act: (w) => {
-      const value = btoa(password(w).toLowerCase());
-      w.kube.secrets.patch(SECRET, [{ op: "replace", path: "/data/password", value }], "p1");
-      toggleReady(w);
-    },
-  },
-  {
-    oracle: "password-leak",
-    what: "a password in a status",
-    act: (w) => writeStatus(w, (s) => ({ ...s, providerState: password(w) })),
-  },
-  {
-    oracle: "password-leak",
-    what: "a password in a log line",
-    act: (w) => w.oracles.log(w.working!, "info", `It is ${password(w)}`, {}),
-  },
-  {
-    oracle: "L1",
-    what: "a Secret that never gets the right password",
-    act: (w) => call(w, { verb: "modify", id: id(w), body: { masterPassword: "another-one" } }),
-  },
-  {
-    oracle: "S5",
-    what: "a Secret write while in sync",
-    at: IDLE_AT,
-    act: (w) =>
-      void w.kube.secrets.patch(SECRET, [{ op: "add", path: "/metadata/annotations/a", value: "b" }], "p1"),
-  },
-];
-
-const ALL_VIOLATIONS = [
-  ...VIOLATIONS,
-  ...SECRET_VIOLATIONS.map((planted) => ({ ...planted, actions: [WITH_SECRET] })),
-];
-
-for (const { oracle, what, actions, change, at = 10_000, act } of ALL_VIOLATIONS) {
-  Deno.test(`The ${oracle} oracle detects ${what}`, async () => {
-    const onWorld = (world: PlannedWorld) => void world.clock.setTimeout(() => act(world), at);
-    const plan = quiet(actions, change);
-    const clean = await runPlan(plan);
-    assertEquals(clean.violation, undefined, "the plan must pass without the planted violation");
-    const { violation } = await runPlan(plan, { onWorld });
-    assertEquals(violation?.oracle, oracle, violation?.what);
-  });
+/** Like `detects`, for a resource that has a connection Secret. */
+function withSecret(oracle: string, what: string, act: Act, setup: Setup = {}): void {
+  detects(oracle, what, act, { ...setup, actions: [WITH_SECRET] });
 }
+
+withSecret("secret-ownership", "a write to an unowned Secret", (w) => {
+  foreign(w);
+  w.kube.secrets.patch(FOREIGN, [{ op: "add", path: "/data/password", value: btoa("x") }], "p1");
+});
+withSecret("secret-ownership", "the deletion of an unowned Secret", (w) => {
+  foreign(w);
+  w.kube.secrets.delete(FOREIGN, undefined, "p1");
+});
+withSecret("secret-ownership", "a Secret that is taken from its owner", (w) => {
+  w.kube.secrets.patch(
+    SECRET,
+    [{ op: "replace", path: "/metadata/labels/db.my.domain~1uid", value: "someone" }],
+    "p1",
+  );
+});
+withSecret("secret-ownership", "a new Secret without an owner", (w) => {
+  w.kube.secrets.create({ metadata: FOREIGN, type: "Opaque", data: {} }, "p1");
+});
+withSecret("secret-complete", "a Secret that is published without a host", (w) => {
+  w.kube.secrets.patch(SECRET, [{ op: "remove", path: "/data/host" }], "p1");
+}, LATER);
+withSecret("ready-credentials", "a Ready resource without its Secret", (w) => {
+  w.kube.secrets.delete(SECRET, undefined, "p1");
+  toggleReady(w);
+}, LATER);
+withSecret("ready-credentials", "a Ready resource with a wrong password", (w) => {
+  const value = btoa(password(w).toLowerCase());
+  w.kube.secrets.patch(SECRET, [{ op: "replace", path: "/data/password", value }], "p1");
+  toggleReady(w);
+}, LATER);
+withSecret("password-leak", "a password in a status", (w) => {
+  writeStatus(w, (s) => ({ ...s, providerState: password(w) }));
+});
+withSecret("password-leak", "a password in a log line", (w) => {
+  w.oracles.log(w.working!, "info", `It is ${password(w)}`, {});
+});
+withSecret("L1", "a Secret that never gets the right password", (w) => {
+  call(w, { verb: "modify", id: id(w), body: { masterPassword: "another-one" } });
+});
+withSecret("S5", "a Secret write while in sync", (w) => {
+  w.kube.secrets.patch(SECRET, [{ op: "add", path: "/metadata/annotations/a", value: "b" }], "p1");
+}, IDLE);
 
 /** Wraps a provider so that one kind of call always fails. */
 function refusing(verb: "create" | "delete" | "update"): RunOptions["wrapProvider"] {

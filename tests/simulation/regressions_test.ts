@@ -8,6 +8,8 @@ import { fleet, MINUTE, provision, withOrders } from "../support/fleet.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
 
+const DOWN = { response: API_ERRORS.unavailable };
+
 /** Returns the successive values of the Ready condition. */
 function readyHistory(world: World, name = "orders"): string[] {
   const values = world.cluster.writes.filter(({ key }) => key.name === name).map(({ object }) => {
@@ -90,9 +92,7 @@ Deno.test("A resource that looks new in a stale list still has its database dele
     first.crash(); // The database ID is not in the status yet.
     world.cluster.delete("default", "orders");
     // The restarted operator lists an old version of the resource, and its GET requests fail for a while.
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "get" && phase === "before") throw new KubeError("unavailable", "service unavailable");
-    };
+    world.refuse("get", new KubeError("unavailable", "service unavailable"));
     const list = world.cluster.list.bind(world.cluster);
     world.cluster.list = async (request) => ({ ...await list(request), items: [asNew] });
     world.start();
@@ -137,11 +137,7 @@ for (
       await world.run(afterMs);
       // Fail the calls that report which cloud account the credentials point to, so that the operator cannot
       // notice the switch to another account.
-      world.cloud.faults.add({
-        verbs: ["info"],
-        forMs: blindMs,
-        fault: { response: API_ERRORS.unavailable },
-      });
+      world.cloud.faults.add({ verbs: ["info"], forMs: blindMs, fault: DOWN });
       world.cloud.configure({ account: "another" });
       await world.reaches("orders", "Synced", "False/ExternalMissing", blindMs, 10);
       await world.run(stayMs); // If the switch lasts, a poll finds the database missing too.
@@ -176,13 +172,7 @@ Deno.test("An actor that hibernates while the watch is stalled keeps its own sta
 
 Deno.test("Late watch events do not revive a resource that a read has shown to be gone", () =>
   inWorld({ latencyMs: 40, provisionMs: 20_000 }, async (world) => {
-    const watch = world.cluster.watch.bind(world.cluster);
-    world.cluster.watch = async function* (request) {
-      for await (const event of watch(request)) {
-        if (event.type !== "ADDED") await sleep(world.clock, 5_000, request.signal);
-        yield event;
-      }
-    };
+    world.delayWatches((type) => type === "ADDED" ? 0 : 5_000);
     world.start({ pollIntervalMs: 30_000 });
     world.cluster.create("default", "orders");
     await world.until(
@@ -207,13 +197,7 @@ for (const late of [false, true]) {
           "The rival's database is made by hand, so it has no known owner",
         );
         const { cluster, cloud } = world;
-        const watch = cluster.watch.bind(cluster);
-        cluster.watch = async function* (request) {
-          for await (const event of watch(request)) {
-            if (event.type !== "ADDED") await sleep(world.clock, MINUTE, request.signal);
-            yield event;
-          }
-        };
+        world.delayWatches((type) => type === "ADDED" ? 0 : MINUTE);
         // Just before the operator writes its database ID to the status, write another ID as a rival process
         // would.
         let first: string | undefined;
@@ -248,24 +232,13 @@ for (const late of [false, true]) {
 
 Deno.test("The resource is read again before a create if the finalizer was added minutes ago", () =>
   inWorld({}, async (world) => {
-    const watch = world.cluster.watch.bind(world.cluster);
-    world.cluster.watch = async function* (request) {
-      for await (const event of watch(request)) {
-        if (event.type === "MODIFIED") await sleep(world.clock, 10 * MINUTE, request.signal);
-        yield event;
-      }
-    };
-    world.cloud.faults.add({
-      verbs: ["info"],
-      forMs: 3 * MINUTE,
-      fault: { response: { status: 403, code: "Forbidden", message: "The credentials do not allow this" } },
-    });
+    world.delayWatches((type) => type === "MODIFIED" ? 10 * MINUTE : 0);
+    world.cloud.faults.add({ verbs: ["info"], forMs: 3 * MINUTE, fault: { response: API_ERRORS.forbidden } });
     world.start({ reflector: { bookmarkLimitMs: 60 * MINUTE } });
     await world.run(1_000);
     world.cluster.create("default", "orders");
     await world.reaches("orders", "Ready", "Unknown/Unauthorized");
-    world.cluster.delete("default", "orders");
-    await world.gone("orders", 8 * MINUTE);
+    await world.delete("orders", 8 * MINUTE);
     assertEquals(world.cloud.ledger.mutatingCalls(), [], "a create was sent for a deleted resource");
   }));
 
@@ -279,11 +252,7 @@ Deno.test("A restart during an outage keeps reporting a paused resource's databa
     await world.run(1_000);
     first.crash();
     const before = world.cluster.writes.length;
-    world.cloud.faults.add({
-      verbs: ["list", "get"],
-      forMs: 5 * MINUTE,
-      fault: { response: { status: 503, code: "Unavailable", message: "Service unavailable" } },
-    });
+    world.cloud.faults.add({ verbs: ["list", "get"], forMs: 5 * MINUTE, fault: DOWN });
     world.start({ pollIntervalMs: MINUTE });
     await world.run(30 * MINUTE);
     assertEquals(world.cluster.writes.length - before, 0, "the restart caused a status write");
@@ -321,14 +290,13 @@ for (const detected of [true, false]) {
       await world.run(1_000);
       const { cloud, cluster } = world;
       cloud.faults.loseResponse("create");
-      const down = { response: { status: 503, code: "Unavailable", message: "Service unavailable" } };
-      cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: down });
+      cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: DOWN });
       cluster.create("default", "orders");
       await world.until("created", () => cloud.databases().length === 1);
       await world.run(1_000);
       const { account } = cloud.settings;
       cloud.configure({ account: "another" });
-      if (!detected) cloud.faults.add({ verbs: ["info"], forMs: MINUTE, fault: down });
+      if (!detected) cloud.faults.add({ verbs: ["info"], forMs: MINUTE, fault: DOWN });
       await world.run(detected ? 5 * MINUTE : MINUTE);
       assertEquals(cloud.ledger.createEffects().length, 1, "a duplicate database was created");
       if (detected) assertEquals(world.condition("orders", "Synced"), "False/Conflict");
@@ -341,25 +309,21 @@ for (const detected of [true, false]) {
 
 Deno.test("A create sent after an undetected account switch does not wait for the previous account", () =>
   inWorld({ clientTokens: false, readLagMs: 0, effectBoundMs: 2_000, provisionMs: 100 }, async (world) => {
-    const { cloud, cluster } = world;
+    const { cloud } = world;
     const { account } = cloud.settings;
     cloud.configure({ account: "another" });
     world.start({ pollIntervalMs: 10 * MINUTE });
     await world.run(1_000);
     cloud.configure({ account });
-    const down = { response: { status: 503, code: "Unavailable", message: "Service unavailable" } };
-    cloud.faults.add({ verbs: ["create"], forMs: 1_000, fault: down });
-    cluster.create("default", "orders");
-    await world.available("orders");
+    cloud.faults.add({ verbs: ["create"], forMs: 1_000, fault: DOWN });
+    await provision(world);
     assertEquals(cloud.databases().map((d) => d.account), [account]);
   }));
 
 Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled provider", () =>
   inWorld({}, async (world) => {
     const process = world.start({ pollIntervalMs: MINUTE });
-    const names = ["a", "b", "c", "d"];
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
+    const names = await fleet(world, 4);
     world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 600 }, 1);
     await world.until("throttled", () => process.operator.shorthand!.limiter.pauses > 0, 2 * MINUTE);
     for (const name of names) world.cluster.delete("default", name);
@@ -373,8 +337,7 @@ Deno.test("An adopter sets no password while the previous owner's password chang
   inWorld({ effectBoundMs: 30_000 }, async (world) => {
     world.start({ callTimeoutMs: 1_000 });
     const { cloud, cluster } = world;
-    cluster.create("default", "orders", { connectionSecretRef: {} });
-    await world.available("orders");
+    await provision(world, "orders", { connectionSecretRef: {} });
     // After startup, the operator waits for requests of a previous process to take effect. Let that wait end.
     await world.run(MINUTE);
     const id = world.get("orders")?.status?.providerId ?? "";
@@ -384,11 +347,9 @@ Deno.test("An adopter sets no password while the previous owner's password chang
     await world.until("the password change is sent", asked);
     await world.run(1_500);
     cluster.annotate("default", "orders", { [ANNOTATION.abandon]: world.get("orders")?.metadata.uid ?? "" });
-    cluster.delete("default", "orders");
-    await world.gone("orders");
+    await world.delete("orders");
     cluster.create("default", "taken", { providerId: id, connectionSecretRef: {} });
-    const isReady = () => world.condition("taken", "Ready") === "True/Available";
-    await world.until("adopted", isReady, 5 * MINUTE);
+    await world.reaches("taken", "Ready", "True/Available", 5 * MINUTE);
     await world.run(MINUTE);
     const password = world.secrets.read("taken-connection")?.password ?? "";
     assert(loginWorks(cloud, id, password), "the password in the Secret does not work");

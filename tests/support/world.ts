@@ -30,6 +30,7 @@ import { FakeClasses } from "./kube/classes.ts";
 import { KubeStore } from "./kube/store.ts";
 import { createTestCluster } from "./kube/test_cluster.ts";
 import { liveByUid } from "./cloud_queries.ts";
+import { sleep } from "../../src/util/wait.ts";
 
 export type { ConditionType, ProcessDeps };
 
@@ -256,6 +257,19 @@ export class World implements Observed {
   refuse(refused: KubeVerb, error: Error): void {
     this.cluster.fault = ({ verb, phase }) => {
       if (verb === refused && phase === "before") throw error;
+    };
+  }
+
+  /** Delays each event of later resource watches by the number of milliseconds that `lagMs` returns for its type. */
+  delayWatches(lagMs: (type: string) => number): void {
+    const { cluster, clock } = this;
+    const watch = cluster.watch.bind(cluster);
+    cluster.watch = async function* (request) {
+      for await (const event of watch(request)) {
+        const ms = lagMs(event.type);
+        if (ms > 0) await sleep(clock, ms, request.signal);
+        yield event;
+      }
     };
   }
 

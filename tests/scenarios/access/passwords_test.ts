@@ -116,13 +116,7 @@ test("deleting an ObserveOnly resource keeps its Secret", async (world, { id, pa
 /** Restarts the operator with a resource watch that delivers each event five seconds late. */
 async function restartWithLag(world: World, process: Process): Promise<void> {
   process.crash();
-  const watch = world.cluster.watch.bind(world.cluster);
-  world.cluster.watch = async function* (request) {
-    for await (const event of watch(request)) {
-      await new Promise<void>((resolve) => world.clock.setTimeout(resolve, 5_000));
-      yield event;
-    }
-  };
+  world.delayWatches(() => 5_000);
   world.start();
   await world.run(3 * MINUTE);
 }

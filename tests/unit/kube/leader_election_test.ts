@@ -47,6 +47,10 @@ function start(name: string, lease: LeasePort, clock: ManualClock, seed = 1) {
   return { elector, log, running, stop };
 }
 
+function test(name: string, body: (store: LeaseStore, clock: ManualClock) => Promise<void>): void {
+  Deno.test(name, () => body(new LeaseStore(), new ManualClock()));
+}
+
 /** Starts a leader whose later requests take one second each. */
 async function leadingAndSlow() {
   const store = new LeaseStore(), clock = new ManualClock();
@@ -58,17 +62,19 @@ async function leadingAndSlow() {
   return { store, clock, a };
 }
 
-Deno.test("the first elector leads and renews every two seconds while the second stands by", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
-  const a = start("a", store.port(), clock), b = start("b", store.port(), clock, 2);
-  await clock.advance(60_000);
-  assertEquals([a.log, b.log], [["started"], []]);
-  assertEquals([a.elector.leading, b.elector.leading, b.elector.holder], [true, false, "a"]);
-  assert(store.version >= 25 && store.version <= 34, `${store.version} writes in a minute`);
-  assertEquals(store.record?.leaseDurationSeconds, 15);
-  await Promise.all([a.stop(), b.stop()]);
-  assertEquals(a.log, ["started"], "stopping does not count as losing the lease");
-});
+test(
+  "the first elector leads and renews every two seconds while the second stands by",
+  async (store, clock) => {
+    const a = start("a", store.port(), clock), b = start("b", store.port(), clock, 2);
+    await clock.advance(60_000);
+    assertEquals([a.log, b.log], [["started"], []]);
+    assertEquals([a.elector.leading, b.elector.leading, b.elector.holder], [true, false, "a"]);
+    assert(store.version >= 25 && store.version <= 34, `${store.version} writes in a minute`);
+    assertEquals(store.record?.leaseDurationSeconds, 15);
+    await Promise.all([a.stop(), b.stop()]);
+    assertEquals(a.log, ["started"], "stopping does not count as losing the lease");
+  },
+);
 
 Deno.test("the timestamps in a Lease do not affect its expiry", async () => {
   for (const renewTime of [0, Date.UTC(2999, 0)]) {
@@ -110,8 +116,7 @@ for (const cut of [true, false]) {
   });
 }
 
-Deno.test("a standby waits one lease duration after the Lease is deleted", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("a standby waits one lease duration after the Lease is deleted", async (store, clock) => {
   const a = start("a", store.port(), clock);
   await settle();
   assertEquals(a.log, ["started"], "the first start does not wait");
@@ -138,8 +143,7 @@ Deno.test("a renewal in flight does not recreate a deleted Lease after a release
   assertEquals(a.log, ["started"], "releasing does not count as losing the lease");
 });
 
-Deno.test("a Lease can be acquired when leaseTransitions is at its maximum", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("a Lease can be acquired when leaseTransitions is at its maximum", async (store, clock) => {
   const most = 2 ** 31 - 1;
   store.write("", { leaseTransitions: most });
   const a = start("a", store.port(), clock);
@@ -148,8 +152,7 @@ Deno.test("a Lease can be acquired when leaseTransitions is at its maximum", asy
   await a.stop();
 });
 
-Deno.test("leadership is measured from when the renewal was sent", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("leadership is measured from when the renewal was sent", async (store, clock) => {
   let delay = 0;
   const slow = store.port({ after: () => delay && sleep(clock, delay) });
   const a = start("a", slow, clock);
@@ -167,23 +170,24 @@ Deno.test("leadership is measured from when the renewal was sent", async () => {
   await a.stop();
 });
 
-Deno.test("a forward wall clock jump suspends leadership, and a backward jump does not extend it", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
-  const a = start("a", store.port(), clock);
-  await clock.advance(5_000);
-  a.elector.check();
-  clock.jumpWall(11_000);
-  assertThrows(() => a.elector.check(), FencedError);
-  await clock.advance(2_500);
-  a.elector.check();
-  clock.jumpWall(-3_600_000);
-  clock.freeze(10_001);
-  assertThrows(() => a.elector.check(), FencedError);
-  await a.stop();
-});
+test(
+  "a forward wall clock jump suspends leadership, and a backward jump does not extend it",
+  async (store, clock) => {
+    const a = start("a", store.port(), clock);
+    await clock.advance(5_000);
+    a.elector.check();
+    clock.jumpWall(11_000);
+    assertThrows(() => a.elector.check(), FencedError);
+    await clock.advance(2_500);
+    a.elector.check();
+    clock.jumpWall(-3_600_000);
+    clock.freeze(10_001);
+    assertThrows(() => a.elector.check(), FencedError);
+    await a.stop();
+  },
+);
 
-Deno.test("failed renewals are retried until the renew deadline", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("failed renewals are retried until the renew deadline", async (store, clock) => {
   let failing = false;
   const before = () => failing && Promise.reject(new KubeError("network", "down"));
   const a = start("a", store.port({ before }), clock);
@@ -201,8 +205,7 @@ Deno.test("failed renewals are retried until the renew deadline", async () => {
   assertEquals(a.log[1], "stopped");
 });
 
-Deno.test("the leader keeps the lease if a renewal's response is dropped", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("the leader keeps the lease if a renewal's response is dropped", async (store, clock) => {
   let lose = 0;
   const after = (verb: string) => {
     if (verb === "update" && lose-- > 0) throw new KubeError("network", "reset");
@@ -217,8 +220,7 @@ Deno.test("the leader keeps the lease if a renewal's response is dropped", async
   await a.stop();
 });
 
-Deno.test("a late response does not restore leadership", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("a late response does not restore leadership", async (store, clock) => {
   let delay = 0;
   const a = start("a", store.port({ after: () => delay && sleep(clock, delay) }), clock);
   await clock.advance(1_000);
@@ -230,8 +232,7 @@ Deno.test("a late response does not restore leadership", async () => {
   }
 });
 
-Deno.test("a stalled request leaves time for another renewal", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("a stalled request leaves time for another renewal", async (store, clock) => {
   let stuck = 0;
   const a = start("a", store.port({ before: () => stuck-- > 0 && new Promise(() => {}) }), clock);
   await clock.advance(1_000);
@@ -263,8 +264,7 @@ Deno.test("a timer that fires slightly early does not cause a loop of renewals",
   assert(requests < 5, `${requests} requests for one renewal`);
 });
 
-Deno.test("a leader stops when it finds another holder in the Lease", async () => {
-  const store = new LeaseStore(), clock = new ManualClock();
+test("a leader stops when it finds another holder in the Lease", async (store, clock) => {
   const a = start("a", store.port(), clock);
   await clock.advance(5_000);
   store.write("thief");

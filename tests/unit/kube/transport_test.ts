@@ -7,6 +7,8 @@ import { type Cluster, KubeError, type KubeErrorKind } from "../../../src/kube/p
 import { Transport } from "../../../src/kube/transport/transport.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { loopbackConfig, resource, ScriptedClient, stall, status } from "./support.ts";
+import { serveRaw } from "../providers/raw_server.ts";
+import { tempDirectory } from "../cli/support.ts";
 
 const key = { namespace: "default", name: "a" };
 const never = new AbortController().signal;
@@ -21,29 +23,26 @@ function text(status: number, body: string, type = "text/plain"): Response {
 }
 
 Deno.test("a 401 response is retried once if the token file has changed", async () => {
-  const file = await Deno.makeTempFile();
-  try {
-    const client = new ScriptedClient({
-      config: loopbackConfig("http://kubernetes.test", fileToken(file, new ManualClock())),
-    });
-    const get = () => client.cluster.get(key, options);
-    const rotate = async (token: string) => {
-      await Deno.writeTextFile(file, `${token}\n`);
-      client.object = client.watch = ({ headers }) =>
-        headers.get("authorization") === `Bearer ${token}` ? ok() : status(401);
-    };
-    await rotate("first");
-    await get();
-    await rotate("second");
-    await get();
-    assertEquals(client.requests.length, 3);
-    client.object = () => status(401);
-    assertEquals([(await failure(get())).kind, client.requests.length], ["unauthorized", 4]);
-    await rotate("third");
-    await Promise.all([watch(client.cluster).next(), ...Array.from({ length: 20 }, get)]);
-  } finally {
-    await Deno.remove(file);
-  }
+  await using directory = await tempDirectory();
+  const file = `${directory.path}/token`;
+  const client = new ScriptedClient({
+    config: loopbackConfig("http://kubernetes.test", fileToken(file, new ManualClock())),
+  });
+  const get = () => client.cluster.get(key, options);
+  const rotate = async (token: string) => {
+    await Deno.writeTextFile(file, `${token}\n`);
+    client.object = client.watch = ({ headers }) =>
+      headers.get("authorization") === `Bearer ${token}` ? ok() : status(401);
+  };
+  await rotate("first");
+  await get();
+  await rotate("second");
+  await get();
+  assertEquals(client.requests.length, 3);
+  client.object = () => status(401);
+  assertEquals([(await failure(get())).kind, client.requests.length], ["unauthorized", 4]);
+  await rotate("third");
+  await Promise.all([watch(client.cluster).next(), ...Array.from({ length: 20 }, get)]);
 });
 
 Deno.test("each failed response becomes a one-line KubeError without headers or tokens", async () => {
@@ -84,27 +83,16 @@ const WIRE_FAULTS = {
 
 for (const [name, bytes] of Object.entries(WIRE_FAULTS)) {
   Deno.test(`${name} is a network error and causes no further request`, async () => {
-    const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    let requests = 0;
-    const serving = (async () => {
-      for await (const connection of listener) {
-        requests++;
-        await connection.read(new Uint8Array(16_384));
-        await connection.write(new TextEncoder().encode(bytes));
-        connection.close();
-      }
-    })();
-    const config = loopbackConfig(`http://127.0.0.1:${listener.addr.port}`);
-    const transport = new Transport({ config, clock: new ManualClock() });
+    const server = serveRaw(() => ({ bytes, then: "close" }));
+    const transport = new Transport({ config: loopbackConfig(server.url), clock: new ManualClock() });
     try {
       const cluster = createCluster(transport);
       assertEquals((await failure(cluster.get(key, options))).kind, "network");
       assertEquals((await failure(watch(cluster).next())).kind, "network");
-      assertEquals(requests, 2);
+      assertEquals(server.requests.length, 2);
     } finally {
       transport.close();
-      listener.close();
-      await serving;
+      await server.close();
     }
   });
 }

@@ -9,6 +9,7 @@ import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
 import { awsError, described, instance, KEYS, ok, stubRds } from "./aws_rds_stub.ts";
 import { serveRaw } from "./raw_server.ts";
 import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
+import { tagList } from "./aws_rds_stub.ts";
 
 const PASSWORD = "never-to-be-seen-0123456789";
 
@@ -236,9 +237,7 @@ Deno.test("beforeSend runs immediately before each mutating request, and its err
   let allowed = 0;
   let fresh = false;
   const sent: [string, boolean][] = [];
-  const tags = Object.entries(withKeyList({ old: "1" })).map(([key, value]) =>
-    `<Tag><Key>${key}</Key><Value>${value}</Value></Tag>`
-  ).join("");
+  const tags = tagList(withKeyList({ old: "1" }));
   const { provider } = stubRds(({ action }) => {
     if (action === "DescribeDBInstances") return described(instance({ TagList: tags }));
     return ok(action, action === "ModifyDBInstance" ? instance() : "");

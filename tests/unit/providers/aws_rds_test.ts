@@ -27,6 +27,7 @@ import {
   upgradeTargets,
 } from "./aws_rds_stub.ts";
 import { hasUnknownState } from "../../../src/statechart/model/database.ts";
+import { failure } from "../../support/provider_calls.ts";
 
 const TAGS = { "db.my.domain/uid": "u-1", "db.my.domain/cluster": "c-1", "db.my.domain/incarnation": "1" };
 
@@ -43,12 +44,6 @@ function withInstance(fields: Record<string, string | undefined> = {}, parameter
 
 const read = (...args: Parameters<typeof withInstance>) =>
   withInstance(...args).provider.get("db-AAAA", CALL);
-
-async function failure(promise: Promise<unknown>): Promise<[string, string | undefined, string]> {
-  const error = await promise.then(() => undefined, (e: unknown) => e);
-  assert(error instanceof ProviderError, String(error));
-  return [error.errorClass, error.code, error.message];
-}
 
 /** Returns the parameters of the CreateDBInstance request. */
 async function sentCreate(
@@ -181,7 +176,8 @@ Deno.test("info reports the account, region and capabilities, using the configur
     assertEquals(stub.requests.map(({ url }) => url), [sts, rds]);
   }
   const nameless = stubRds(({ action }) => ok(action));
-  assertEquals((await failure(nameless.provider.info(CALL))).slice(0, 2), ["retryable", "InvalidResponse"]);
+  const { errorClass, code } = await failure(nameless.provider.info(CALL));
+  assertEquals([errorClass, code], ["retryable", "InvalidResponse"]);
 });
 
 Deno.test("unsupported engines and invalid tags are rejected without a request", async () => {
@@ -198,7 +194,7 @@ Deno.test("unsupported engines and invalid tags are rejected without a request",
     [{ tags: { a: "x".repeat(257) } }, '"a"'],
   ];
   for (const [change, text] of cases) {
-    const [errorClass, , message] = await failure(provider.create(request(change), CALL));
+    const { errorClass, message } = await failure(provider.create(request(change), CALL));
     assertEquals(errorClass, "rejected");
     assertStringIncludes(message, text);
   }
@@ -334,12 +330,15 @@ Deno.test("a list filters by tags, honors small page sizes and detects broken pa
   const circle =
     stubRds(() => ok("DescribeDBInstances", "<DBInstances></DBInstances><Marker>m</Marker>")).provider;
   const { nextPageToken } = await circle.list({ ...CALL, tags: {} });
-  assertEquals((await failure(circle.list({ ...CALL, tags: {}, pageToken: nextPageToken })))[0], "retryable");
+  assertEquals(
+    (await failure(circle.list({ ...CALL, tags: {}, pageToken: nextPageToken }))).errorClass,
+    "retryable",
+  );
   const { provider } = stubRds(serve);
   const first = await provider.list({ ...CALL, tags: {}, limit: 1 });
   all.shift();
   assertEquals(
-    (await failure(provider.list({ ...CALL, tags: {}, pageToken: first.nextPageToken })))[1],
+    (await failure(provider.list({ ...CALL, tags: {}, pageToken: first.nextPageToken }))).code,
     "InvalidPageToken",
   );
 });
@@ -401,7 +400,7 @@ Deno.test("password and protection changes do not set ApplyImmediately", async (
   assertEquals(sent(3, "DeletionProtection"), ["true", null]);
   const managed = withInstance({ MasterUserSecret: "<SecretStatus>active</SecretStatus>" }).provider;
   const refused = await failure(managed.logins!.setPassword("db-AAAA", { password: "x" }, CALL));
-  assertEquals(refused.slice(0, 2), ["rejected", "ManagedPassword"]);
+  assertEquals([refused.errorClass, refused.code], ["rejected", "ManagedPassword"]);
 });
 
 Deno.test("class drift ignores case and order, and never repairs the network", async () => {
@@ -540,7 +539,7 @@ Deno.test("a repeated restore returns the instance, which has the snapshot's ver
     (await provider.create(request({ version: "17", sizeGb: 50, tags, restoreFrom }), CALL)).id,
     "db-AAAA",
   );
-  assertEquals((await failure(provider.create(request(), CALL)))[1], "IdempotencyMismatch");
+  assertEquals((await failure(provider.create(request(), CALL))).code, "IdempotencyMismatch");
 });
 
 Deno.test("a snapshot is found in any letter case, and only a definite response means that it is missing", async () => {
@@ -557,8 +556,8 @@ Deno.test("a snapshot is found in any letter case, and only a definite response 
   assertEquals(await find(snapshot(identifier)), { ...expected, identifier, original: true });
   assertEquals((await find(snapshot("copy-with-the-same-tags")))?.original, false);
   assertEquals(await find(awsError(404, "DBSnapshotNotFound")), undefined);
-  assertEquals((await failure(find(awsError(500, "InternalFailure"))))[0], "retryable");
-  assertEquals((await failure(find(snapshot(identifier, ""))))[1], "InvalidResponse");
+  assertEquals((await failure(find(awsError(500, "InternalFailure")))).errorClass, "retryable");
+  assertEquals((await failure(find(snapshot(identifier, "")))).code, "InvalidResponse");
 });
 
 Deno.test("no mutation is sent while the identifier changes", async () => {
@@ -602,9 +601,7 @@ Deno.test("parameters are validated", () => {
 });
 
 Deno.test("validation refuses an unsupported instance class or tag without sending a request", async () => {
-  const { provider, requests } = stubRds(() =>
-    "<GetCallerIdentityResponse><GetCallerIdentityResult><Account>123456789012</Account></GetCallerIdentityResult></GetCallerIdentityResponse>"
-  );
+  const { provider, requests } = stubRds(({ action }) => ok(action, "<Account>123456789012</Account>"));
   const { validate } = await provider.info(CALL);
   const codeOf = (change: object) =>
     assertThrows(() => validate!(request(change), "rds"), ProviderError).code;

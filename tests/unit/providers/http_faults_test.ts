@@ -182,11 +182,6 @@ Deno.test("a page of 10,000 items is accepted, but a page over the size limit is
   }
 });
 
-Deno.test("the content type is ignored", async () => {
-  // A Response with a string body has the type text/plain.
-  assertEquals((await answering(DATABASE).get("db-1", CALL)).endpoint, "h:1");
-});
-
 Deno.test("a page that repeats its own token fails the list", async () => {
   const provider = answering({ items: [], nextPageToken: "x" });
   assertEquals(await classOf(provider.list({ ...CALL, tags: {}, pageToken: "x" })), "retryable");

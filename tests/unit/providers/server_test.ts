@@ -177,78 +177,59 @@ Deno.test("a call is applied even if its client disconnects", async () => {
   });
 });
 
-Deno.test("the cloud command keeps its databases and settings across a restart and rejects a corrupt state file", async () => {
-  const directory = await Deno.makeTempDir();
+/** Runs the `cloud` command in this process while `use` runs. */
+async function withCommand(flag: string, use: (url: string) => Promise<void> = () => Promise.resolve()) {
+  const args = ["cloud", "--listen=127.0.0.1:0", flag];
+  const invocation = await parseCommandLine(args, { inPod: false, version: "0" });
+  assert(invocation.command === "cloud");
+  const stop = new AbortController();
+  const url = Promise.withResolvers<string>();
+  const environment = { log: silentLogger, clock: systemClock, random: seededRandom(1), signal: stop.signal };
+  const running = runCloud(invocation.options, { ...environment, onListen: url.resolve });
+  running.catch(url.reject);
   try {
-    const state = `${directory}/cloud.json`;
-    const options = { listen: { hostname: "127.0.0.1", port: 0 }, admin: true, state };
-    const session = async (use: (url: string) => Promise<void>) => {
-      const abort = new AbortController();
-      const random = seededRandom(1);
-      let listening = (_url: string) => {};
-      const url = new Promise<string>((resolve) => listening = resolve);
-      const onListen = (u: string) => listening(u);
-      const ended = runCloud(options, {
-        log: silentLogger,
-        signal: abort.signal,
-        clock: systemClock,
-        random,
-        onListen,
-      });
-      try {
-        await use(await Promise.race([url, ended.then(() => "")]));
-      } finally {
-        abort.abort();
-        await ended;
-      }
-    };
-    const request = createRequest({ tags: { a: "1" } });
-    let id = "";
-    await session(async (url) => {
-      id = (await createHttpProvider({ url, clock: systemClock }).create(request, CALL)).id;
-      await send(`${url}/admin/settings`, "PATCH", { readLagMs: 7_000 });
-    });
-    await session(async (url) => {
-      const provider = createHttpProvider({ url, clock: systemClock });
-      assertEquals((await provider.get(id, CALL)).tags, { a: "1" });
-      assertEquals((await provider.create(request, CALL)).id, id);
-      assertEquals((await provider.info(CALL)).readLagSeconds, 7);
-    });
-    await Deno.writeTextFile(state, '{"half');
-    await assertRejects(() => session(() => Promise.resolve()), Error);
-    assertEquals([...Deno.readDirSync(directory)].map((e) => e.name), ["cloud.json"]);
+    await use(await url.promise);
   } finally {
-    await Deno.remove(directory, { recursive: true });
+    stop.abort();
+    await running;
   }
+}
+
+Deno.test("the cloud command keeps its databases and settings across a restart and rejects a corrupt state file", async () => {
+  await using directory = await tempDirectory();
+  const state = `${directory.path}/cloud.json`;
+  const flag = `--state=${state}`;
+  const request = createRequest({ tags: { a: "1" } });
+  let id = "";
+  await withCommand(flag, async (url) => {
+    id = (await createHttpProvider({ url, clock: systemClock }).create(request, CALL)).id;
+    await send(`${url}/admin/settings`, "PATCH", { readLagMs: 7_000 });
+  });
+  await withCommand(flag, async (url) => {
+    const provider = createHttpProvider({ url, clock: systemClock });
+    assertEquals((await provider.get(id, CALL)).tags, { a: "1" });
+    assertEquals((await provider.create(request, CALL)).id, id);
+    assertEquals((await provider.info(CALL)).readLagSeconds, 7);
+  });
+  await Deno.writeTextFile(state, '{"half');
+  await assertRejects(() => withCommand(flag), Error);
+  assertEquals([...Deno.readDirSync(directory.path)].map((e) => e.name), ["cloud.json"]);
 });
 
 Deno.test("the cloud command rereads its token file, and refuses requests if the file is empty or missing", async () => {
   await using directory = await tempDirectory();
   const file = `${directory.path}/tokens`;
-  const args = ["cloud", "--listen=127.0.0.1:0", `--token-file=${file}`];
-  const invocation = await parseCommandLine(args, { inPod: false, version: "0" });
-  assert(invocation.command === "cloud");
-  const environment = { log: silentLogger, clock: systemClock, random: seededRandom(1) };
-  const stopped = AbortSignal.abort();
-  await assertRejects(() => runCloud(invocation.options, { ...environment, signal: stopped }), Error, file);
+  await assertRejects(() => withCommand(`--token-file=${file}`), Error, file);
 
   await Deno.writeTextFile(file, "old\r\n\n new \n");
-  const stop = new AbortController();
-  const url = Promise.withResolvers<string>();
-  const running = runCloud(invocation.options, {
-    ...environment,
-    signal: stop.signal,
-    onListen: url.resolve,
-  });
-  running.catch(url.reject);
-  const statuses = () =>
-    Promise.all(["old", "new", ""].map(async (token) => {
-      const headers = { authorization: `Bearer ${token}` };
-      const response = await fetch(`${await url.promise}/v1/databases`, { headers });
-      await response.body?.cancel();
-      return response.status;
-    }));
-  try {
+  await withCommand(`--token-file=${file}`, async (url) => {
+    const statuses = () =>
+      Promise.all(["old", "new", ""].map(async (token) => {
+        const headers = { authorization: `Bearer ${token}` };
+        const response = await fetch(`${url}/v1/databases`, { headers });
+        await response.body?.cancel();
+        return response.status;
+      }));
     assertEquals(await statuses(), [200, 200, 401]);
     await Deno.writeTextFile(file, "new\n");
     assertEquals(await statuses(), [401, 200, 401]);
@@ -256,8 +237,5 @@ Deno.test("the cloud command rereads its token file, and refuses requests if the
     assertEquals(await statuses(), [401, 401, 401]);
     await Deno.remove(file);
     assert((await statuses()).every((status) => status >= 400));
-  } finally {
-    stop.abort();
-    await running;
-  }
+  });
 });

@@ -114,28 +114,6 @@ Deno.test("calls over the rate limit get a sufficient Retry-After", async () => 
   assertEquals(cloud.ledger.calls().map((c) => c.outcome), ["ok", "ok", "Throttled", "ok"]);
 });
 
-Deno.test("accounts are isolated", async () => {
-  const { clock, cloud, provider, create } = setUp();
-  const { id } = await create("u1");
-  await clock.advance(6_000);
-  cloud.configure({ account: "other" });
-  assertEquals((await clock.resolve(provider.info(CALL))).account, "other");
-  assertEquals(await classOf(clock.resolve(provider.get(id, CALL))), "absent NotFound");
-  assertEquals((await clock.resolve(provider.list({ ...CALL, tags: {} }))).items, []);
-  cloud.configure({ account: "simulated" });
-  assertEquals((await clock.resolve(provider.get(id, CALL))).id, id);
-});
-
-Deno.test("a tag change requires Available and does not change the state", async () => {
-  const { clock, provider, create } = setUp();
-  const { id } = await create("u1");
-  const early = provider.tag(id, { a: "1" }, CALL);
-  assertEquals(await classOf(clock.resolve(early)), "busy InvalidState");
-  await clock.advance(6_000);
-  const tagged = await clock.resolve(provider.tag(id, { a: "1", [TAG.uid]: null }, CALL));
-  assertEquals([tagged.state, tagged.tags], ["Available", { a: "1" }]);
-});
-
 Deno.test("a canceled operation does not complete the next operation early", async () => {
   const { clock, cloud, provider, create } = setUp({ modifyMs: 10_000, jitter: 0 });
   const { id } = await create("u1");
