@@ -25,11 +25,12 @@ import {
 } from "../simulation/harness/world/process.ts";
 import { waitFailed } from "./conditions.ts";
 import { ManualClock, settle } from "./manual_clock.ts";
-import { FakeKube } from "./kube/api.ts";
+import { FakeKube, type KubeVerb } from "./kube/api.ts";
 import { FakeClasses } from "./kube/classes.ts";
 import { KubeStore } from "./kube/store.ts";
 import { createTestCluster } from "./kube/test_cluster.ts";
 import { liveByUid } from "./cloud_queries.ts";
+import { sleep } from "../../src/util/wait.ts";
 
 export type { ConditionType, ProcessDeps };
 
@@ -250,6 +251,26 @@ export class World implements Observed {
   delete(name: string, limitMs?: number, stepMs?: number): Promise<void> {
     this.cluster.delete("default", name);
     return this.gone(name, limitMs, stepMs);
+  }
+
+  /** Makes the API server refuse all requests with this verb, until `cluster.fault` is replaced. */
+  refuse(refused: KubeVerb, error: Error): void {
+    this.cluster.fault = ({ verb, phase }) => {
+      if (verb === refused && phase === "before") throw error;
+    };
+  }
+
+  /** Delays each event of later resource watches by the number of milliseconds that `lagMs` returns for its type. */
+  delayWatches(lagMs: (type: string) => number): void {
+    const { cluster, clock } = this;
+    const watch = cluster.watch.bind(cluster);
+    cluster.watch = async function* (request) {
+      for await (const event of watch(request)) {
+        const ms = lagMs(event.type);
+        if (ms > 0) await sleep(clock, ms, request.signal);
+        yield event;
+      }
+    };
   }
 
   /** Returns the fields of each log line with the given code. */

@@ -49,52 +49,39 @@ for (const [label, spec] of Object.entries(INVALID_SPECS)) {
     }));
 }
 
-Deno.test("a crashing actor restarts with backoff and does not affect other resources", () =>
-  inWorld({}, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
-    const { operator } = world.start();
-    const names = await fleet(world, 5);
-    const bad = names[0]!;
-    const good = world.get(bad)!.status!;
-    world.cluster.setStatus("default", bad, { ...good, conditions: 7 } as unknown as ExternalDatabaseStatus);
-    world.cluster.edit("default", bad, { sizeGb: 50 });
-    const crashes = () => world.logged("ActorCrashed").length;
-    await world.run(10 * MINUTE);
-    assert(crashes() >= 5 && crashes() <= 25, `${crashes()} crashes in ten minutes`);
-    for (const name of names.slice(1)) {
-      world.cluster.edit("default", name, { sizeGb: 30 });
-    }
-    await world.waitFor(() => names.slice(1).every((n) => databaseOf(world, n).sizeGb === 30));
-    world.cluster.setStatus("default", bad, good);
-    await world.waitFor(() => databaseOf(world, bad).sizeGb === 50, 70_000);
-    await world.available(...names);
-    assertEquals(operator.supervisor.size, 5);
-    world.assertSafe();
-  }));
-
 const statusWrites = (world: World, name: string) =>
   world.cluster.writes.filter((w) => w.verb === "patchStatus" && w.key.name === name).length;
 
-Deno.test("an actor crash is reported once as ActorFailed and cleared after recovery", () =>
+/** Starts an operator with three resources, and makes the actor of the first crash until `fix` is called. */
+async function withDefect(world: World) {
+  world.waive("operator-bug", "The test crashes an actor");
+  const { operator } = world.start();
+  const [bad, other] = await fleet(world, 3);
+  const { uid } = world.get(bad!)!.metadata;
+  const { breaker } = operator.shorthand!;
+  const real = breaker.isBlocked.bind(breaker);
+  breaker.isBlocked = (of) => {
+    if (of === uid) throw new Error("injected defect");
+    return real(of);
+  };
+  world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+  return { operator, bad, other, fix: () => breaker.isBlocked = real };
+}
+
+Deno.test("a crashing actor is reported once, restarts with backoff and does not affect other resources", () =>
   inWorld({}, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
-    const { operator } = world.start();
-    const [bad, other] = await fleet(world, 2);
-    const { uid } = world.get(bad!)!.metadata;
-    const real = operator.shorthand!.breaker.isBlocked.bind(operator.shorthand!.breaker);
-    operator.shorthand!.breaker.isBlocked = (of) => {
-      if (of === uid) throw new Error("injected defect");
-      return real(of);
-    };
-    world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+    const { bad, other, fix } = await withDefect(world);
     await world.reaches(bad!, "Synced", "Unknown/ActorFailed", 5_000);
     assertMatch(message(world, bad!), /injected defect/);
-    assertEquals(world.condition(other!, "Ready"), "True/Available");
+    world.cluster.edit("default", other!, { sizeGb: 30 });
+    await world.waitFor(() => databaseOf(world, other!).sizeGb === 30);
     await world.run(5 * MINUTE);
     const writes = statusWrites(world, bad!);
     await world.run(10 * MINUTE);
     assertEquals(statusWrites(world, bad!), writes, "the same crash is not written again");
-    operator.shorthand!.breaker.isBlocked = real;
+    const crashes = world.logged("ActorCrashed").length;
+    assert(crashes >= 5 && crashes <= 35, `${crashes} crashes in 15 minutes`);
+    fix();
     await world.reaches(bad!, "Synced", "True/Available", 70_000);
     assertEquals(world.condition(bad!, "Ready"), "True/Available");
     assertEquals(world.get(bad!)?.status?.lastHandledReconcile, "1");
@@ -102,16 +89,7 @@ Deno.test("an actor crash is reported once as ActorFailed and cleared after reco
 
 Deno.test("force-removing a resource stops its crashing actor", () =>
   inWorld({}, async (world) => {
-    world.waive("operator-bug", "The test crashes an actor");
-    const { operator } = world.start();
-    const [bad] = await fleet(world, 3);
-    const { uid } = world.get(bad!)!.metadata;
-    const real = operator.shorthand!.breaker.isBlocked.bind(operator.shorthand!.breaker);
-    operator.shorthand!.breaker.isBlocked = (of) => {
-      if (of === uid) throw new Error("a defect");
-      return real(of);
-    };
-    world.cluster.annotate("default", bad!, { [ANNOTATION.reconcile]: "1" });
+    const { operator, bad } = await withDefect(world);
     await world.run(MINUTE);
     world.cluster.meta("default", bad!, { finalizers: [] });
     world.cluster.delete("default", bad!);

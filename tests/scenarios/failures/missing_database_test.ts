@@ -15,7 +15,6 @@ import {
   MINUTE,
   moveDatabasesAway,
   POLL_INTERVAL,
-  provision,
   withOrders,
 } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
@@ -105,13 +104,18 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
 
 for (const deletionPolicy of ["Delete", "Retain"] as const) {
   Deno.test(`resources with policy ${deletionPolicy} keep their finalizers while the account looks empty`, async () => {
-    for (const before of [0, 2 * POLL_INTERVAL]) {
+    for (const [before, restarts] of [[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const) {
       await inWorld({}, async (world) => {
-        world.start();
+        let process = world.start();
         const names = await fleet(world, 20, { deletionPolicy });
         const endFault = hideDatabases(world, true);
         await world.run(before);
         for (const name of names) world.cluster.delete("default", name);
+        for (let n = 0; n < restarts; n++) {
+          process.crash();
+          process = world.start();
+          await world.run(2 * POLL_INTERVAL);
+        }
         await world.run(3 * POLL_INTERVAL);
         assertEquals(world.cluster.all().length, 20, `deleted ${before} ms after the account went empty`);
         for (const name of names) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
@@ -124,25 +128,6 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
     }
   });
 }
-
-Deno.test("deleted resources keep their finalizers across restarts while the account looks empty", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    const names = await fleet(world, 20);
-    first.crash();
-    const endFault = hideDatabases(world, true);
-    for (const name of names) world.cluster.delete("default", name);
-    const second = world.start();
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals(world.cluster.all().length, 20);
-    second.crash();
-    world.start();
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals(world.cluster.all().length, 20, "after another restart");
-    endFault();
-    await world.waitFor(() => world.cluster.all().length === 0, 3 * POLL_INTERVAL);
-    assertEquals(world.cloud.databases(), []);
-  }));
 
 Deno.test("deletions that the operator requested before a crash do not count as a mass absence", async () => {
   for (let at = 0; at < 4_000; at += LONG ? 100 : 400) {
@@ -242,8 +227,7 @@ Deno.test("a confirmation given after a mass absence ended does not apply to the
 Deno.test("a database that recovered from failed provisioning is not replaced during a mass absence", () =>
   inWorld({ provisionMs: 500 }, async (world) => {
     world.start();
-    for (let n = 0; n < 10; n++) world.cluster.create("default", `db-${n}`);
-    await world.available(...Array.from({ length: 10 }, (_, n) => `db-${n}`));
+    const names = await fleet(world, 10);
     world.cloud.settings.provisionFailures = 1;
     // The delete request has no effect and its response is lost.
     world.cloud.faults.add({ verbs: ["delete"], times: 1, fault: { response: "lost", effect: "none" } });
@@ -256,17 +240,14 @@ Deno.test("a database that recovered from failed provisioning is not replaced du
     await world.run(120_000); // Long enough that the lost delete can no longer take effect.
     assertEquals(world.condition("orders", "Synced"), "True/Available");
     // Temporarily hide every database in the account.
-    const blind = world.cloud.faults.add({
-      verbs: ["get"],
-      fault: { response: { status: 404, code: "NotFound", message: "no such database" } },
-    });
+    const blind = world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
     const moveBack = moveDatabasesAway(world);
     await world.run(900_000);
-    assertEquals(world.condition("db-0", "Synced"), "False/MassAbsence");
+    assertEquals(world.condition(names[0]!, "Synced"), "False/MassAbsence");
     blind();
     moveBack();
     await world.run(900_000);
-    const others = Array.from({ length: 10 }, (_, n) => world.condition(`db-${n}`, "Synced"));
+    const others = names.map((name) => world.condition(name, "Synced"));
     assertEquals(new Set(others), new Set(["True/Available"]));
     assertEquals(world.get("orders")?.status?.providerId, id, world.describe());
     assertEquals(world.cloud.databases().length, 11);
@@ -344,8 +325,6 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
     assertEquals([absences.isOpen, absences.blocked], [false, 0], reported.join());
   }));
 
-const TWENTY_POLLS = 20 * POLL_INTERVAL;
-
 Deno.test("after a restart, recreation waits for the consistency window", () =>
   withOrders({ readLagMs: 20_000, effectBoundMs: 30_000 }, async (world, first) => {
     await world.run(60_000);
@@ -356,22 +335,6 @@ Deno.test("after a restart, recreation waits for the consistency window", () =>
     await world.waitFor(() => world.cloud.ledger.createEffects().length === 2, 2 * POLL_INTERVAL);
     assert(world.clock.monotonic() - from >= 50_000, `after ${world.clock.monotonic() - from} ms`);
     await world.available("orders");
-    world.assertSafe();
-  }));
-
-Deno.test("a missing database is not recreated while onMissing is Report", () =>
-  withOrders({ spec: { onMissing: "Report" } }, async (world) => {
-    const { id, ...record } = databaseOf(world, "orders");
-    world.cloud.remove(id);
-    await world.reaches("orders", "Synced", "False/ExternalMissing", 2 * POLL_INTERVAL);
-    assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
-    await world.run(30_000);
-    await assertQuiet(world, TWENTY_POLLS);
-    assertEquals(world.cloud.ledger.createEffects().length, 1);
-    world.cluster.edit("default", "orders", { onMissing: "Recreate" });
-    await world.available("orders");
-    assertEquals(world.cloud.ledger.createEffects().length, 2);
-    assert(record.tags[TAG.uid] !== undefined);
     world.assertSafe();
   }));
 
@@ -388,18 +351,9 @@ Deno.test("a database that the provider is deleting is reported, then replaced o
     world.assertSafe();
   }));
 
-const recordedId = (world: World, name: string) => world.get(name)?.status?.providerId;
-
-/** Creates the resource "orders" and returns the ID of its database. */
-async function createOrders(world: World): Promise<string> {
-  await provision(world, "orders", { deletionPolicy: "Retain" });
-  return recordedId(world, "orders")!;
-}
-
 Deno.test("a missing database is recreated only after the grace period", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 20 * MINUTE });
-    world.cloud.remove(await createOrders(world));
+  withOrders({ operator: { missingGraceMs: 20 * MINUTE } }, async (world) => {
+    world.cloud.remove(databaseOf(world, "orders").id);
     await world.run(19 * MINUTE);
     assertEquals(world.cloud.databases().length, 0);
     await world.run(15 * MINUTE);

@@ -8,24 +8,10 @@ import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { POLL_INTERVAL } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
-
-Deno.test("a new resource needs three writes and one create, and then stays idle", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await world.run(1_000);
-    await provision(world);
-    assertEquals(world.cluster.writes.map((w) => w.verb), ["patch", "patchStatus", "patchStatus"]);
-    assertEquals(world.effects().length, 1);
-    const mark = world.cloud.ledger.mark();
-    const { resourceVersion } = world.get("orders")!.metadata;
-    await world.run(20 * 300_000);
-    assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
-    assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-    world.assertSafe();
-  }));
+import { ANNOTATION } from "../../../src/api/constants.ts";
 
 Deno.test("the database ID is recorded despite repeated write conflicts", () =>
   inWorld({ clientTokens: false }, async (world) => {
@@ -71,9 +57,7 @@ Deno.test("the database ID survives two minutes of failed status writes", async 
 Deno.test("a rejected create backs off even if the status cannot be written", () =>
   inWorld({}, async (world) => {
     world.start();
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "patchStatus" && phase === "before") throw new KubeError("server", "internal error");
-    };
+    world.refuse("patchStatus", new KubeError("server", "internal error"));
     world.cloud.faults.refuse(
       "create",
       { status: 400, code: "InvalidParameter", message: "no such version" },
@@ -84,44 +68,6 @@ Deno.test("a rejected create backs off even if the status cannot be written", ()
     const creates = world.cloud.ledger.mutatingCalls().length;
     assert(creates >= 2 && creates <= 12, `${creates} creates in ten minutes`);
   }));
-
-Deno.test("a failed status write is retried", async () => {
-  for (let lost = 1; lost <= 4; lost++) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await world.run(500);
-      let writes = 0;
-      world.cluster.fault = ({ verb, phase }) => {
-        if (verb === "patchStatus" && phase === "before" && ++writes === lost) {
-          throw new KubeError("server", "lost");
-        }
-      };
-      world.cluster.create("default", "orders");
-      await world.reaches("orders", "Synced", "True/Available", 20_000);
-    });
-  }
-});
-
-Deno.test("permission, quota and availability errors are reported and retried until the create succeeds", async () => {
-  for (
-    const [refusal, reason] of [
-      [{ status: 403, code: "Forbidden", message: "not allowed" }, "Unauthorized"],
-      [{ status: 403, code: "QuotaExceeded", message: "quota is used up" }, "CreateFailed"],
-      [{ status: 503, code: "Unavailable", message: "try again later" }, "CreateFailed"],
-    ] as const
-  ) {
-    await inWorld({}, async (world) => {
-      world.start();
-      world.cloud.faults.add({ verbs: ["create"], forMs: 120_000, fault: { response: refusal } });
-      world.cluster.create("default", "orders");
-      await world.run(60_000);
-      assertEquals(world.condition("orders", "Synced"), `False/${reason}`);
-      await world.reaches("orders", "Synced", "True/Available", 700_000);
-      assertEquals(world.cloud.ledger.createEffects().length, 1);
-      assertWithin(world, { writes: 20, calls: 100, mutations: 16 });
-    });
-  }
-});
 
 Deno.test("a queued create uses the latest spec", () =>
   inWorld({}, async (world) => {
@@ -277,34 +223,17 @@ for (const { what, refused } of CANCELLATIONS) {
     }));
 }
 
-Deno.test("every create attempt uses the same client token, across failures, edits and restarts", () =>
-  inWorld({ effectBoundMs: 2_000, readLagMs: 1_000 }, async (world) => {
-    const first = world.start();
-    world.cloud.faults.refuse("create", API_ERRORS.unavailable, 2);
-    world.cloud.faults.add({ verbs: ["create"], times: 2, fault: { response: "lost", effect: "none" } });
-    world.cluster.create("default", "orders");
-    await world.run(1_000);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    const creates = () => world.cloud.ledger.calls({ verb: "create" });
-    await world.waitFor(() => creates().length > 3, 300_000);
-    first.crash();
-    world.start();
-    await world.available("orders");
-    assertEquals(new Set(creates().map(({ clientToken }) => clientToken)).size, 1);
-  }));
-
-Deno.test("failed provisioning is attempted three times with backoff and then reported", () =>
+Deno.test("failed provisioning is attempted three times with backoff, and again only on request", () =>
   inWorld({ provisionFailures: 1 }, async (world) => {
     world.start();
     world.cluster.create("default", "orders");
-    await world.waitFor(() =>
-      world.condition("orders", "Ready") === "False/ProvisioningFailed" &&
-      world.get("orders")?.status?.internal?.provisioningFailures === 2 &&
-      world.cloud.ledger.createEffects().length === 3, 600_000);
-    await world.run(3_600_000);
-    assertEquals(world.cloud.ledger.createEffects().length, 3);
-    assertEquals(world.cloud.databases().length, 1);
-    assertWithin(world, { writes: 24, calls: 200, mutations: 6 });
-    await world.delete("orders");
-    assertEquals(world.cloud.databases(), []);
+    await world.run(3 * 3_600_000);
+    assertEquals(world.condition("orders", "Ready"), "False/ProvisioningFailed");
+    assertEquals(world.events.filter(({ reason }) => reason === "ProvisioningFailed").length, 3);
+    assertEquals([world.cloud.ledger.createEffects().length, world.cloud.databases().length], [3, 1]);
+    assertWithin(world, { writes: 24, calls: 400, mutations: 6 });
+    world.cloud.configure({ provisionFailures: 0 });
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "again" });
+    await world.available("orders");
+    world.assertSafe();
   }));

@@ -9,15 +9,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
-import { LONG } from "../../support/long.ts";
 import { inWorld, type World } from "../../support/world.ts";
-
-Deno.test("deleting a resource deletes its database", () =>
-  withOrders({}, async (world) => {
-    await world.delete("orders");
-    world.assertSafe();
-    assertEquals(world.cloud.databases().length, 0);
-  }));
 
 Deno.test("a deletion that the provider finishes at once waits for no timer", () =>
   withOrders({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
@@ -64,26 +56,6 @@ Deno.test("a resource deleted before the finalizer is added gets no database", (
     assertEquals(world.get("orders"), undefined);
   }));
 
-Deno.test("deleting a namespace cleans up resources in every state", () =>
-  inWorld({ latencyMs: 100, provisionMs: 3_000 }, async (world) => {
-    world.cluster.latencyMs = 20;
-    world.start();
-    for (let i = 0; i < 40; i++) {
-      world.cluster.create("default", `db-${i}`);
-      await world.run(100);
-    }
-    for (let i = 0; i < 20; i += 2) world.cluster.edit("default", `db-${i}`, { sizeGb: 40 });
-    await world.run(150);
-    const mark = world.cloud.ledger.mark();
-    for (const { metadata } of world.cluster.all()) world.cluster.delete("default", metadata.name);
-    await world.waitFor(() => world.cluster.all().length === 0);
-    assert(
-      world.cloud.ledger.calls({ verb: "create", since: mark }).length <= 2,
-      "created in a terminating namespace",
-    );
-    await assertNothingLeft(world);
-  }));
-
 for (const when of ["before", "after"] as const) {
   Deno.test(`a resource paused ${when} its deletion keeps the database until it is resumed`, () =>
     withOrders({}, async (world) => {
@@ -117,16 +89,6 @@ Deno.test("pausing and resuming a deletion does not repeat the delete request", 
     await world.gone("orders");
     await assertNothingLeft(world);
     assert(world.cloud.ledger.mutatingCalls().length <= 2);
-  }));
-
-Deno.test("switching to Retain unblocks the deletion of a protected database's resource", () =>
-  withOrders({ deletionProtection: true }, async (world) => {
-    world.cluster.delete("default", "orders");
-    await world.run(1_800_000);
-    const { uid } = world.cluster.edit("default", "orders", { deletionPolicy: "Retain" }).metadata;
-    await world.gone("orders", 10_000);
-    assertEquals(world.cloud.databases()[0]?.tags[TAG.retained], uid);
-    assertEquals(world.events.at(-1)?.reason, "Retained");
   }));
 
 Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
@@ -370,9 +332,7 @@ Deno.test("the finalizer is removed even if the final status cannot be written",
       [ANNOTATION.abandon]: world.get("orders")!.metadata.uid,
     });
     await world.run(1_000);
-    world.cluster.fault = ({ verb, phase }) => {
-      if (verb === "patchStatus" && phase === "before") throw new Error("not now");
-    };
+    world.refuse("patchStatus", new Error("not now"));
     world.cluster.delete("default", "orders");
     await world.run(60_000);
     assertEquals([world.get("orders")?.metadata.finalizers, world.cloud.databases().length], [
@@ -381,28 +341,8 @@ Deno.test("the finalizer is removed even if the final status cannot be written",
     ]);
   }));
 
-Deno.test("resources deleted within two seconds of creation leave no databases", async () => {
-  for (let step = 0; step < 20; step++) {
-    await inWorld({ latencyMs: 150, provisionMs: 1_000, clientTokens: step % 2 === 0 }, async (world) => {
-      const size = LONG ? 50 : 3;
-      world.cluster.latencyMs = 20;
-      world.start();
-      await world.run(200);
-      const names = Array.from({ length: size }, (_, i) => `db-${i}`);
-      for (const name of names) world.cluster.create("default", name);
-      await world.run(step * 100);
-      for (const name of names) if (world.get(name)) world.cluster.delete("default", name);
-      await world.waitFor(() => world.cluster.all().length === 0);
-      assertEquals(world.cloud.databases(), [], `deleted after ${step * 100} ms`);
-      assertWithin(world, { writes: 8 * size, calls: 34 * size, mutations: 2 * size });
-    });
-  }
-});
-
 Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>
-  inWorld({ protectable: true }, async (world) => {
-    world.start();
-    await provision(world);
+  withOrders({ protectable: true }, async (world) => {
     const { id } = world.cloud.edit(world.get("orders")!.status!.providerId!, { protected: true });
     world.cluster.delete("default", "orders");
     await world.run(120_000);

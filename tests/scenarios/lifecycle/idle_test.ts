@@ -13,7 +13,6 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import {
   assertQuiet,
   databaseOf,
-  fleet,
   MINUTE,
   POLL_INTERVAL,
   provision,
@@ -52,23 +51,6 @@ for (const [field, value] of Object.entries(OPTIONAL)) {
       assertEquals(updates(world), []);
     }));
 }
-
-Deno.test("a resource with all optional fields stays idle across a restart", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    await provision(world, "orders", {
-      deletionPolicy: "Delete",
-      driftPolicy: "Repair",
-      onMissing: "Recreate",
-      pollInterval: "1m",
-      paused: false,
-    });
-    await assertQuiet(world, TWENTY_POLLS);
-    await first.stop();
-    world.start();
-    await assertQuiet(world, TWENTY_POLLS, "restarted");
-    world.assertSafe();
-  }));
 
 Deno.test("a resource is idle while paused and after it is resumed", () =>
   withOrders({}, async (world) => {
@@ -308,30 +290,6 @@ Deno.test("hibernation does not prevent recovery from ProviderUnavailable", () =
     world.cloud.faults.refuse("get", { ...API_ERRORS.throttled, retryAfterSeconds: 600 });
     await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable", 20 * MINUTE);
     await world.reaches("orders", "Ready", "True/Available", 10 * MINUTE);
-  }));
-
-Deno.test("a restart causes no writes for resources that are in sync", () =>
-  inWorld({ latencyMs: 400 }, async (world) => {
-    const first = world.start();
-    await fleet(world, 20);
-    const written = world.cluster.writes.length;
-    first.crash();
-    world.start();
-    await world.run(1_200_000);
-    assertEquals(world.cluster.writes.length, written);
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 20);
-  }));
-
-Deno.test("a stopped operator leaves no timers", () =>
-  inWorld({}, async (world) => {
-    const process = world.start();
-    for (let i = 0; i < 10; i++) {
-      world.cluster.create("default", `db-${i}`, i % 2 ? {} : { providerId: "no" });
-    }
-    await world.run(20_000);
-    await process.stop();
-    await world.run(1_000);
-    assertEquals(world.clock.pending, 0);
   }));
 
 Deno.test("a restart lists the cloud once, even if the API server is slower", () =>

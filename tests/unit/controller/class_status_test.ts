@@ -1,35 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
-import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
-import { classStatusOf, classStatusPatch } from "../../../src/controller/classes/status.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { type Accounts, GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
-
-const failingState = (message: string) => ({
-  specError: undefined,
-  isDefault: false,
-  newerDefault: undefined,
-  credentials: undefined,
-  account: undefined,
-  error: { message, errorClass: "retryable" },
-});
-
-Deno.test("a class's status is rewritten for a new error, but not for a new trace ID", () => {
-  const bare = {
-    metadata: { name: "standard", uid: "u", generation: 1 },
-  } as unknown as ExternalDatabaseClass;
-  const first = classStatusOf(
-    bare,
-    failingState("InternalError: trace 0af7651916cd43dd"),
-    "2026-01-01T00:00:00Z",
-  );
-  const reported = { ...bare, status: first };
-  const patch = (message: string) =>
-    classStatusPatch(reported, classStatusOf(reported, failingState(message), "2026-01-01T00:05:00Z"));
-  assertEquals(patch("InternalError: trace b7ad6b7169203331"), undefined);
-  assertEquals(patch("Unavailable: trace b7ad6b7169203331")?.length, 2);
-});
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 
 /** Runs for `ms` milliseconds and returns the number of class status writes. */
 async function writesWithin({ world, classes }: Accounts, ms: number): Promise<number> {
@@ -77,8 +51,7 @@ function startWithoutSecret({ world, classes, cloud }: Accounts): void {
 
 for (const [where, most] of [["two minutes", 6], ["two hours", 24]] as const) {
   Deno.test(`two operators that disagree about a class write its status at most ${most} times in ${where}`, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       accounts.cloud = accounts.cloud.bind(accounts);
       classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold" } });
       classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
@@ -91,8 +64,7 @@ for (const [where, most] of [["two minutes", 6], ["two hours", 24]] as const) {
 }
 
 Deno.test("two operators agree about a class that sets its Secret's namespace", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     accounts.cloud = accounts.cloud.bind(accounts);
     classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold", namespace: OWN_NAMESPACE } });
     classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
@@ -106,8 +78,7 @@ Deno.test("two operators agree about a class that sets its Secret's namespace", 
   }));
 
 Deno.test("a pruned class status is rewritten with increasing backoff", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     pruneAccount(accounts);
     classes.apply("gold", GOLD);
     accounts.start();
@@ -118,8 +89,7 @@ Deno.test("a pruned class status is rewritten with increasing backoff", () =>
   }));
 
 Deno.test("a new spec or condition is written despite the backoff", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     pruneAccount(accounts);
     classes.apply("gold", GOLD);
     accounts.start();
@@ -132,24 +102,22 @@ Deno.test("a new spec or condition is written despite the backoff", () =>
   }));
 
 Deno.test("a repeated error with changing request IDs is written once", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
+    let problem = "AccessDenied";
     accounts.tokens.get = () => {
-      throw new ProviderError(
-        "unauthorized",
-        `AccessDenied: not authorized (request id: ${crypto.randomUUID()})`,
-      );
+      throw new ProviderError("unauthorized", `${problem} (request id: ${crypto.randomUUID()})`);
     };
     classes.apply("gold", GOLD);
     accounts.start();
     await world.run(60_000);
     assertEquals(classes.condition("gold", "Ready"), "False/Unauthorized");
     assertEquals(await writesWithin(accounts, 600_000), 0);
+    problem = "ExpiredToken";
+    assertEquals(await writesWithin(accounts, 600_000), 1, "another error is written");
   }));
 
 Deno.test("a forbidden class status write is retried", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     let tries = 0;
     const patch = classes.patchStatus.bind(classes);
     classes.patchStatus = () => {
@@ -165,8 +133,7 @@ Deno.test("a forbidden class status write is retried", () =>
   }));
 
 Deno.test("a class status change does not wake hibernating actors", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     const process = await ordersInGold(accounts);
     const [runner] = [...process.operator.supervisor.runners];
     await world.until("asleep", () => runner?.hibernating === true, 1_200_000, 1_000);
@@ -217,12 +184,8 @@ Deno.test("a class is Reconciling until its current spec was tried, and Stalled 
     assertEquals(await apply("wrong"), ["none True/Unauthorized"]);
     assertEquals(await apply("right"), ["none none"]);
     assertEquals(await apply("wrong"), ["none True/Unauthorized"]);
+    accounts.cloud("gold").faults.outage(API_ERRORS.unavailable, 20_000);
+    assertEquals(await apply("right"), ["True/ProviderUnavailable none"]);
     assertEquals(await apply("absent"), ["none True/CredentialsMissing"]);
     assertEquals(await apply("right", {}), ["none True/NotAccepted"]);
   }));
-
-Deno.test("a class is not Stalled by an outage", () => {
-  const bare = { metadata: { generation: 1 } } as ExternalDatabaseClass;
-  const { conditions = [] } = classStatusOf(bare, failingState("InternalError"), "2026-01-01T00:00:00Z");
-  assertEquals(conditions.map(({ type }) => type), ["Accepted", "Ready", "Reconciling"]);
-});

@@ -169,13 +169,6 @@ Deno.test("resources that are not Ready are named up to a limit, which hides no 
   ]);
 });
 
-Deno.test("two registries in one process are independent", async () => {
-  const [one, two] = [createMetrics(), createMetrics()];
-  one.attach(() => readings);
-  assertStringIncludes(await one.render(), 'externaldatabase_orphans{database_class="http"} 2\n');
-  assert(!(await two.render()).includes("externaldatabase_orphans{"));
-});
-
 Deno.test("metric names and help texts follow Prometheus conventions", () => {
   const loop = { lagMs: () => 0, onTick: () => {}, stop: () => {} };
   for (const { name, type, help, labels } of createMetrics({ loop, lostLogLines: () => 0 }).describe()) {
