@@ -6,7 +6,7 @@ import * as sql from "../../contract/provider/sql/subject.ts";
 import { create, logsIn, NEW, OLD, type Subject, type Tests } from "../../contract/provider/sql/subject.ts";
 import { MAIN, MIGRATOR, READER, removal, usernameIn } from "../../support/logins.ts";
 import { CALL, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
-import { type Engine, setupSql } from "../support/mysql.ts";
+import { setupSql } from "../support/mysql.ts";
 import { CLASSES, TestCluster } from "./cluster.ts";
 
 const isPostgres = (f: Subject) => f.provider.name === "postgres";
@@ -40,7 +40,7 @@ function withGrants(
     Object.entries(tests).map(([title, test]) => [title, async (f) => {
       await using stack = new AsyncDisposableStack();
       if (!isPostgres(f)) {
-        const grants = await setupSql(f.spec.engine as Engine, true);
+        const grants = await setupSql(true);
         await f.admin(grants);
         stack.defer(async () =>
           void await f.admin(grants.replaceAll("GRANT", "REVOKE").replaceAll(" TO ", " FROM "))

@@ -92,7 +92,7 @@ export async function startPostgresServer(): Promise<Server> {
 
 export async function startMariadbServer(): Promise<Server> {
   const server = await startMysql("mariadb");
-  await server.sql(await setupSql("mariadb", true));
+  await server.sql(await setupSql(true));
   return {
     engine: "mariadb",
     provider: "mysql",

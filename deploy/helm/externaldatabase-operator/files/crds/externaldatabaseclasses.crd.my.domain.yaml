@@ -337,7 +337,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                         x-kubernetes-list-type: set
-                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore.
+                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore. On SQL servers, a plain name selects a database that the operator did not create.
                     required:
                       - namespace
                       - providerIds
