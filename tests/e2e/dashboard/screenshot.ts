@@ -54,6 +54,7 @@ await buildDashboard();
 await using operator = serveSamples(rows, [], {
   summary: () => ({ ...sampleSummary(rows), accounts: [], orphans: 0 }),
   orphans: () => [],
+  kept: () => [],
 });
 await using browser = await openBrowser();
 const { page } = await openPage(browser, { width: 1_280, height: 930 });
