@@ -392,9 +392,9 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     stop(b);
     await classIs("False", addressOf(b));
     await rotates("fresh");
-    await cluster.until("the polls that the stop caused are over", async () => {
+    await cluster.until("the poll and the login checks that the stop caused are over", async () => {
       const [, at] = /_last_list_timestamp_seconds\{.* (.*)/.exec(await metrics())!;
-      return Date.now() / 1_000 - Number(at) > 5;
+      return Date.now() / 1_000 - Number(at) > 15;
     });
     const secret = await cluster.secret("fresh");
     await failOver((await cluster.secret("beside")).database!, secret.username!);
