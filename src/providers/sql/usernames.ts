@@ -22,10 +22,12 @@ const RESERVED = new RegExp(`^(${
   ].join("|")
 })$`);
 
-/** The class parameter that limits chosen names. */
+/** The class parameters that limit chosen names. */
 export interface UsernameParameters {
   /** The start of every chosen username. @default "db_" */
   readonly usernamePrefix?: string | undefined;
+  /** The platform's own roles, whose names are reserved even before they exist. */
+  readonly connectRoles?: readonly string[] | undefined;
 }
 
 /** A user's chosen name. `user` is undefined for the main user. */
@@ -34,7 +36,7 @@ export type ChosenName = Pick<Login, "user"> & { readonly username: string };
 /** Throws `rejected` unless a new login may have this name. A name that a login already has is never checked. */
 export function checkUsername(
   chosen: ChosenName,
-  { usernamePrefix = DEFAULT_PREFIX }: UsernameParameters,
+  { usernamePrefix = DEFAULT_PREFIX, connectRoles }: UsernameParameters,
   maxLength = MAX_NAME_BYTES,
 ): void {
   const { username } = chosen;
@@ -44,7 +46,7 @@ export function checkUsername(
   if (!username.startsWith(usernamePrefix)) {
     throw refuse(`must start with the class's usernamePrefix "${usernamePrefix}"`);
   }
-  if (RESERVED.test(username)) throw usernameTaken(chosen, "is reserved");
+  if (RESERVED.test(username) || connectRoles?.includes(username)) throw usernameTaken(chosen, "is reserved");
 }
 
 /** Throws unless login `n` of the same database, which has the name, belongs to a removed user. */

@@ -9,6 +9,7 @@ import { checkChosenName, databaseName } from "../../../src/providers/sql/names.
 import { ServerSet, SqlServer } from "../../../src/providers/sql/servers.ts";
 import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import { tlsOptions } from "../../../src/providers/sql/tls.ts";
+import { checkUsername } from "../../../src/providers/sql/usernames.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
 import { selfSigned } from "../../support/self_signed.ts";
@@ -216,4 +217,10 @@ Deno.test("sslmode decides whether the chain, the host and the certificate versi
     assertEquals(accepts({ ...leaf, ...version1 }), !verifies, url);
     assertEquals(accepts({ ...leaf, issuerCertificate: version1 }), !verifies, url);
   }
+});
+
+Deno.test("a username that the class lists in connectRoles is reserved", () => {
+  const choose = (username: string) => checkUsername({ username }, { connectRoles: ["db_backup"] });
+  choose("db_shop");
+  assertThrows(() => choose("db_backup"), ProviderError, "reserved");
 });
