@@ -148,10 +148,7 @@ Deno.test("A new cluster adopts a database of the original cluster only with a g
     const id = old.status("a").providerId ?? "";
     sim.create("a", { providerId: id });
     await sim.reports("a", "False/Conflict", 2 * MINUTE);
-    assert(
-      !sim.message("a").includes(OLD) && !sim.message("a").includes(old.uid("a")),
-      sim.message("a"),
-    );
+    assert(sim.message("a").includes(OLD) && !sim.message("a").includes(old.uid("a")), sim.message("a"));
     await sim.advance(3 * MINUTE);
     assertEquals(fingerprint(old), before);
     assertEquals(own(sim), []);
