@@ -43,6 +43,7 @@ const DERIVED_FLAGS = new Set([
     "lease-name",
     "class-selector",
     "copy-namespace",
+  "copy-pod",
     "default-shard",
     "dashboard",
     "http-auth",

@@ -292,8 +292,8 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "PostgreSQL's lock is recorded before access ends": {
     file: "src/providers/postgres/remove.ts",
     edit: [
-      "{ ...record, logins: [] })]",
-      "{ ...record, logins: [], lock: newLock(record.lock, request, [], row.now.getTime()) })]",
+      "{ ...record, logins: [] }), ...stamping]",
+      "{ ...record, logins: [], lock: newLock(record.lock, request, [], row.now.getTime()) }), ...stamping]",
     ],
     test: [POSTGRES, "is Locked only once"],
   },
@@ -373,7 +373,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "MySQL drops content that may be someone else's": {
     file: "src/providers/mysql/lifecycle.ts",
-    edit: ["await this.#refuseForeignData(entry);\n    await this.#users.disc", "await this.#users.disc"],
+    edit: ["await this.#refuseForeignData(entry);\n    if (exists) await", "if (exists) await"],
     test: [MYSQL, "to delete content"],
   },
   "a partly purged database can be recovered": {

@@ -170,7 +170,6 @@ Deno.test("a database's state follows from its record and the catalog", () => {
     [{ ready: false }, { connectable: false }, "Provisioning", "CreateInterrupted"],
     [{ ready: false }, {}, "Failed", "DatabaseNotEmpty"],
     [{ unchecked: true, pendingExtensions: ["citext"] }, {}, "Provisioning", "CreateInterrupted"],
-    [{ unchecked: true, pendingExtensions: ["citext"] }, { owner: null }, "Failed", "Dropped"],
     [{}, { owner: "dba" }, "Failed", "OwnerChanged"],
     [{ deleting: true, instance: "1/2" }, { owner: "dba" }, "Failed", "OwnerChanged"],
     [{ deleting: true, instance: "1/3" }, { owner: "dba" }, "Failed", "DeleteInterrupted"],

@@ -58,6 +58,10 @@ const untag: Step = (w) => {
 };
 const retag: Step = (w) =>
   change({ tags: { ...first(w).tags, [TAG.uid]: w.get("orders")!.metadata.uid } })(w);
+const allowRebuild: Step = (w) => {
+  const { id: identity, endpoint = "" } = first(w);
+  w.servers = [{ address: endpoint, endpoint, identity, reachable: true, rebuildsRecords: true }];
+};
 const restart: Step = (w) => w.restartProcess();
 
 const provisioning: Step[] = [
@@ -179,6 +183,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       creates: 2,
     },
     unlocking: { steps: [...recoverable, change({ state: "Locked", purgeAt: Date.UTC(2100) })] },
+    "notOwned.rebuildingRecord": { steps: [...available, untag, allowRebuild] },
     "notOwned.retagging": { steps: [...available, untag, selectFirst] },
     "notOwned.reported": { steps: [...available, untag], fix: [retag] },
     "renamed.searching renamed.recordingId": { steps: [...available, rename("-new")] },

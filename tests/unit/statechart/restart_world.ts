@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Database } from "../../../src/providers/provider.ts";
+import type { Database, ProviderInfo } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { pathOf } from "../../../src/statechart/path.ts";
 import { seededRandom } from "../../../src/util/random.ts";
@@ -19,6 +19,8 @@ import { aroundChanges } from "../../support/provider_calls.ts";
 export class RestartWorld extends World {
   /** Setting this renames every database. */
   identifierSuffix = "";
+  /** What the provider reports as its SQL servers. */
+  servers: ProviderInfo["servers"];
   readonly copying: SimulatedCopies = new SimulatedCopies(this, seededRandom(1), this.fail);
   readonly repairs = new SimulatedRepairs();
   #process: Process | undefined;
@@ -57,6 +59,7 @@ export class RestartWorld extends World {
       },
       provider: {
         ...provider,
+        info: async (call) => ({ ...await provider.info(call), servers: this.servers }),
         get: (...args) => provider.get(...args).then(named),
         create: (...args) => provider.create(...args).then(named),
         ...aroundChanges(provider, (send) => send().then(named)),
