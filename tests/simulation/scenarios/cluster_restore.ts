@@ -243,7 +243,7 @@ for (const [lost, [hasFinalizer, ageMs, restarts]] of Object.entries(LOSSES)) {
     BUMPS,
     (label) => `A restore ${label} that loses ${lost} finds the database by its tags`,
     (bump) =>
-      runScenario({ minutes: 30, plan: { cloud: { clientTokens: false } } }, async (sim) => {
+      runScenario({ minutes: 60, plan: { cloud: { clientTokens: false } } }, async (sim) => {
         const finalizers = () => sim.get("a").metadata.finalizers ?? [];
         sim.create("a", { ifExists: "Create" });
         if (hasFinalizer) await sim.until("the finalizer", () => finalizers().length > 0, MINUTE, 1);
@@ -254,7 +254,8 @@ for (const [lost, [hasFinalizer, ageMs, restarts]] of Object.entries(LOSSES)) {
         if (restarts) sim.do({ do: "crash", nth: 0 });
         restore(sim, sim.time - at, bump);
         assertEquals([sim.id("a"), finalizers().length > 0], ["", hasFinalizer]);
-        await sim.available("a", 12 * MINUTE);
+        // Without a bump, only the relist after 30 minutes may show the restore.
+        await sim.available("a", (bump === 0 ? 40 : 12) * MINUTE);
         assertEquals([sim.id("a"), sim.effects("create").length], [id, 1]);
       }),
   );
