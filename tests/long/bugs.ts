@@ -161,7 +161,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "ifExists is ignored": {
     file: "src/statechart/queries/discovery.ts",
     edit: ['ifExistsOf(object) === "Create"', "true"],
-    test: ["tests/scenarios/access/ownership_test.ts", "reports its retained database"],
+    test: ["tests/scenarios/access/ownership_test.ts", "gets its retained database back"],
   },
   "passwords are not redacted from errors": {
     file: "src/account/redact.ts",

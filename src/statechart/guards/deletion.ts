@@ -71,7 +71,7 @@ export function nothingToCleanUp(ctx: Context): boolean {
   const { object } = ctx;
   // If the class forbids leaving a database behind, a missing ID is not enough: a create may have been sent.
   if (forbiddenDeletion(object, ctx.log.sent("adopt") !== undefined) !== undefined) {
-    return object.status?.providerId === undefined && wasNeverCreated(ctx);
+    return wasNeverCreated(ctx);
   }
   if (isAbandoned(ctx)) return true;
   if (specOf(object).paused) return false;

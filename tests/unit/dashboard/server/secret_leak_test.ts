@@ -97,6 +97,8 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
     await cluster.addClass({ provider: "http", parameters: { url: classCloud.url } }, {
       token: TOKENS.class,
     });
+    // A default class would close the class that the flags define.
+    await cluster.request("PATCH", `${CLASSES}/production`, { metadata: { annotations: null } });
     await Deno.writeTextFile(`${cluster.dir}/token`, `${TOKENS.flags}\n`);
     await using child = startOperator(cluster.kubeconfig, [
       ...[...httpProvider(defaultCloud.url), `--cloud-token-file=${cluster.dir}/token`],
