@@ -37,7 +37,7 @@ async function seconds(work: () => Promise<unknown>): Promise<number> {
 /** Measures the time from creating the pod until it has succeeded. */
 async function bare(source: string): Promise<number> {
   await psql(kube, adminUri(17), "CREATE DATABASE bare");
-  const script = `pg_dump -Fc -Z0 ${source} | pg_restore --no-owner --no-acl --single-transaction -d ${
+  const script = `pg_dump -Fc -Z0 ${source} | pg_restore --no-owner --no-acl --exit-on-error -d ${
     adminUri(17, "bare")
   }`;
   const containers = [{

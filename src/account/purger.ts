@@ -6,7 +6,7 @@
  *
  * @module
  */
-import { TAG } from "../api/constants.ts";
+import { ANNOTATION, TAG } from "../api/constants.ts";
 import { durationMs, parseDuration } from "../api/duration.ts";
 import { type ExternalDatabase, keyText } from "../api/schema.ts";
 import { listAll } from "../kube/list_all.ts";
@@ -243,5 +243,6 @@ function dependsOn(object: ExternalDatabase, { id, tags, databaseName }: Databas
     ifExistsOf(object) !== "Create" && !(status.providerId && status.internal?.ignoresPredecessors);
   const wantsName = status.providerId === undefined && databaseName !== undefined &&
     spec.databaseName === databaseName;
-  return spec.providerId === id || isSuccessor || wantsName;
+  return [spec.providerId, metadata.annotations?.[ANNOTATION.restore]].includes(id) || isSuccessor ||
+    wantsName;
 }

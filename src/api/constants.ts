@@ -40,6 +40,21 @@ export const ANNOTATION = {
   confirmAbsence: "db.my.domain/confirm-absence",
   /** Any new value rotates the password in the connection Secret. */
   rotatePassword: "db.my.domain/rotate-password",
+  /**
+   * The ID of a copy. A switch to it through `spec.providerId` is a restore: the resource keeps its policies, and they
+   * decide what happens to the replaced database.
+   */
+  restore: "db.my.domain/restore",
+  /** The copy that `kubectl edb restore` is restoring, as `NAME/UID`. Only the plugin reads it. */
+  restoreFrom: "db.my.domain/restore-from",
+} as const;
+
+/** Labels that `kubectl edb copy` sets on a copy. */
+export const COPY_LABEL = {
+  /** Name of the source, cut to the length of a label. */
+  source: "db.my.domain/copy-of",
+  /** "true" if the copy was made with `--keep`, so that a later one may delete it. */
+  keep: "db.my.domain/rotated",
 } as const;
 
 /** Annotations that the operator writes on a connection Secret. */

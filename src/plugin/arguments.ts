@@ -13,18 +13,25 @@ import type { Kubectl } from "./kubectl.ts";
 export const USAGE = `Work with an ExternalDatabase.
 
 Usage:
-  kubectl edb status NAME                 Show its health, usage, users and recent Events
+  kubectl edb status NAME                 Show its health, usage, users, copies and recent Events
   kubectl edb connect NAME [-- ARGS...]   Run psql or mysql with the credentials in its Secret
   kubectl edb rotate NAME                 Change the passwords of all its users, and wait
   kubectl edb reconcile NAME              Retry now, and wait until it is ready and synced
+  kubectl edb copy NAME [COPY]            Copy its PostgreSQL database to a new resource, and wait
+  kubectl edb restore NAME --from=COPY    Replace its data with that of a copy, and wait
 
 Options:
   --db-user=USER   Connect as this entry of spec.users instead of the main user
-  --timeout=2m     How long to wait for the operator, and for each request
+  --keep=N         Keep the N newest copies that were made with this option, and delete older ones
+  --yes            Restore without asking
+  --timeout=2m     How long to wait for the operator. For copy and restore, the default is 12h
 
 The options of kubectl that select a cluster, a user or a namespace also apply, such as -n and --context.`;
 
-const VERBS = ["status", "connect", "rotate", "reconcile"] as const;
+const VERBS = ["status", "connect", "rotate", "reconcile", "copy", "restore"] as const;
+
+/** The flags that belong to one command. */
+const VERB_OF = new Map([["db-user", "connect"], ["keep", "copy"], ["from", "restore"], ["yes", "restore"]]);
 
 /** The flags of `kubectl options` that take a value, apart from those for logging and profiling. */
 const KUBECTL_FLAGS = [
@@ -38,7 +45,10 @@ const OPTIONS = {
   "server": { type: "string", short: "s" },
   "insecure-skip-tls-verify": { type: "boolean" },
   "db-user": { type: "string" },
-  "timeout": { type: "string", default: "2m" },
+  "keep": { type: "string" },
+  "from": { type: "string" },
+  "yes": { type: "boolean" },
+  "timeout": { type: "string" },
   "help": { type: "boolean", short: "h" },
 } as const;
 
@@ -48,6 +58,11 @@ export interface Command {
   readonly name: string;
   /** A name in `spec.users`. */
   readonly user: string | undefined;
+  /** The name of the copy to make or to restore. */
+  readonly copy: string | undefined;
+  /** How many copies to keep. At least 1. */
+  readonly keep: number | undefined;
+  readonly yes: boolean;
   readonly timeoutMs: number;
   readonly kubectlFlags: readonly string[];
   /** The arguments after `--`. */
@@ -78,26 +93,42 @@ export function parseCommand(args: readonly string[]): Command | undefined {
   const kubectlFlags = tokens.flatMap((token) => {
     if (token.kind !== "option") return [];
     if (!Object.hasOwn(OPTIONS, token.name)) throw usageError(`Unknown flag ${token.rawName}`);
-    const value = token.value ?? (token.name === "insecure-skip-tls-verify" ? "true" : undefined);
+    const owner = VERB_OF.get(token.name);
+    if ((owner ?? word) !== word) throw usageError(`Only ${owner} takes ${token.rawName}`);
+    const value = token.value ??
+      (["insecure-skip-tls-verify", "yes"].includes(token.name) ? "true" : undefined);
     if (value === undefined) throw usageError(`The flag ${token.rawName} needs a value`);
-    return token.name === "db-user" || token.name === "timeout" ? [] : `--${token.name}=${value}`;
+    return owner || token.name === "timeout" ? [] : `--${token.name}=${value}`;
   });
   const verb = VERBS.find((verb) => verb === word);
   if (verb === undefined) throw usageError(`Unknown command ${quote(word)}`);
+  const { "db-user": user, keep, from, timeout } = values as Record<string, string | undefined>;
+  const copy = verb === "copy" ? extra.shift() : from;
   if (!name || extra.length > 0) throw usageError(`${verb} takes the name of one ExternalDatabase`);
-  const [user, clientArgs] = [values["db-user"] as string | undefined, args.slice(end + 1)];
-  if (verb !== "connect" && (user !== undefined || clientArgs.length > 0)) {
-    throw usageError("Only connect takes --db-user and arguments after --");
+  const clientArgs = args.slice(end + 1);
+  if (verb !== "connect" && clientArgs.length > 0) throw usageError("Only connect takes arguments after --");
+  if (keep !== undefined && !/^[1-9]\d*$/.test(keep)) {
+    throw usageError("--keep must be a whole number of at least 1");
+  }
+  if (verb === "restore" && (!from || bare(from) === bare(name))) {
+    throw usageError("restore needs --from with the name of a copy");
   }
   return {
     verb,
-    // Accept the output of `kubectl get -o name`.
-    name: name.replace(/^(edb|externaldatabases?)(\.[\w.]+)?\//, ""),
+    name: bare(name),
     user,
-    timeoutMs: parseDuration(String(values.timeout)),
+    copy: copy && bare(copy),
+    keep: keep === undefined ? undefined : Number(keep),
+    yes: String(values.yes) === "true",
+    timeoutMs: parseDuration(timeout ?? (verb === "copy" || verb === "restore" ? "12h" : "2m")),
     kubectlFlags,
     clientArgs,
   };
+}
+
+/** Accepts the output of `kubectl get -o name`. */
+function bare(name: string): string {
+  return name.replace(/^(edb|externaldatabases?)(\.[\w.]+)?\//, "");
 }
 
 function usageError(problem: string): Error {

@@ -11,6 +11,9 @@ import type { Clock } from "../util/clock.ts";
 import { withDeadline } from "../util/wait.ts";
 import { spawn } from "./programs.ts";
 
+/** Flux reverts the changes of any field manager whose name starts with "kubectl". */
+const FIELD_MANAGER = "--field-manager=edb-plugin";
+
 /** kubectl has failed, and has printed the reason. */
 export class KubectlFailed extends Error {
   constructor(readonly code: number) {
@@ -24,43 +27,62 @@ export class Kubectl {
 
   /** Reads a resource that must exist. */
   async database(name: string): Promise<ExternalDatabase> {
-    return JSON.parse(await this.#run("get", "--", CRD_NAME, name));
+    return JSON.parse(await this.#run("get", ["--", CRD_NAME, name]));
   }
 
   /** Reads a resource, or returns `undefined` if it is gone. */
   async find(name: string): Promise<ExternalDatabase | undefined> {
-    const text = await this.#run("get", "--ignore-not-found", "--", CRD_NAME, name);
+    const text = await this.#run("get", ["--ignore-not-found", "--", CRD_NAME, name]);
     return text === "" ? undefined : JSON.parse(text);
   }
 
-  /** Sets an annotation, and returns the changed resource. */
-  async annotate(name: string, key: string, value: string): Promise<ExternalDatabase> {
-    const patch = JSON.stringify({ metadata: { annotations: { [key]: value } } });
-    return JSON.parse(await this.#run("patch", "--type=merge", `--patch=${patch}`, "--", CRD_NAME, name));
+  /** Lists the resources of the namespace. */
+  async list(): Promise<ExternalDatabase[]> {
+    return JSON.parse(await this.#run("get", [CRD_NAME])).items;
+  }
+
+  /** Creates a resource whose name must be free. */
+  async create(manifest: object): Promise<ExternalDatabase> {
+    return JSON.parse(await this.#run("create", [FIELD_MANAGER, "--filename=-"], JSON.stringify(manifest)));
+  }
+
+  /** Applies a merge patch, and returns the changed resource. Fails if another resource has taken its name. */
+  async patch(
+    { metadata: { name, uid } }: ExternalDatabase,
+    { metadata, spec }: { metadata?: object; spec?: object },
+  ): Promise<ExternalDatabase> {
+    const patch = `--patch=${JSON.stringify({ metadata: { ...metadata, uid }, spec })}`;
+    return JSON.parse(await this.#run("patch", [FIELD_MANAGER, "--type=merge", patch, "--", CRD_NAME, name]));
+  }
+
+  /** Requests the deletion of an object, if it exists. */
+  async delete(name: string, kind = CRD_NAME): Promise<void> {
+    await this.#run("delete", ["--ignore-not-found", "--wait=false", "--", kind, name]);
   }
 
   /** Returns the decoded data of a Secret. */
   async secret(name: string): Promise<Record<string, string>> {
-    return secretTexts(JSON.parse(await this.#run("get", "--", "secrets", name)).data);
+    return secretTexts(JSON.parse(await this.#run("get", ["--", "secrets", name])).data);
   }
 
   /** Lists the Events whose object has these fields, such as `uid=…`. */
   async events(...fields: string[]): Promise<CoreEvent[]> {
     const selector = fields.map((field) => `involvedObject.${field}`).join();
-    return JSON.parse(await this.#run("get", "events", `--field-selector=${selector}`)).items;
+    return JSON.parse(await this.#run("get", ["events", `--field-selector=${selector}`])).items;
   }
 
-  #run(verb: string, ...args: string[]): Promise<string> {
+  #run(verb: string, args: readonly string[], input?: string): Promise<string> {
     const deadline = { clock: this.clock, ms: this.timeoutMs, action: `kubectl ${verb}` };
     return withDeadline(deadline, async (signal) => {
       const child = spawn("kubectl", {
-        args: [verb, ...this.flags, "--output=json", ...args],
+        args: [verb, ...this.flags, `--output=${verb === "delete" ? "name" : "json"}`, ...args],
         // A credential helper can prompt on the terminal. Piped input is for the database client.
-        stdin: Deno.stdin.isTerminal() ? "inherit" : "null",
+        stdin: input !== undefined ? "piped" : Deno.stdin.isTerminal() ? "inherit" : "null",
         stdout: "piped",
         signal,
       });
       if (child === undefined) throw new Error("kubectl is not on the PATH. Install it, and try again.");
+      if (input !== undefined) await new Blob([input]).stream().pipeTo(child.stdin);
       const { code, stdout } = await child.output();
       if (code !== 0) throw new KubectlFailed(code);
       return new TextDecoder().decode(stdout);

@@ -9,11 +9,15 @@ import { systemClock } from "../util/clock.ts";
 import { escapeUnsafe, messageOf } from "../util/text.ts";
 import { parseCommand, USAGE } from "./arguments.ts";
 import { connect } from "./connect.ts";
+import { copy } from "./copy.ts";
 import { Kubectl, KubectlFailed } from "./kubectl.ts";
 import { reconcile, rotate } from "./requests.ts";
+import { restore } from "./restore.ts";
 import { status } from "./status.ts";
 
-const COMMANDS = { status, connect, rotate, reconcile };
+const COMMANDS = { status, connect, rotate, reconcile, copy, restore };
+/** The longest time for one run of kubectl, in milliseconds. */
+const REQUEST_MS = 120_000;
 
 /** Returns the exit code: 1 after any error, as in kubectl, or that of the database client. */
 async function main(args: readonly string[]): Promise<number> {
@@ -25,7 +29,7 @@ async function main(args: readonly string[]): Promise<number> {
       console.log(USAGE);
       return 0;
     }
-    const kubectl = new Kubectl(command.kubectlFlags, command.timeoutMs, systemClock);
+    const kubectl = new Kubectl(command.kubectlFlags, Math.min(command.timeoutMs, REQUEST_MS), systemClock);
     return await COMMANDS[command.verb]({ ...command, kubectl, clock: systemClock, print }) ?? 0;
   } catch (error) {
     if (error instanceof KubectlFailed) return error.code;

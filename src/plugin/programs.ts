@@ -1,5 +1,5 @@
 /**
- * Starts other programs.
+ * Starts other programs, and uses the terminal.
  *
  * @module
  */
@@ -30,4 +30,12 @@ export async function runInForeground(
     Deno.addSignalListener(signal, () => child.kill(signal));
   }
   return (await child.status).code;
+}
+
+/** Asks a question on the standard error. Any answer but "y" or "yes", and the end of the input, means no. */
+export async function confirm(question: string): Promise<boolean> {
+  await Deno.stderr.write(new TextEncoder().encode(`${question} [y/N] `));
+  const answer = new Uint8Array(64);
+  const length = await Deno.stdin.read(answer) ?? 0;
+  return /^y(es)?$/i.test(new TextDecoder().decode(answer.subarray(0, length)).trim());
 }

@@ -5,14 +5,10 @@
  */
 import { ANNOTATION } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { formatDuration } from "../util/format_duration.ts";
-import { sleep } from "../util/wait.ts";
 import type { Invocation } from "./arguments.ts";
-import { currentCondition, missingSecret, problemOf, usersOf } from "./resource.ts";
+import { follow } from "./follow.ts";
+import { isStalled, missingSecret, problemOf, usersOf } from "./resource.ts";
 
-const POLL_MS = { first: 250, max: 2_000 };
-/** How long `Stalled` must last to count as a refusal. At first, it can describe the time before the request. */
-const STALLED_MS = 5_000;
 /** The reasons for `Stalled` that concern only an update. The operator rotates passwords despite them. */
 const UPDATE_PROBLEMS = [
   "DriftReported",
@@ -48,7 +44,7 @@ export async function rotate(invocation: Invocation): Promise<void> {
         "Wait, or shorten spec.rotation.overlap. If the credentials have leaked, delete the Secret.",
     );
   }
-  const after = await send(invocation, {
+  const after = await send(invocation, before, {
     annotation: ANNOTATION.rotatePassword,
     despite: UPDATE_PROBLEMS,
     remaining(database, value) {
@@ -66,19 +62,15 @@ export async function rotate(invocation: Invocation): Promise<void> {
 
 /** Skips the backoff, and waits until the resource is ready and synced, or until its deletion has finished. */
 export async function reconcile(invocation: Invocation): Promise<void> {
-  const { metadata: { name, deletionTimestamp } } = await unpaused(invocation);
-  const after = await send(invocation, {
+  const before = await unpaused(invocation);
+  const { name, deletionTimestamp } = before.metadata;
+  const after = await send(invocation, before, {
     annotation: ANNOTATION.reconcile,
     remaining: (database, value) =>
       problemOf(database) ?? (database.status?.lastHandledReconcile === value ? undefined : UNANSWERED),
   });
   if (after === undefined && !deletionTimestamp) throw new Error(`${name} was deleted.`);
   invocation.print(`${name} is ${after === undefined ? "deleted" : "ready and synced"}`);
-}
-
-function isStalled(database: ExternalDatabase, despite: readonly string[]): boolean {
-  const stalled = currentCondition(database, "Stalled");
-  return stalled !== undefined && !despite.includes(stalled.reason);
 }
 
 async function unpaused({ kubectl, name }: Invocation): Promise<ExternalDatabase> {
@@ -89,28 +81,20 @@ async function unpaused({ kubectl, name }: Invocation): Promise<ExternalDatabase
 
 /** Sends a request and prints its progress. Returns the resource when it is done, or `undefined` if it is gone. */
 async function send(
-  { kubectl, name, clock, timeoutMs, print }: Invocation,
-  { annotation, remaining, despite = [] }: Request,
+  invocation: Invocation,
+  before: ExternalDatabase,
+  { annotation, remaining, despite }: Request,
 ): Promise<ExternalDatabase | undefined> {
-  const [value, start] = [new Date(clock.now()).toISOString(), clock.monotonic()];
-  const { uid } = (await kubectl.annotate(name, annotation, value)).metadata;
-  let [shown, progressAt] = ["", clock.monotonic()];
-  for (let pauseMs = POLL_MS.first;; pauseMs = Math.min(2 * pauseMs, POLL_MS.max)) {
-    await sleep(clock, pauseMs);
-    const database = await kubectl.find(name);
-    if (database?.metadata.uid !== uid) return undefined;
-    const step = remaining(database, value);
-    if (step === undefined) return database;
-    if (database.metadata.annotations?.[annotation] !== value) {
+  const { kubectl, name, clock } = invocation;
+  const value = new Date(clock.now()).toISOString();
+  await kubectl.patch(before, { metadata: { annotations: { [annotation]: value } } });
+  return await follow(invocation, before, {
+    despite,
+    advice: "The request applies as soon as it can.",
+    remaining(database) {
+      const step = remaining(database, value);
+      if (step === undefined || database.metadata.annotations?.[annotation] === value) return step;
       throw new Error(`Someone else changed ${annotation}. Check "kubectl edb status ${name}".`);
-    }
-    if (step !== shown) print(shown = step);
-
-    const now = clock.monotonic();
-    if (!isStalled(database, despite)) progressAt = now;
-    const failure = now - progressAt >= STALLED_MS
-      ? "The operator cannot continue now"
-      : now - start >= timeoutMs && `Timed out after ${formatDuration(timeoutMs)}`;
-    if (failure) throw new Error(`${failure}. The request applies as soon as it can. ${step}`);
-  }
+    },
+  });
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { canonicalEngine } from "../api/engines.ts";
 import type { Binding, Condition, ExternalDatabase } from "../api/schema.ts";
 import type { Access } from "../api/users.ts";
 
@@ -25,11 +26,22 @@ export function usersOf({ spec, status }: ExternalDatabase): User[] {
 }
 
 /** Returns a condition, unless it describes an earlier spec. */
-export function currentCondition(
+function currentCondition(
   { metadata, status }: ExternalDatabase,
   type: string,
 ): Condition | undefined {
   return status?.conditions?.find((c) => c.type === type && c.observedGeneration === metadata.generation);
+}
+
+/** Returns whether the resource needs user action, for a reason that is not in `despite`. */
+export function isStalled(database: ExternalDatabase, despite: readonly string[]): boolean {
+  const stalled = currentCondition(database, "Stalled");
+  return stalled !== undefined && !despite.includes(stalled.reason);
+}
+
+/** Says why the resource is not ready. Returns `undefined` if it is. */
+export function unreadiness(database: ExternalDatabase): string | undefined {
+  return currentCondition(database, "Ready")?.status === "True" ? undefined : problemOf(database);
 }
 
 /** Says why the resource is not ready and synced. Returns `undefined` if it is. */
@@ -47,4 +59,29 @@ export function missingSecret(database: ExternalDatabase): Error {
       ? "The operator only observes its database."
       : "Set spec.connectionSecretRef to request one.");
   return new Error(`${database.metadata.name} has no connection Secret. ${cause}`);
+}
+
+/** Returns the resource, or throws unless it has a PostgreSQL database and is not being deleted. */
+export function requirePostgres(database: ExternalDatabase): ExternalDatabase {
+  const { metadata: { name, deletionTimestamp }, spec, status } = database;
+  if (canonicalEngine(spec.engine) !== "postgres") {
+    throw new Error(`${name} runs ${spec.engine}, and only PostgreSQL can be copied. Use a dump instead.`);
+  }
+  if (deletionTimestamp) throw new Error(`${name} is being deleted.`);
+  if (status?.providerId === undefined) throw new Error(`${name} has no database. ${problemOf(database)}`);
+  return database;
+}
+
+/** Returns those of a namespace's resources that copy the resource `name`, newest first. */
+export function copiesOf(name: string, all: readonly ExternalDatabase[]): ExternalDatabase[] {
+  const age = ({ metadata }: ExternalDatabase) => `${metadata.creationTimestamp} ${metadata.name}`;
+  return all.filter(({ metadata: { namespace }, spec }) => {
+    const source = spec.restoreFrom?.database;
+    return source?.name === name && (source.namespace ?? namespace) === namespace;
+  }).sort((a, b) => age(a) < age(b) ? 1 : -1);
+}
+
+/** Identifies a resource in an annotation, as `NAME/UID`. */
+export function referenceTo({ metadata }: ExternalDatabase): string {
+  return `${metadata.name}/${metadata.uid}`;
 }

@@ -10,7 +10,7 @@ import { alignColumns } from "../util/columns.ts";
 import { formatDuration } from "../util/format_duration.ts";
 import type { Invocation } from "./arguments.ts";
 import type { CoreEvent, Kubectl } from "./kubectl.ts";
-import { usersOf } from "./resource.ts";
+import { copiesOf, usersOf } from "./resource.ts";
 
 const MAX_EVENTS = 10;
 
@@ -26,6 +26,7 @@ export async function status({ kubectl, name, clock, print }: Invocation): Promi
   if (database === undefined) throw new Error(await notFound(kubectl, name));
   table([...summary(database), ["Deletion:", deletionEffect(database)]]);
   section(["USER", "ACCESS", "SECRET", "NEXT ROTATION"], userRows(database, clock.now()));
+  section(["COPY", "STATUS", "AGE"], copyRows(copiesOf(name, await kubectl.list()), clock.now()));
   section(
     ["LAST SEEN", "TYPE", "REASON", "MESSAGE"],
     eventRows(await kubectl.events(`uid=${database.metadata.uid}`), clock.now()),
@@ -80,6 +81,14 @@ function userRows(database: ExternalDatabase, now: number): string[][] {
     const note = overlap > 0 ? ` (the previous login works for ${formatDuration(overlap)})` : "";
     return [[name ?? "<main>", access, binding?.name ?? "<none>", rotation + note]];
   });
+}
+
+function copyRows(copies: readonly ExternalDatabase[], now: number): string[][] {
+  return copies.map(({ metadata: { name, creationTimestamp = "" }, status }) => [
+    name,
+    status?.conditions?.find(({ type }) => type === "Ready")?.reason ?? "Pending",
+    formatDuration(Math.max(0, now - Date.parse(creationTimestamp))),
+  ]);
 }
 
 function seenAt({ series, eventTime, metadata }: CoreEvent): number {

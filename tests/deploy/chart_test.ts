@@ -43,7 +43,7 @@ const DERIVED_FLAGS = new Set([
     "lease-name",
     "class-selector",
     "copy-namespace",
-  "copy-pod",
+    "copy-pod",
     "default-shard",
     "dashboard",
     "http-auth",

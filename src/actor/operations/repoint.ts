@@ -1,19 +1,24 @@
 /**
  * Switches ("repoints") a resource to the database that `spec.providerId` names. The previous database is
- * kept and tagged as retained and replaced.
+ * tagged as replaced. It is retained, unless the switch is a restore that locks it.
  *
  * Every step is idempotent, so the operation resumes after a crash by running again. If the resource is
  * deleted during the switch, while `status.internal.repointingTo` is set, both databases are kept.
  *
  * @module
  */
+import { ANNOTATION, TAG } from "../../api/constants.ts";
+import { parseDuration } from "../../api/duration.ts";
 import { isSameEngine } from "../../api/engines.ts";
 import { chosenNames } from "../../api/users.ts";
 import type { Database } from "../../providers/provider.ts";
-import { repointTarget } from "../../statechart/model/ownership.ts";
+import { ownership, repointTarget } from "../../statechart/model/ownership.ts";
+import { isAdopted } from "../../statechart/model/policies.ts";
+import { isRestore, previousWindow } from "../../statechart/model/restore.ts";
 import { quotedId } from "../../statechart/queries/observation.ts";
 import { classLimit } from "../../statechart/queries/suspension.ts";
 import { OperationError } from "../../statechart/stores/backoff.ts";
+import { supportsRecovery } from "../../statechart/view.ts";
 import { quote } from "../../util/text.ts";
 import { archiveCredentials } from "../connection_secret/archive.ts";
 import type { OperationRun } from "../env.ts";
@@ -42,6 +47,7 @@ export function repoint(run: OperationRun): Promise<void> {
     priority: "create",
     isWanted: (ctx) =>
       ctx.object.status?.internal?.repointingTo === intent && repointTarget(ctx.object) === target &&
+      isRestore(ctx.object) === isRestore(object) && previousWindow(ctx.object) === previousWindow(object) &&
       classLimit(ctx) === undefined,
   };
   if (target !== undefined && (intent ?? target) === target) {
@@ -72,13 +78,24 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
       } because it runs a different engine than spec.engine. Check spec.providerId`,
     );
   }
+  if (isRestore(object) && !(supportsRecovery(run.ctx.view) && TAG.restoredFrom in adoption.database.tags)) {
+    const fix = `Remove the ${ANNOTATION.restore} annotation`;
+    throw new OperationError("rejected", `Database ${quote(target)} is not a copy on a SQL server. ${fix}`);
+  }
   if (object.status?.internal?.repointingTo === undefined) {
     return void await new StatusWriter(run).patch(object, { internal: { repointingTo: target } });
   }
 
-  await archiveCredentials(env, object, signal);
-  await setRetained(mutation, await readPrevious(mutation), true, true);
-  const observation = await writeOwnerTags(mutation, adoption);
+  const window = previousWindow(object);
+  // A lock discards the passwords, so only those of a retained database are of any use.
+  if (window === undefined) await archiveCredentials(env, object, signal);
+  await setRetained(mutation, await readPrevious(mutation), window === undefined, true);
+  const observation = await writeOwnerTags(mutation, adoption, isRestore(object) && !isAdopted(object));
+  // The status is the only reminder to lock the previous database, so the new ID is written last.
+  const previous = window === undefined ? undefined : await readPrevious(mutation);
+  if (window && previous && previous.state !== "Deleting" && ownership(run.ctx, previous) === "ours") {
+    await mutation.lock(previous.id, parseDuration(window) / 1_000, () => true);
+  }
   const ctx = requireUnchanged(run);
   if (!await writeId(run, ctx, observation, ctx.view.provider?.account)) return;
   stores.cache.copies = [];
@@ -87,7 +104,7 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
     reason: "Repointed",
     action: "Adopt",
     note: `Switched this resource from database ${quotedId(run.ctx)} to ${quote(target)}. ` +
-      "The previous database is not deleted.",
+      `The previous database is ${window ? `locked for ${window}` : "not deleted"}.`,
   });
 }
 

@@ -24,6 +24,7 @@ import {
   missingExtensions,
 } from "./copy_fidelity.ts";
 import { type Connection, copyProgram, routeTo } from "./copy_program.ts";
+import { readSettings, setSettings, type SourceSettings, trySettings } from "./copy_settings.ts";
 import { completeSteps } from "./create.ts";
 import { lockedByAnother } from "./errors.ts";
 import { installExtensions } from "./extensions.ts";
@@ -58,6 +59,7 @@ interface Source {
   readonly namespace: string | undefined;
   readonly connection: Connection;
   readonly contents: Contents;
+  readonly settings: SourceSettings;
   readonly notices: readonly string[];
 }
 
@@ -106,7 +108,8 @@ async function openSource(step: Step, login: CopyLogin) {
     contents: await contentsOf(inner),
   }));
   const namespace = found.database.tags[TAG.namespace];
-  const details = { ...inspected, namespace, connection: await admit(step, found, login) };
+  const settings = await readSettings(session, found);
+  const details = { ...inspected, settings, namespace, connection: await admit(step, found, login) };
   return { bytes: details.contents.bytes, details };
 }
 
@@ -144,9 +147,10 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
   }
   if (found.record!.template !== undefined && !contents.empty) contents = await prepare(true, undefined);
   const { skip, notices } = compare(source.contents, contents, found);
+  const { settings, notices: unset } = await trySettings(session, found, source.settings);
   const opened = saveRecord(found, {
     ...found.record!,
-    copy: { ...found.record!.copy, attempt, stage: "opened" },
+    copy: { ...found.record!.copy, attempt, stage: "opened", settings },
   });
   return copyProgram({
     source: source.connection,
@@ -155,7 +159,7 @@ async function openTarget(step: Step, login: CopyLogin, source: Source) {
     encoding: (source.contents.encoding === "SQL_ASCII" ? contents : source.contents).encoding,
     owner: found.owner,
     skip,
-    notices: [...source.notices, ...notices],
+    notices: [...source.notices, ...notices, ...unset],
   }, server.parameters.copyImage);
 }
 
@@ -223,7 +227,7 @@ async function complete({ session, read }: Step, copy: string, attempt: number):
     found.row.connect_roles,
   );
   await session.mutate(
-    [...stamping, ...grants, saveRecord(found, next)].join("; "),
+    [setSettings(found, record!.copy!.settings), ...stamping, ...grants, saveRecord(found, next)].join("; "),
   );
   return (await read()).database;
 }

@@ -29,6 +29,9 @@ const DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database(
 /** A query for the names of objects, and the text about the first few of them. */
 type Finding = readonly [query: string, describe: (names: string) => string];
 
+/** The fix where any change to the source would weaken its protection. */
+const ASK = "Ask an administrator to copy the database.";
+
 const REFUSALS: readonly Finding[] = [[
   `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
     AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))`,
@@ -40,13 +43,19 @@ const REFUSALS: readonly Finding[] = [[
 ], [
   `SELECT oid::regclass FROM ${RELATIONS} AND relrowsecurity AND row_security_active(oid)`,
   (names) =>
-    `Row-level security hides rows of ${names} from the source's owner. ` +
-    "Make it their owner, and run ALTER TABLE … NO FORCE ROW LEVEL SECURITY for the time of the copy.",
+    `Row-level security hides rows of ${names} from the source's owner, so a copy would be incomplete. ${ASK}`,
 ], [
   "SELECT format('%I on %s', polname, polrelid::regclass) FROM pg_policy WHERE 16384 <= ANY(polroles)",
-  (names) =>
-    `The policies ${names} name roles, and a copy has other roles than its source. ` +
-    "Make the policies apply to PUBLIC, or drop them.",
+  (names) => `The policies ${names} name roles, and a copy has other roles than its source. ${ASK}`,
+], [
+  // A dump locks each table and sequence until it ends. The server's lock table overflows at about 1.6 times
+  // its nominal size, and other tenants need some of it.
+  `SELECT count(*) FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
+  HAVING count(*) > 1.25 * current_setting('max_locks_per_transaction')::int * (SELECT sum(setting::int) FROM pg_settings
+    WHERE name ~ '^(max_(connections|prepared_transactions|wal_senders|worker_processes)|autovacuum_max_workers)$')`,
+  (count) =>
+    `The source has ${count} tables and sequences, and its server cannot lock that many for a dump. ` +
+    "Ask an administrator to increase max_locks_per_transaction.",
 ], [
   // The script of such an extension runs as a superuser, so a tenant's objects were added later.
   `SELECT pg_describe_object(classid, objid, 0) FROM pg_depend d JOIN pg_shdepend s USING (classid, objid)
@@ -65,9 +74,12 @@ const REFUSALS: readonly Finding[] = [[
 
 /** $1 lists the roles that the operator manages for the source. The copy gets its own. */
 const NOTICES: readonly Finding[] = [[
-  `SELECT DISTINCT split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting
-  WHERE setdatabase = ${DATABASE} AND setrole = 0 OR setdatabase IN (0, ${DATABASE}) AND pg_get_userbyid(setrole) = ($1::text[])[1]`,
-  (names) => `The settings ${names} of the source or its owner were not copied. Set them again with ALTER.`,
+  // The owner gets none of these objects. `pg_init_privs` lists what is restricted from the start.
+  `SELECT oid::regproc FROM pg_proc o WHERE proacl IS NOT NULL AND NOT (${dumped("pg_proc")})
+    AND NOT pg_has_role(proowner, 'USAGE') AND NOT has_function_privilege('public', oid, 'EXECUTE')
+    AND NOT EXISTS (SELECT 1 FROM pg_init_privs WHERE classoid = 'pg_proc'::regclass AND objoid = o.oid)`,
+  (names) =>
+    `Every user of the copy may be able to call ${names}. Ask an administrator to revoke that again.`,
 ], [
   `SELECT DISTINCT name FROM (SELECT oid::regclass::text, relowner, relacl FROM ${RELATIONS}
     UNION ALL SELECT attrelid::regclass::text, 0, attacl FROM pg_attribute WHERE attrelid >= 16384
@@ -75,12 +87,9 @@ const NOTICES: readonly Finding[] = [[
     UNION ALL SELECT 'large objects', lomowner, lomacl FROM pg_largeobject_metadata
     UNION ALL SELECT 'future objects', defaclrole, defaclacl FROM pg_default_acl
   ) o (name, owner, acl), aclexplode(acl) WHERE grantee <> owner AND pg_get_userbyid(grantee) <> ALL($1::text[])
-  UNION SELECT oid::regproc::text FROM pg_proc o WHERE ${dumped("pg_proc")}
-    AND (NOT has_function_privilege('public', oid, 'EXECUTE') OR EXISTS (SELECT 1 FROM aclexplode(proacl)
-      WHERE grantee NOT IN (0, proowner) AND pg_get_userbyid(grantee) <> ALL($1::text[])))`,
-  (names) =>
-    `The privileges on ${names} were not copied, so they have PostgreSQL's defaults, with which every user ` +
-    "can call a function. Repeat your GRANT and REVOKE statements.",
+  UNION SELECT oid::regproc::text FROM pg_proc o, aclexplode(proacl) WHERE ${dumped("pg_proc")}
+    AND grantee NOT IN (0, proowner) AND pg_get_userbyid(grantee) <> ALL($1::text[])`,
+  (names) => `The grants on ${names} were not copied. Repeat your GRANT statements.`,
 ], [
   `SELECT DISTINCT pg_get_userbyid(owner) FROM (SELECT relowner FROM ${RELATIONS}
     UNION SELECT proowner FROM pg_proc o WHERE ${dumped("pg_proc")}) o (owner)
@@ -105,8 +114,8 @@ export interface Contents {
   readonly empty: boolean;
   /** `tables` are the extension's tables and sequences whose data `pg_dump` dumps, as `schema name`. */
   readonly extensions: readonly { name: string; version: string; schema: string; tables: string[] }[];
-  /** The schemas that hold extensions, and `public`. `comment` is a hash. */
-  readonly schemas: readonly { name: string; owned: boolean; comment: string | null }[];
+  /** The schemas that hold extensions, and `public`. `open` is whether `PUBLIC` can use one. `comment` is a hash. */
+  readonly schemas: readonly { name: string; owned: boolean; open: boolean; comment: string | null }[];
   /** The default version of each extension that the owner can install. */
   readonly trusted: Readonly<Record<string, string>>;
 }
@@ -121,6 +130,7 @@ const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_
       array(SELECT nspname || ' ' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY(extconfig)))
     FROM pg_extension JOIN pg_namespace n ON n.oid = extnamespace ORDER BY extname) AS extensions,
   array(SELECT json_build_object('name', nspname, 'owned', pg_has_role(nspowner, 'USAGE'),
+      'open', has_schema_privilege('public', oid, 'USAGE'),
       'comment', encode(sha256(convert_to(obj_description(oid, 'pg_namespace'), 'UTF8')), 'hex'))
     FROM pg_namespace WHERE nspname = 'public' OR oid IN (SELECT extnamespace FROM pg_extension)) AS schemas,
   (SELECT coalesce(json_object_agg(name, version), '{}') FROM pg_available_extensions
@@ -148,7 +158,8 @@ export async function checkSource(inner: Session, roles: readonly string[]): Pro
   return await find(NOTICES, [roles]);
 }
 
-function listed(names: readonly string[]): string {
+/** Joins the first few names for a message. */
+export function listed(names: readonly string[]): string {
   return names.slice(0, 3).map((name) => printable(name, 70)).join(", ") +
     (names.length > 3 ? " and more" : "");
 }
@@ -194,9 +205,13 @@ export function compare(
       notices.push(`Your changes to the tables of the extension ${name} were not copied.`);
     }
   }
-  for (const { name, owned, comment } of target.schemas) {
+  for (const { name, owned, open, comment } of target.schemas) {
     skip.push(`SCHEMA - ${name}`, ...(owned ? [] : [`COMMENT - SCHEMA ${name}`]));
-    if (!owned && (source.schemas.find((each) => each.name === name)?.comment ?? comment) !== comment) {
+    const original = source.schemas.find((each) => each.name === name);
+    if (!owned && open && original?.open === false) {
+      notices.push(`Every user of the copy can use the schema ${name}. Ask an administrator to revoke that.`);
+    }
+    if (!owned && (original?.comment ?? comment) !== comment) {
       notices.push(
         `The comment on the schema ${name} was not copied, because an administrator owns the schema.`,
       );

@@ -10,6 +10,7 @@ import { rootCertificates } from "node:tls";
 import type { CopyProgram, LoginCredentials } from "../provider.ts";
 import type { ServerAddress } from "../sql/server_list.ts";
 import { effectiveMode, isVerified } from "../sql/tls.ts";
+import { LIST_REVOKES, REPEAT_REVOKES } from "./copy_revokes.ts";
 
 /** The default of the class parameter `copyImage`. */
 const OFFICIAL_IMAGE = "docker.io/library/postgres:{major}";
@@ -85,8 +86,11 @@ use() {
 }
 for part in \${!SOURCE_CA_@} \${!TARGET_CA_@}; do printf %s "\${!part}" >> "\${part%%_*}.crt"; unset "$part"; done
 
+# The list is taken on both sides of the dump's snapshot, so that it covers what a migration adds or drops meanwhile.
+list_revokes() { use SOURCE; psql "$link" --no-password -XqAt -c "$LIST_REVOKES" >> revokes 2> dump.log; }
+
 dump() {
-  use SOURCE
+  list_revokes || return
   pg_dump "$link" --no-password --format=custom --compress=0 --encoding="$ENCODING" --lock-wait-timeout=30s \\
     --no-acl --no-publications --no-subscriptions --no-security-labels 2> dump.log &
   pid=$!
@@ -95,7 +99,7 @@ dump() {
       { kill $pid 2> /dev/null; return 1; }
     sleep 0.1
   done
-  wait $pid
+  wait $pid && list_revokes
 }
 
 restore() {
@@ -103,16 +107,18 @@ restore() {
   # Read the table of contents from the start of the stream. tee saves each block before it passes it on.
   tee /dev/fd/3 3>&1 > start 2> /dev/null | pg_restore --list > contents
   [ "\${PIPESTATUS[1]}" = 0 ] && grep -avE "$SKIP" contents > wanted || return
+  # A single transaction would lock every table and index, and could fill the lock table that all tenants share.
   pg_restore "$link" --no-password --role="$OWNER" --use-list=wanted --no-owner --no-acl --no-tablespaces \\
-    --single-transaction < <(cat start - 2> /dev/null)
+    --exit-on-error < <(cat start - 2> /dev/null)
 }
 
 # The source's code can let someone in by changing the login's password or the database's privileges. It can undo
 # neither unnoticed: it does not know the password, and each change gives the database's row a new xmin.
 target() { use TARGET; psql "$link" --no-password -XqAt "$@"; }
 seal() { target -c 'SELECT xmin FROM pg_database WHERE datname = current_database()'; }
+revoke() { printf '%s\\n' '\\set keys \`cat revokes\`' "$REPEAT_REVOKES" | target -v ON_ERROR_STOP=1 -v owner="$OWNER"; }
 
-if before=$(seal 2> restore.log) && dump | restore 2> restore.log; then
+if before=$(seal 2> restore.log) && dump | restore 2> restore.log && revoke 2> restore.log; then
   # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
   target -c 'SET statement_timeout = 60000' -c ANALYZE
   [ $? -le 1 ] && [ "$(seal 2> seal.log)" = "$before" ] && exit 0
@@ -151,6 +157,8 @@ export function copyProgram(plan: CopyPlan, image = OFFICIAL_IMAGE): CopyProgram
       OWNER: plan.owner,
       SKIP: `^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?EVENT TRIGGER |(${entries.join("|")}) [^ ]*$)`,
       WATCHDOG,
+      LIST_REVOKES,
+      REPEAT_REVOKES,
     },
     notices: plan.notices,
   };

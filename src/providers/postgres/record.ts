@@ -9,6 +9,8 @@ import { LOGIN_FIELDS } from "../sql/logins.ts";
 import { lockSchema } from "../sql/recovery.ts";
 import { localeSchema } from "./settings.ts";
 
+const settingsSchema = z.record(z.string(), z.string());
+
 /** The schema of a record. */
 export const recordSchema = z.looseObject({
   /** The `name` field of the create request. It is not the database's name on the server. */
@@ -44,10 +46,14 @@ export const recordSchema = z.looseObject({
   extensions: z.record(z.string(), z.number()).optional(),
   /**
    * Set until the database is a complete copy. Without a `stage`, it holds nothing from its source. It is `opened`
-   * once `attempt` can write to it, and `discarding` while `attempt` drops it to start again.
+   * once `attempt` can write to it, and `discarding` while `attempt` drops it to start again. It gets the
+   * `settings` when it is complete.
    */
-  copy: z.looseObject({ attempt: z.int().min(0), stage: z.enum(["opened", "discarding"]).optional() })
-    .optional(),
+  copy: z.looseObject({
+    attempt: z.int().min(0),
+    stage: z.enum(["opened", "discarding"]).optional(),
+    settings: z.looseObject({ database: settingsSchema, owner: settingsSchema }).optional(),
+  }).optional(),
   ...LOGIN_FIELDS,
   /** The SCRAM verifier of the owner role's password. An `Owner` user can change that password. */
   verifier: z.string().optional(),

@@ -8,6 +8,7 @@ import type { Context } from "../context.ts";
 import { COPIES_PER_SERVER, copyServers, hasOpenAttempt, MAX_COPY_FAILURES } from "../model/copy.ts";
 import { isEdited, reconcileDue } from "../model/resource.ts";
 import { isObserveOnly, specOf } from "../model/spec.ts";
+import { suspensionOf } from "../queries/suspension.ts";
 import { isAbandoned, isCleanupSuspended } from "./deletion.ts";
 
 /** The attempt has a Job whose result is not known yet. */
@@ -27,7 +28,13 @@ export function isAttemptOpen({ object }: Context): boolean {
 
 /** The resource is being deleted during an attempt, whose Job and logins must be removed first. */
 export function mustEndAttempt(ctx: Context): boolean {
-  return isAttemptOpen(ctx) && (isAbandoned(ctx) || !isCleanupSuspended(ctx));
+  return isAttemptOpen(ctx) && (isAbandoned(ctx) || !isCleanupSuspended(ctx) || isAttemptSuspended(ctx));
+}
+
+/** A user paused the resource or made its spec unusable during an attempt, which must give up its turn. */
+export function isAttemptSuspended(ctx: Context): boolean {
+  return isAttemptOpen(ctx) && ctx.view.provider !== undefined &&
+    ["Paused", "InvalidSpec", "Conflict"].includes(suspensionOf(ctx)?.reason ?? "");
 }
 
 /** The spec no longer asks for a copy, the resource only observes its database, or it has already used it. */

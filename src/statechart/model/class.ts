@@ -14,6 +14,7 @@ import { repointTarget } from "./ownership.ts";
 import { isAdopted } from "./policies.ts";
 import { allowedWindows, recoveryWindowOf } from "./recovery_window.ts";
 import { hasFinalizer, isNew } from "./resource.ts";
+import { previousWindow } from "./restore.ts";
 import { rotationIntervalOf } from "./rotation.ts";
 import { isObserveOnly, mayOverride, requestedClass, specOf } from "./spec.ts";
 
@@ -190,7 +191,10 @@ export function notAllowed(
   }
   const { observeOnly, repointingTo } = object.status?.internal ?? {};
   const startsRepointing = repointTarget(object) !== undefined && repointingTo === undefined && !observeOnly;
-  if (startsRepointing && deletionPolicies?.includes("Retain") === false) {
+  if (
+    startsRepointing && previousWindow(withClass(object, view)) === undefined &&
+    deletionPolicies?.includes("Retain") === false
+  ) {
     return refuse(
       "Switching to spec.providerId would retain the current database",
       `only deletion policy ${deletionPolicies.join(" or ")}`,

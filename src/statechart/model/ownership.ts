@@ -10,7 +10,7 @@ import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
-import { isRenamed, isRetained } from "./database.ts";
+import { isRenamed, isReplaced, isRetained } from "./database.ts";
 import { ifExistsOf } from "./policies.ts";
 import { hasFinalizer, incarnationOf } from "./resource.ts";
 import { requestedId } from "./spec.ts";
@@ -64,7 +64,7 @@ export function candidates(
   object: ExternalDatabase,
   tagged: readonly Database[],
 ): readonly Database[] {
-  const unretained = tagged.filter((d) => !isRetained(d));
+  const unretained = tagged.filter((d) => !isRetained(d) && !(d.lock && isReplaced(d)));
   const named = unretained.find((d) => d.id === requestedId(object));
   if (named !== undefined) {
     // In a blue/green switchover, a new instance takes over the name of the old one. `spec.providerId`
@@ -96,11 +96,13 @@ export function ownedAmong(
 
 /**
  * Returns the IDs of the other databases that carry the resource's tags. Omits databases that the resource
- * used earlier and then retained.
+ * used earlier and then retained or replaced.
  */
 export function copiesOf(id: string, tagged: readonly Database[]): readonly string[] {
   return tagged
-    .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
+    .filter((d) =>
+      d.id !== id && d.state !== "Deleting" && !((isRetained(d) || isReplaced(d)) && isOriginal(d))
+    )
     .map((d) => d.id).sort().slice(0, MAX_REPORTED_COPIES);
 }
 

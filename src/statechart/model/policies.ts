@@ -32,9 +32,7 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
   // Ignore the class's defaults for an adopted database, because they could delete its data.
   const inherited = adopted ? undefined : object.class?.defaults;
   return {
-    deletion: status?.internal?.repointingTo !== undefined
-      ? "Retain"
-      : spec.deletionPolicy ?? (adopted ? "Retain" : defaultDeletionPolicy(object)),
+    deletion: status?.internal?.repointingTo === undefined ? deletionPolicyOf(object, id) : "Retain",
     drift: spec.driftPolicy ?? status?.internal?.rememberedPolicies?.driftPolicy ?? inherited?.driftPolicy ??
       (adopted ? "Report" : "Repair"),
     missing: spec.providerId !== undefined
@@ -43,6 +41,11 @@ export function policiesOf(object: ExternalDatabase, id?: string): Policies {
       // default.
       : spec.onMissing ?? (adopted || spec.restoreFrom ? "Report" : defaultOnMissing(object)),
   };
+}
+
+/** Returns the deletion policy that applies unless the resource is switching to another database. */
+export function deletionPolicyOf(object: ExternalDatabase, id?: string): Policies["deletion"] {
+  return specOf(object).deletionPolicy ?? (isAdopted(object, id) ? "Retain" : defaultDeletionPolicy(object));
 }
 
 /**

@@ -13,8 +13,9 @@ import { hasUnknownState } from "../model/database.ts";
 import { secretName } from "../model/users.ts";
 import { discoveredDatabase } from "../queries/discovery.ts";
 import { databaseOf, quotedId } from "../queries/observation.ts";
-import { choice, classifying, operation, type StateConfig } from "../setup.ts";
-import { copying } from "./copying.ts";
+import { suspensionOf } from "../queries/suspension.ts";
+import { choice, classifying, IGNORE, operation, type StateConfig } from "../setup.ts";
+import { copying, endingAttempt } from "./copying.ts";
 import {
   awaitingDeletion,
   changing,
@@ -79,6 +80,7 @@ export const Creating: StateConfig = {
     "resource.suspended": [
       { guard: "holdsUnrecordedId", target: ".recordingId" },
       { guard: "hasNoId", target: "Pending" },
+      { guard: "isAttemptSuspended", target: ".endingAttempt" },
       { target: ".suspended" },
     ],
     "resource.copying": ".copying",
@@ -138,6 +140,7 @@ export const Creating: StateConfig = {
       },
     }),
     copying,
+    endingAttempt: { ...endingAttempt((ctx) => suspensionOf(ctx)!), on: { "secret.outdated": IGNORE } },
     failed,
     refreshing,
     syncingSecret,

@@ -243,7 +243,7 @@ export const Drifted: StateConfig = {
     }),
     repointing: operation("repoint", {
       description:
-        "Switches to the database that spec.providerId names. The previous database is kept and tagged as retained.",
+        "Switches to the database that spec.providerId names. The previous database is retained, or locked by a restore.",
       dueAt: (ctx) =>
         classLimit(ctx)
           ? Infinity

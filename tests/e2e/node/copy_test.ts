@@ -1,6 +1,6 @@
 /** Copies databases from PostgreSQL 15 to 17 with real Jobs, and follows the guides that do so. */
 import { dirname } from "node:path";
-import { assert, assertEquals, assertNotEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
@@ -171,19 +171,9 @@ Deno.test("copies on a real node", async (t) => {
     await namespace.ready("orders");
   });
 
-  await step("the guide to a safety copy undoes a migration", async () => {
-    const before = (await namespace.get("orders"))?.status?.providerId;
-    const [copying, goingBack] = (await read("docs/how-to/safety-copy.md")).split("## Go back");
-    await follow("docs/how-to/safety-copy.md", copying);
-    await query("orders-connection", "DROP SCHEMA shop CASCADE");
-    await follow("docs/how-to/safety-copy.md", goingBack);
-    assertEquals(await query("orders-connection", "SELECT count(*) > 2000 FROM shop.items"), "t");
-    assertNotEquals((await namespace.ready("orders")).status?.providerId, before);
-  });
-
   await step("the guide to copying gives a pull request its own database", async () => {
-    await follow("docs/how-to/copy.md");
-    assert(await query("orders-copy-connection", "TABLE shop.totals"));
+    const [, part] = (await read("docs/how-to/copy.md")).split("## Copy with a manifest");
+    await follow("docs/how-to/copy.md", part);
     assertEquals(
       await psql(kube, adminUri(17), "SELECT datname FROM pg_database WHERE datname ~ 'pr_123'"),
       "",

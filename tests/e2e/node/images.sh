@@ -1,8 +1,8 @@
 #!/bin/bash
 # Builds the test node's images as archives in $NODE_DIR/images. node.sh runs this in a private mount namespace.
 #
-#   stand_ins   assemble substitutes for the pause, PostgreSQL and Deno images from programs on this machine
-#   operator    build the Dockerfile on the substitutes for Deno's images
+#   stand_ins   assemble substitutes for the pause, PostgreSQL, kubectl and Deno images from programs on this machine
+#   operator    build the Dockerfiles of the operator and the plugin on the substitutes for Deno's images
 set -euo pipefail
 repository=$(readlink -f "${0%/*}/../../..")
 build=$NODE_DIR/build
@@ -73,6 +73,10 @@ stand_ins() {
   archive localhost/pause:1 '{ "Entrypoint": ["/bin/sleep", "2147483647"] }'
   for major in 15 16 17; do postgres $major; done
 
+  begin
+  cp -L "$(command -v kubectl)" "$root/bin/"
+  base_image "$(grep -o 'registry.k8s.io/kubectl:[^ ]*' "$repository/examples/nightly-copy/Dockerfile")" 'FROM scratch'
+
   # As in Deno's own images, the final stage has no shell, and the pod cannot write to DENO_DIR.
   local version
   version=$(sed -n 's/^ARG DENO_VERSION=//p' "$repository/Dockerfile")
@@ -96,6 +100,8 @@ operator() {
   buildah config --label=rebuilt=true "$container"
   buildah commit -q --rm "$container" "$name:rebuilt" > /dev/null
   save "$name:rebuilt"
+  bud -f "$repository/examples/nightly-copy/Dockerfile" -t docker.io/library/kubectl-edb:local "$repository"
+  save docker.io/library/kubectl-edb:local
 }
 
 for target in "$@"; do "$target"; done

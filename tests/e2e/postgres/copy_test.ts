@@ -1,5 +1,5 @@
 /** Copies between real servers. They run PostgreSQL 15, whose client programs are installed. @module */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { CALL, classOf, failure, listAll, waitFor } from "../../support/provider_calls.ts";
@@ -171,11 +171,10 @@ withSource("a retry starts empty, and a late request erases nothing", async (ser
 });
 
 withSource(
-  "a dump that is killed or blocks a migration restores nothing",
+  "a dump that is killed or blocks a migration fails the attempt",
   async (server, provider, source) => {
     await sql(server, STALL, source.login);
     await using copy = await newCopy(server, provider, source);
-    const tables = () => value(server, "SELECT to_regclass('t')", { database: copy.login.database });
 
     let job = runLocally(await copy.open(1));
     await sleeping(server, "pg_restore");
@@ -183,7 +182,7 @@ withSource(
       server,
       "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pg_dump'",
     );
-    assertEquals([(await job.done).phase, await tables()], ["Failed", null]);
+    assertEquals((await job.done).phase, "Failed");
 
     // The watchdog needs neither the operator nor a responsive pod.
     job = runLocally(await copy.open(2));
@@ -194,7 +193,7 @@ withSource(
       job.kill("SIGCONT")
     );
     const { phase, message } = await job.done;
-    assertEquals([phase, await tables()], ["Failed", null]);
+    assertEquals(phase, "Failed");
     assertMatch(message!, /blocked another session/);
   },
 );
@@ -238,6 +237,7 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
     const { errorClass, message } = await failure(copy.open());
     assertEquals(errorClass, "rejected");
     assertMatch(message, new RegExp(`\\b${name}\\b`));
+    assertNotMatch(message, /NO FORCE|PUBLIC/);
     await sql(server, undo, admin);
   }
   // These settings would also break a dump that obeyed them.
@@ -255,11 +255,75 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
     source.login,
   );
   const notices = (await copy.fill()).notices.join("\n");
-  for (const name of ["_timeout", "prices", "admin", "feed"]) assertStringIncludes(notices, name);
+  for (const name of ["_libraries", "prices", "admin", "feed"]) assertStringIncludes(notices, name);
   assert(!notices.includes("pg_catalog"), notices);
   await copy.finish();
+  await sql(server, `ALTER DATABASE ${copy.login.database} RESET ALL`);
   assertEquals(await value(server, "TABLE prices", copy.login), "€");
 });
+
+withSource("a copy keeps revokes from PUBLIC, and the owner's settings", async (server, provider, source) => {
+  const { database, user } = source;
+  await sql(
+    server,
+    `CREATE DOMAIN "pin\n\\! exit" AS int; CREATE FUNCTION open() RETURNS int RETURN 1;
+    CREATE FUNCTION wipe() RETURNS void SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM public.t';
+    CREATE PROCEDURE wipe("pin\n\\! exit"[]) SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM public.t';
+    REVOKE ALL ON ROUTINE wipe(), wipe("pin\n\\! exit"[]) FROM PUBLIC; REVOKE ALL ON TYPE "pin\n\\! exit" FROM PUBLIC;
+    REVOKE ALL ON SCHEMA public FROM PUBLIC; ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC;
+    CREATE TABLE arrays AS SELECT ARRAY[NULL::text] AS a; CREATE EXTENSION citext;
+    ALTER DATABASE ${database} SET search_path = "A, b", public; ALTER DATABASE ${database} SET array_nulls = off;
+    ALTER ROLE ${user} SET work_mem = '7MB'; ALTER DATABASE ${database} SET role = ${user}`,
+    source.login,
+  );
+  const restrict =
+    `SET ROLE NONE; ALTER DATABASE ${database} SET log_statement = 'ddl'; REVOKE ALL ON FUNCTION citext_hash FROM PUBLIC`;
+  await sql(server, restrict, { database });
+  await using copy = await newCopy(server, provider, source);
+  assertMatch((await copy.fill()).notices.join(), /citext_hash.*settings log_statement, role of/);
+  await copy.finish();
+  const login = { user: "report", access: "ReadOnly", alternate: false } as const;
+  const { access } = await provider.logins.setPassword(copy.id, { password: PASSWORD, login }, CALL);
+  const reader = { ...copy.login, user: access!.logins!.find(({ user }) => user === "report")!.username };
+  assertEquals(await outcome(server, reader, "BEGIN READ WRITE; SELECT wipe()"), "42501");
+  const facts = async (login: typeof source.login) => {
+    await sql(server, "CREATE FUNCTION later() RETURNS int RETURN 1", login);
+    return await sql(
+      server,
+      `SELECT array(SELECT proname::text FROM pg_proc WHERE proname IN ('open', 'wipe', 'later')
+          AND has_function_privilege('public', oid, 'EXECUTE')) AS routines,
+        (SELECT has_type_privilege('public', oid, 'USAGE') FROM pg_type WHERE typname ~ '^pin') AS type,
+        has_schema_privilege('public', 'public', 'USAGE') AS schema, (SELECT a[1] FROM arrays) AS element,
+        array(SELECT current_setting(unnest('{search_path, array_nulls, work_mem}'::text[]))) AS settings`,
+      login,
+    );
+  };
+  assertEquals(await facts(copy.login), await facts(source.login));
+  const forbidden = "SELECT current_setting('role') || current_setting('log_statement')";
+  assertEquals(await value(server, forbidden, copy.login), "nonenone");
+});
+
+withSource(
+  "thousands of tables are copied, but not more than a dump can lock",
+  async (server, provider, source) => {
+    const create = (count: number, statement: string) =>
+      sql(
+        server,
+        `DO $$ BEGIN FOR n IN 1..${count} LOOP EXECUTE format('${statement}', n); COMMIT; END LOOP; END $$`,
+        source.login,
+      );
+    await create(2_000, "CREATE TABLE t%s (id serial PRIMARY KEY, body text)");
+    await using copy = await newCopy(server, provider, source);
+    await copy.fill();
+    await copy.finish();
+    assertEquals(
+      await value(server, "SELECT count(*)::int FROM pg_tables WHERE tablename ~ '^t\\d'", copy.login),
+      2_000,
+    );
+    await create(3_000, "CREATE SEQUENCE s%s");
+    assertMatch((await failure(copy.open(2))).message, /max_locks_per_transaction/);
+  },
+);
 
 onSharedServer("bytes that are invalid in the copy's encoding fail the copy", async (server, provider) => {
   await using ascii = providerOn(server.urlOf(OPERATOR), { encoding: "SQL_ASCII" });

@@ -223,6 +223,24 @@ Deno.test("copies wait for their turn on a server, and one namespace leaves room
     assertEquals([...reasons("default"), ...reasons("preview")], Array(6).fill("Available"));
   }));
 
+for (const change of [{ paused: true }, { className: "other" }, { databaseName: "unsupported" }]) {
+  Deno.test(`a copy that is suspended by ${Object.keys(change)} gives up its Job, logins and turn`, () =>
+    inWorld({}, async (world) => {
+      const { copies, copy } = await setUp(world);
+      copies.fate = () => ["succeeds", 5 * MINUTE];
+      for (const name of ["a", "b", "queued"]) {
+        copy(name);
+        await world.run(MINUTE);
+      }
+      const { spec, metadata: { uid } } = world.get("a")!;
+      world.cluster.edit("default", "a", change);
+      await world.run(MINUTE);
+      assertEquals([copies.leftovers(uid), world.condition("queued", "Ready")], [[], "False/Copying"]);
+      world.cluster.replaceSpec("default", "a", spec);
+      await world.reaches("a", "Ready", "True/Available", 20 * MINUTE, 1_000);
+    }));
+}
+
 Deno.test("a resource that takes over an unfinished copy also waits for its turn", () =>
   inWorld({}, async (world) => {
     const { copies, copy, untilRunning } = await setUp(world);
@@ -503,6 +521,95 @@ Deno.test("a database that its server's backup turns back into an unfinished cop
       await world.reaches(name, "Ready", "False/CopyFailed", 10 * MINUTE, 5_000);
     }
     assertEquals([copies.started, world.get("copy")!.status!.copy!.attempt], [1, 1]);
+  }));
+
+/** Copies the source, and releases the copy as `kubectl edb restore` does. */
+async function setUpRestore(world: World, spec: Partial<ExternalDatabaseSpec> = {}) {
+  const setup = await setUp(world);
+  setup.copies.fate = () => ["succeeds", 1_000];
+  world.cluster.edit("default", "source", { connectionSecretRef: {}, ...spec });
+  setup.copy();
+  await world.available("copy");
+  const [replaced, restored] = [databaseOf(world, "source").id, databaseOf(world, "copy").id];
+  await world.delete("copy");
+  const request = (name = "source", providerId = restored, namespace = "default") => {
+    world.cluster.annotate(namespace, name, { [ANNOTATION.restore]: providerId });
+    world.cluster.edit(namespace, name, { providerId });
+  };
+  /** Returns the days until the purge of the replaced database, or whether it is retained. */
+  const fate = () => {
+    const { purgeAt, tags } = world.cloud.get(replaced)!;
+    return purgeAt ? Math.round((purgeAt - world.clock.now()) / (1_440 * MINUTE)) : TAG.retained in tags;
+  };
+  return { ...setup, replaced, restored, request, fate };
+}
+
+for (
+  const [spec, expected] of [
+    [{}, 7],
+    [{ recoveryWindow: "0s" }, 1],
+    [{ deletionPolicy: "Retain" }, true],
+    [{ deletionProtection: true }, true],
+  ] as const
+) {
+  Deno.test(`a restore with ${JSON.stringify(spec)} keeps the policies, and the replaced database`, () =>
+    inWorld({ recovery: true }, async (world) => {
+      const { restored, request, fate } = await setUpRestore(world, spec);
+      const before = world.get("source")!;
+      request();
+      await world.waitFor(() => world.get("source")?.status?.binding?.id === restored);
+      world.cluster.replaceSpec("default", "source", before.spec);
+      await world.run(2 * MINUTE);
+      const { policies, adopted, observed } = world.get("source")!.status!;
+      assertEquals([fate(), policies, adopted, observed?.related], [
+        expected,
+        before.status!.policies,
+        undefined,
+        undefined,
+      ]);
+    }));
+}
+
+for (const isWithdrawn of [false, true]) {
+  Deno.test(`a restore can ${isWithdrawn ? "be withdrawn" : "finish"} after any crash, and undo still works`, async () => {
+    for (let call = 0, crashed = true; crashed; call++) {
+      await inWorld({ recovery: true }, async (world) => {
+        const { replaced, restored, request, fate, start, process } = await setUpRestore(world);
+        const { spec } = world.get("source")!;
+        await process.stop();
+        request();
+        const first = start({ call, when: "sent" });
+        await world.waitFor(() => first.dead || databaseOf(world, "source").id === restored, MINUTE, 100);
+        crashed = first.dead;
+        if (!crashed) await first.stop();
+        const kept = isWithdrawn ? databaseOf(world, "source").id : restored;
+        if (isWithdrawn) world.cluster.replaceSpec("default", "source", spec);
+        start();
+        await world.run(3 * MINUTE);
+        assertEquals(world.get("source")?.status?.binding?.id, kept);
+        assertEquals(fate(), kept === replaced ? false : 7);
+        await world.delete("source");
+        await provision(world, "source");
+        assertEquals(databaseOf(world, "source").id, kept);
+      });
+    }
+  });
+}
+
+Deno.test("a restore takes only a copy, and none of another namespace", () =>
+  inWorld({ recovery: true }, async (world) => {
+    const { request, fate, ready } = await setUpRestore(world);
+    await provision(world, "plain");
+    const plain = databaseOf(world, "plain").id;
+    await world.delete("plain");
+    world.cluster.create("hostile", "source");
+    await world.run(MINUTE);
+    const ids = () => world.store.all().map(({ status }) => status?.providerId);
+    const before = ids();
+    request("source", plain);
+    request("source", undefined, "hostile");
+    await world.run(5 * MINUTE);
+    assertEquals([ids(), fate(), ready("hostile", "source")?.status], [before, false, "True"]);
   }));
 
 Deno.test("a provider that cannot copy refuses the field", () =>

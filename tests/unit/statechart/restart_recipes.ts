@@ -137,6 +137,11 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       fix: [jobs("succeeds"), annotate(ANNOTATION.reconcile)],
       creates: 2,
     },
+    endingAttempt: {
+      steps: [...source, create(COPY), untilJobs(1), edit({ paused: true })],
+      fix: [edit({ paused: false })],
+      creates: 2,
+    },
     "copying.resetting": { steps: [...failedCopy, annotate(ANNOTATION.reconcile)], creates: 2 },
     "copying.incomplete": {
       steps: [...failedCopy, edit({ restoreFrom: undefined })],

@@ -10,11 +10,7 @@ import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api
 import type { Operator } from "../../../../src/controller/manager.ts";
 import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
 import type { CloudRecord } from "../../../../src/providers/simulated/types.ts";
-import {
-  COPIES_PER_SERVER,
-  hasOpenAttempt,
-  MAX_COPY_FAILURES,
-} from "../../../../src/statechart/model/copy.ts";
+import { MAX_COPY_FAILURES } from "../../../../src/statechart/model/copy.ts";
 import { isNew } from "../../../../src/statechart/model/resource.ts";
 import { belongsToAnotherCluster } from "../../../support/kube/faults.ts";
 import { isManaged } from "../../../support/kube/secrets.ts";
@@ -101,9 +97,6 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   ) {
     return ["False/Pending", "False/Copying"].includes(synced);
   }
-  // Paused copies keep their turns.
-  const paused = world.store.all().filter((other) => other.spec.paused && hasOpenAttempt(other));
-  if (paused.length >= COPIES_PER_SERVER.perNamespace && synced === "False/CopyQueued") return true;
   return compare(spec.version, record) === "beyond" && /Failed$/.test(synced);
 }
 

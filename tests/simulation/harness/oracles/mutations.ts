@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { TAG } from "../../../../src/api/constants.ts";
+import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
 import { ProviderError } from "../../../../src/providers/provider.ts";
 import type { Mutation } from "../world/gates.ts";
 import type { SimulatedProcess } from "../world/process.ts";
@@ -171,6 +171,9 @@ export class MutationOracle {
     }
     const name = object.metadata.name;
     if (object.metadata.deletionTimestamp === undefined) {
+      // A restore locks the database that it replaces, once the resource has the other one.
+      const restored = this.world.database(object.metadata.annotations?.[ANNOTATION.restore]);
+      if (restored?.tags[TAG.uid] === uid && restored.id !== id) return;
       // While the resource is not being deleted, only a database that failed to provision may be deleted.
       const failed = record.state === "Failed" || record.state === "Deleting";
       if (!failed || record.endpoint !== undefined) {

@@ -288,9 +288,10 @@ export class SafetyOracle {
     if (this.ledger.isInOtherAccount("S6", left, before.status)) return;
     const newOwner = left.tags[TAG.uid];
     if (newOwner !== undefined && newOwner !== uid) return; // Another resource has adopted it.
-    // A resource may switch to another database after tagging the old one as retained. The tag is not
+    // A resource may switch to another database after tagging the old one as retained, or locking it. The tag is not
     // required if the old database has no owner tag, or has failed and rejects tag changes.
-    const kept = left.tags[TAG.retained] === uid || newOwner === undefined || left.state === "Failed";
+    const kept = left.tags[left.state === "Locked" ? TAG.replaced : TAG.retained] === uid ||
+      newOwner === undefined || left.state === "Failed";
     if (kept && id !== undefined && id === before.status?.internal?.repointingTo) {
       if (left.state === "Failed") this.ledger.disowned.add(left.id);
       return;

@@ -1,0 +1,64 @@
+/**
+ * Waits for the operator, and prints its progress.
+ *
+ * @module
+ */
+import type { ExternalDatabase } from "../api/schema.ts";
+import { formatDuration } from "../util/format_duration.ts";
+import { sleep } from "../util/wait.ts";
+import type { Invocation } from "./arguments.ts";
+import { isStalled } from "./resource.ts";
+
+const POLL_MS = { first: 250, max: 2_000 };
+/** How long `Stalled` must last to count as a refusal. At first, it can describe the time before the request. */
+const STALLED_MS = 5_000;
+
+/** What to wait for. */
+export interface Goal {
+  /** Says what remains to be done. Returns `undefined` if nothing does. */
+  readonly remaining: (database: ExternalDatabase) => string | undefined;
+  /** A sentence about what happens or what to do if the wait fails. */
+  readonly advice: string;
+  /** Reasons for `Stalled` that do not block the goal. */
+  readonly despite?: readonly string[] | undefined;
+  /** Runs if the operator cannot continue. If it withdraws the request, it returns a replacement for `advice`. */
+  readonly withdraw?: (database: ExternalDatabase) => Promise<string | undefined>;
+}
+
+/** Returns the resource when it has reached the goal, or `undefined` if it is gone. Throws if it stalls or times out. */
+export async function follow(
+  { kubectl, clock, timeoutMs, print }: Invocation,
+  { metadata: { name, uid } }: ExternalDatabase,
+  { remaining, advice, despite = [], withdraw }: Goal,
+): Promise<ExternalDatabase | undefined> {
+  const start = clock.monotonic();
+  let [shown, progressAt] = ["", start];
+  for (let pauseMs = POLL_MS.first;; pauseMs = Math.min(2 * pauseMs, POLL_MS.max)) {
+    await sleep(clock, pauseMs);
+    const database = await kubectl.find(name);
+    if (database?.metadata.uid !== uid) return undefined;
+    const step = remaining(database);
+    if (step === undefined) return database;
+    if (step !== shown) print(shown = step);
+
+    const now = clock.monotonic();
+    if (!isStalled(database, despite)) progressAt = now;
+    if (now - progressAt >= STALLED_MS) {
+      throw new Error(`The operator cannot continue now. ${await withdraw?.(database) ?? advice} ${step}`);
+    }
+    if (now - start >= timeoutMs) {
+      throw new Error(`Timed out after ${formatDuration(timeoutMs)}. ${advice} ${step}`);
+    }
+  }
+}
+
+/** Like {@linkcode follow}, but also throws if the resource is gone. */
+export async function reach(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  goal: Goal,
+): Promise<ExternalDatabase> {
+  const after = await follow(invocation, database, goal);
+  if (after === undefined) throw new Error(`${database.metadata.name} was deleted.`);
+  return after;
+}
