@@ -35,7 +35,6 @@ import { Inventory } from "./inventory.ts";
 export interface AccountResources {
   /** Returns the number of databases that should exist in the account. */
   expectedCount(account: ProviderAccount): number;
-  /** Returns the cached resources that use the account. */
   objects(account: ProviderAccount): Iterable<ExternalDatabase>;
   /** Delivers a complete list of the account's databases to its resources. */
   onList(list: ListResult, account: ProviderAccount): Promise<void>;
@@ -51,11 +50,8 @@ export interface AccountResources {
   onAccountChanged(account: ProviderAccount, all?: boolean): void;
   /** Whether all resources have been listed and delivered to their actors. */
   isSynced(): boolean;
-  /** Returns whether a resource with this UID exists. */
   isKnown(uid: string): boolean;
-  /** Whether the namespace is watched. */
   isWatched(namespace: string): boolean;
-  /** Returns the cached resources of all accounts. */
   all(): Iterable<ExternalDatabase>;
   /** Records a Warning Event on the account's class, if it has one. */
   warn(account: ProviderAccount, reason: string, note: string): void;
@@ -92,7 +88,6 @@ export interface ProviderAccountOptions extends AccountSettings {
   readonly resources: AccountResources;
   /** Called after each provider call. @default nothing is kept */
   readonly onCall?: ((call: ProviderCall) => void) | undefined;
-  /** Called when a mutation ends with an unknown outcome. */
   readonly onUnknownOutcome?: ((account: ProviderAccount) => void) | undefined;
   /** Aborts when the operator stops. */
   readonly stopped: AbortSignal;
@@ -327,7 +322,6 @@ export class ProviderAccount {
     return this.#hasPolled || (this.identity.failure ?? this.blockedReason) !== undefined;
   }
 
-  /** The account's SQL servers, if it has any. */
   get servers(): View["servers"] {
     return this.#servers;
   }

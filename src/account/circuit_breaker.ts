@@ -43,12 +43,10 @@ export class CircuitBreaker {
     return this.#closedAt;
   }
 
-  /** Whether the breaker is open. */
   get isOpen(): boolean {
     return this.#blocked.size > 0;
   }
 
-  /** Number of blocked resources. */
   get blocked(): number {
     return this.#blocked.size;
   }

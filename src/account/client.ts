@@ -86,7 +86,6 @@ export interface ProviderClientOptions {
   readonly assertMutable?: ((readAt?: number) => void) | undefined;
   /** Called when a mutation ends and it is unknown what it did, or may still do. */
   readonly onUnknownOutcome?: (() => void) | undefined;
-  /** Called when the provider fails a call. */
   readonly onFailure?: ((error: ProviderError) => void) | undefined;
   /** The index of the account's databases, which the client updates after each get and change. */
   readonly inventory?: Inventory | undefined;
@@ -154,17 +153,14 @@ export class ProviderClient {
     return before;
   }
 
-  /** The provider's name. */
   get name(): string {
     return this.#provider.name;
   }
 
-  /** Whether the provider's copies need a Job. */
   get copiesWithJobs(): boolean {
     return this.#provider.copier !== undefined;
   }
 
-  /** Name of the class. */
   get databaseClass(): string {
     return this.#o.databaseClass;
   }
@@ -392,7 +388,6 @@ export class ProviderClient {
     return database;
   }
 
-  /** Sends a mutation under the database's lock. */
   async #mutate<T>(
     pending: PendingCall<T> & { id: string },
     kind: MutationKind,

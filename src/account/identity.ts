@@ -71,9 +71,7 @@ export class AccountIdentity {
        * called for each new error.
        */
       readonly onChange: () => void;
-      /** Called when {@linkcode servers} changes. */
       readonly onServersChanged?: () => void;
-      /** Returns the resources that use the account. */
       readonly resources?: () => Iterable<ExternalDatabase>;
     },
   ) {
@@ -161,7 +159,6 @@ export class AccountIdentity {
     this.requestRefresh();
   }
 
-  /** When the provider instance was last replaced. */
   get replacedAt(): number {
     return this.#replacedAt;
   }

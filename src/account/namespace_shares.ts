@@ -30,7 +30,6 @@ export type Shared = keyof typeof SHARES;
 export interface SharedAccount {
   /** The size of each server's connection pool, if tenants share the provider's connections. */
   readonly poolSize: () => number | undefined;
-  /** The configured number of concurrency slots. */
   readonly concurrency: () => number;
 }
 

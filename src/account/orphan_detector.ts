@@ -34,14 +34,11 @@ export class OrphanDetector {
       readonly log: Logger;
       /** Returns whether all resources have been listed. */
       readonly synced: () => boolean;
-      /** Returns whether a resource with this UID exists. */
       readonly isKnown: (uid: string) => boolean;
-      /** Whether the namespace is watched. */
       readonly isWatched: (namespace: string) => boolean;
     },
   ) {}
 
-  /** The orphans found so far. */
   get orphans(): readonly Database[] {
     return [...this.#orphans.values()];
   }

@@ -13,12 +13,10 @@ export class PollTrigger {
 
   constructor(private readonly clock: Clock, private readonly minIntervalMs: number) {}
 
-  /** Whether an early poll was requested. */
   get requested(): boolean {
     return this.#requested;
   }
 
-  /** Requests an early poll. */
   request(): void {
     this.#requested = true;
     this.#wake?.();

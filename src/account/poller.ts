@@ -61,9 +61,7 @@ export interface PollerSink {
     sentAt: number,
     list: Pick<ListResult, "servers" | "outage">,
   ): void;
-  /** Called with each complete list. */
   onList(list: ListResult): Promise<void> | void;
-  /** Called for each failed poll. */
   onFailed?(): void;
   /** Called for each failed poll once two or more have failed in a row. */
   onUnreadable(error: ProviderError): void;
@@ -138,7 +136,6 @@ export class Poller {
     this.#backoff.request();
   }
 
-  /** Polls until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     this.#run = { signal, startedAt: this.#o.clock.monotonic() };
     if (this.#listedAt === -Infinity) await this.#waitForResources(signal);

@@ -43,7 +43,6 @@ export interface PurgerOptions {
   readonly kept: () => readonly Database[];
   /** Returns this cluster's ID if the database comes from a cluster that it replaces. */
   readonly heir: (database: Database) => string | undefined;
-  /** Returns the resources in this process's cache. */
   readonly resources: () => Iterable<ExternalDatabase>;
   /** Returns whether all resources have been listed. */
   readonly synced: () => boolean;

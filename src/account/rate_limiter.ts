@@ -55,7 +55,6 @@ export interface RateLimiterOptions {
   readonly onStart?: (priority: Priority, waitedMs: number) => void;
 }
 
-/** Starts a queued call. */
 type Job = () => void;
 
 /** A priority queue of provider calls with concurrency and rate limits. */
@@ -117,7 +116,6 @@ export class RateLimiter {
     this.#pump();
   }
 
-  /** Number of queued calls. */
   get depth(): number {
     return PRIORITIES.reduce(
       (sum, priority) => sum + this.#queues[priority].jobs.size,
@@ -125,13 +123,11 @@ export class RateLimiter {
     );
   }
 
-  /** Number of queued calls for each priority. */
   get queue(): Readonly<Record<Priority, number>> {
     const sizes = PRIORITIES.map((priority) => [priority, this.#queues[priority].jobs.size]);
     return Object.fromEntries(sizes);
   }
 
-  /** Configured maximum number of concurrent calls. */
   get concurrency(): number {
     return this.#concurrency;
   }
@@ -174,7 +170,6 @@ export class RateLimiter {
     return this.#pauses;
   }
 
-  /** Number of running calls. */
   get running(): number {
     return this.#running;
   }

@@ -14,7 +14,6 @@ export class DriftMetrics {
 
   constructor(private readonly metrics: Pick<Metrics, "drift">) {}
 
-  /** Updates the metrics for a transition. */
   follow({ object: { metadata, status }, from, to, reason }: Transition): void {
     const { uid } = metadata;
     if (to === "Drifted") {

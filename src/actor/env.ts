@@ -87,7 +87,6 @@ export interface OperationEnv extends AccountEnv {
    * classes have been listed.
    */
   readonly accountNamed: (className: string) => Promise<ClassAccount | undefined>;
-  /** The source of randomness for passwords. */
   readonly entropy: Entropy;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
@@ -103,7 +102,6 @@ export interface OperationEnv extends AccountEnv {
   readonly suspectRestore: (known: ExternalDatabase) => void;
   /** Omit to disable history recording. */
   readonly history?: Pick<History, "begin"> | undefined;
-  /** Returns the name of the resource's class. */
   readonly classOf: (object: ExternalDatabase) => string;
   /** Runs `start` once the resource's class has its finalizer. */
   readonly holdClass: (

@@ -59,7 +59,6 @@ export interface Slots {
   acquire(runner: ActorRunner): boolean;
   /** Frees the runner's slot or its place in the queue. */
   release(runner: ActorRunner): void;
-  /** Reports that the API server throttled a request. */
   slowDown(): void;
 }
 
@@ -72,12 +71,10 @@ export interface RunnerEnv {
   readonly slots: Slots;
   /** Returns the current time and the state of the resource's provider account and class. */
   readonly view: (object: ExternalDatabase) => View;
-  /** Returns the dependencies of the resource's operations. */
   readonly operationEnv: (object: ExternalDatabase) => OperationEnv;
   readonly clock: Clock;
   readonly random: Random;
   readonly onTransition: (transition: Transition) => void;
-  /** Receives the XState inspection events of every actor. */
   readonly inspect?: ((inspection: InspectionEvent) => void) | undefined;
   readonly history?: Pick<History, "step"> | undefined;
   /** Called when an actor crashes. `crashes` counts consecutive crashes. */
@@ -89,13 +86,11 @@ export interface RunnerEnv {
    * account. When many are waiting, one request that lists all databases replaces their individual reads.
    */
   readonly pollDemand: (object: ExternalDatabase) => PollDemand;
-  /** Called when an actor reaches its final state. */
   readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
   /** Called when an actor has nothing left to do for now. */
   readonly onWaiting: (runner: ActorRunner) => void;
 }
 
-/** Backoff for restarting a crashed actor. */
 const RESTART = { baseMs: 1_000, capMs: 60_000 };
 
 /** Uptime after which an actor's crash count resets, in milliseconds. */
@@ -110,7 +105,6 @@ export class ActorRunner implements Host {
   readonly stores: ActorStores;
   /** The top-level state and its conditions, as of the actor's last step. */
   report: StateReport | undefined;
-  /** The operation in progress. */
   operation: Operation | undefined;
   /** When the actor's timer next wakes it, in monotonic milliseconds. */
   wakeAt = Infinity;
@@ -163,7 +157,6 @@ export class ActorRunner implements Host {
     return this.#actor?.getSnapshot();
   }
 
-  /** The top-level state. */
   get state(): TopState | undefined {
     return this.report?.state;
   }

@@ -94,7 +94,6 @@ export class ActorStores implements Stores {
     return resource.removed ? { ...ctx, object: placeholderFor(ctx) ?? object } : ctx;
   }
 
-  /** Stores a copy of the resource. */
   putResource(object: ExternalDatabase, source: CopySource): void {
     const { resource, cache, log, backoff } = this;
     const now = this.env.clock.monotonic();
@@ -142,7 +141,6 @@ export class ActorStores implements Stores {
     if (!isTerminating(object) && !this.resource.removed && log.sent("delete", id)) log.revokeCleanup();
   }
 
-  /** Stores an event from the Secret informer. */
   putSecretEvent(event: SecretEvent): void {
     const now = this.env.clock.monotonic();
     for (const { user, published, pending, backoff } of this.secrets) {

@@ -96,7 +96,6 @@ export const MANAGED_BY = "app.kubernetes.io/managed-by";
 
 /** Tags that record which resource owns a database. */
 export const TAG = {
-  /** Name of the resource. */
   crName: "kubernetes.io/cr-name",
   uid: "db.my.domain/uid",
   namespace: "db.my.domain/namespace",

@@ -51,7 +51,6 @@ export function text(max: number, ...rules: readonly Rule<string>[]): z.ZodStrin
   return withRules(z.string().max(max), ...rules);
 }
 
-/** The limits of a map of strings. */
 interface MapLimits {
   readonly maxEntries: number;
   readonly keys: readonly Rule<string>[];

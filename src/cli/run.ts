@@ -15,7 +15,6 @@ import { EXIT_USAGE, parseCommandLine } from "./flags/parse.ts";
 import type { LogOptions } from "./flags/start.ts";
 import { INTERACTIVE_SIGNALS, untilSignal } from "./signals.ts";
 
-/** Exit code of a command that failed. */
 const EXIT_FAILED = 1;
 
 /** Where a command writes its output. */

@@ -76,7 +76,6 @@ export class LeaderRunner<O extends Runnable> {
     this.#phase = elector === undefined ? "working" : "standby";
   }
 
-  /** The current phase. */
   get phase(): Phase {
     return this.#phase;
   }

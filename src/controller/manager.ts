@@ -56,7 +56,6 @@ const MISSING_GRACE_MS = parseDuration(DEFAULT_MISSING_GRACE);
 export class Operator {
   readonly reflector: Reflector;
   readonly supervisor: Supervisor;
-  /** Watches the connection Secrets. */
   readonly secretInformer: SecretInformer;
   /** The provider account of the shorthand class, if `--provider` defines one. */
   readonly shorthand: ProviderAccount | undefined;
@@ -252,12 +251,10 @@ export class Operator {
     });
   }
 
-  /** Yields the provider account of each class. */
   accounts(): Iterable<ProviderAccount> {
     return this.classes.accounts();
   }
 
-  /** The orphaned databases of all provider accounts. */
   get orphans(): { readonly orphans: readonly Database[] } {
     return { orphans: [...this.accounts()].flatMap((account) => account.orphans.orphans) };
   }

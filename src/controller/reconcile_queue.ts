@@ -50,7 +50,6 @@ const BATCH_SIZE = 100;
 
 /** The queue for one kind of work, such as creates, in one provider account. */
 class Lane {
-  /** Number of runners that hold a slot. */
   active = 0;
   /** Number of runners that hold a slot, for each namespace that has any. */
   readonly #activeIn = new Map<string, number>();

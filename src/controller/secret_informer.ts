@@ -34,7 +34,6 @@ export interface SecretInformerOptions
   readonly secrets: Secrets;
   /** Returns whether to cache the Secrets of the resource with this UID. @default all are cached */
   readonly wants?: ((owner: string) => boolean) | undefined;
-  /** Called when a Secret of a resource changes. */
   readonly onChange: (owner: SecretOwner, event: SecretEvent) => void;
   /** Called after a complete list of one namespace, or of all namespaces if `namespace` is undefined. */
   readonly onListed: (namespace: string | undefined) => void;
@@ -83,7 +82,6 @@ export class SecretInformer {
     });
   }
 
-  /** Whether the Secrets have been listed. */
   get listed(): boolean {
     return this.#reflector.synced;
   }
@@ -104,7 +102,6 @@ export class SecretInformer {
     this.#reflector.relist();
   }
 
-  /** Returns the cached Secrets of a resource. */
   of(owner: SecretOwner): readonly ObservedSecret[] {
     return [...this.#secrets.get(keyOf(owner))?.values() ?? []];
   }

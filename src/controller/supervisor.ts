@@ -52,7 +52,6 @@ export interface SupervisorOptions extends
    * database.
    */
   readonly clearMissing: (uid: string) => void;
-  /** Called after a resource's actor is removed. */
   readonly onRemoved: (uid: string) => void;
   readonly onTransition?: (transition: Transition) => void;
   /** Links transition logs to reconcile spans. */
@@ -67,7 +66,6 @@ export interface SupervisorOptions extends
 const SWEEP_MS = 5_000;
 /** Interval between checks for busy actors during shutdown, in milliseconds. */
 const DRAIN_STEP_MS = 20;
-/** Maximum number of deleted resources to remember. */
 const MAX_TOMBSTONES = 10_000;
 
 /** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
@@ -122,22 +120,18 @@ export class Supervisor {
     this.#logins = new LoginChecker(this.#env, this.#stopped.signal);
   }
 
-  /** The runners of all resources. */
   get runners(): IteratorObject<ActorRunner> {
     return this.#runners.values();
   }
 
-  /** Returns the runner of the resource with this UID. */
   runner(uid: string): ActorRunner | undefined {
     return this.#runners.get(uid);
   }
 
-  /** Number of runners. */
   get size(): number {
     return this.#runners.size;
   }
 
-  /** Number of items in the work queue. */
   get backlog(): number {
     return this.#queue.size;
   }
@@ -152,12 +146,10 @@ export class Supervisor {
     return this.#runners.get(uid)?.object;
   }
 
-  /** Queues an added or updated resource. */
   onUpsert(object: ExternalDatabase): void {
     this.#queue.push({ kind: "upsert", object });
   }
 
-  /** Queues a deleted resource. */
   onGone(object: ExternalDatabase): void {
     this.#queue.push({ kind: "gone", object });
   }
@@ -181,7 +173,6 @@ export class Supervisor {
     }
   }
 
-  /** Yields the resources that use the provider account. */
   resourcesOf(account: ProviderAccount): IteratorObject<ExternalDatabase> {
     return this.#runnersOf(account).map(({ object }) => object);
   }
@@ -231,7 +222,6 @@ export class Supervisor {
     }
   }
 
-  /** Forwards a connection Secret event to its owner's actor. */
   onSecretChanged({ namespace, uid }: SecretOwner, event: SecretEvent): void {
     const runner = this.#runners.get(uid);
     if (runner?.object.metadata.namespace !== namespace) return;

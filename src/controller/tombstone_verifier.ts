@@ -20,7 +20,6 @@ export interface TombstoneVerifierOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Called with the current resource if it exists. */
   readonly onExists: (object: ExternalDatabase) => void;
 }
 

@@ -29,7 +29,6 @@ export class WorkQueue {
     private readonly onError: (item: WorkItem, error: unknown) => void,
   ) {}
 
-  /** Number of queued items. */
   get size(): number {
     return this.#waiting.size;
   }
@@ -41,7 +40,6 @@ export class WorkQueue {
     this.#timer ??= this.clock.setTimeout(() => this.#drain(), 0);
   }
 
-  /** Drops the queued item of a resource. */
   delete(uid: string): void {
     this.#waiting.delete(uid);
   }

@@ -32,7 +32,6 @@ export interface DemoCloudEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly signal: AbortSignal;
-  /** Prints a progress message. */
   readonly print: (text: string) => Promise<void>;
 }
 

@@ -58,7 +58,6 @@ export interface Deadline {
 
 /** Callbacks for leadership changes. */
 export interface LeaderCallbacks {
-  /** Called when the lease is acquired. */
   onStartedLeading(): void;
   /** Called when the lease expires or another process takes it. The process should exit. */
   onStoppedLeading(reason: string): void;
@@ -132,7 +131,6 @@ export class LeaderElector {
     return this.#cleanHandover;
   }
 
-  /** Whether this process is the leader right now. */
   get leading(): boolean {
     const { clock } = this.#o;
     return this.#held !== undefined && clock.monotonic() < this.#held.monotonic &&

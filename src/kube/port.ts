@@ -101,17 +101,14 @@ export interface Cluster extends Source {
     operations: readonly JsonPatchOperation[],
     options: RequestOptions,
   ): Promise<ExternalDatabase>;
-  /** JSON patch on the status subresource. */
   patchStatus(
     key: ObjectKey,
     operations: readonly JsonPatchOperation[],
     options: RequestOptions,
   ): Promise<ExternalDatabase>;
-  /** Reads the operator's own CRD. */
   crdState(options: RequestOptions): Promise<CrdState>;
   /** Returns the UID of the kube-system namespace, which identifies the cluster. */
   clusterId(options: RequestOptions): Promise<string>;
-  /** Reads a namespace. */
   namespace(name: string, options: RequestOptions): Promise<NamespaceInfo>;
 }
 

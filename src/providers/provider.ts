@@ -91,7 +91,6 @@ export interface CreateRequest {
   readonly databaseName?: string | undefined;
   /** The name of the main user's login, which fails in the same way. */
   readonly username?: string | undefined;
-  /** The extensions to install. */
   readonly extensions?: readonly string[] | undefined;
   /**
    * Password for the user in {@linkcode Database.access}, if the provider supports passwords. Never logged.

@@ -43,7 +43,6 @@ export function forSecret(ctx: Context, secret: SecretStore): Context {
 
 /** The interface through which the statechart gets fresh data and performs I/O. */
 export interface Host {
-  /** Returns the current context. */
   context(): Context;
   /**
    * Runs an operation, which writes its result or failure to the stores before the promise settles. `secret`

@@ -22,7 +22,6 @@ export class Instruments {
 
   constructor(private readonly registry: Registry) {}
 
-  /** The registered metrics, sorted by name. */
   get descriptions(): readonly MetricDescription[] {
     return this.#descriptions.toSorted((a, b) => a.name < b.name ? -1 : 1);
   }
@@ -33,13 +32,11 @@ export class Instruments {
     return new Counter<L>({ name, help, labelNames, registers: [this.registry] });
   }
 
-  /** Registers a gauge. */
   gauge<L extends string>(name: string, help: string, ...labelNames: L[]): Gauge<L> {
     this.#descriptions.push({ name, help, labels: labelNames, type: "gauge" });
     return new Gauge<L>({ name, help, labelNames, registers: [this.registry] });
   }
 
-  /** Registers a histogram with the given bucket upper bounds. */
   histogram<L extends string>(
     name: string,
     help: string,

@@ -14,7 +14,6 @@ export type AccessOutcome = "allowed" | "denied" | "unauthenticated" | "limited"
 
 /** Identifies the provider account that receives a call. */
 export interface AccountLabels {
-  /** Name of the provider. */
   readonly provider: string;
   readonly databaseClass: string;
 }
@@ -41,9 +40,7 @@ export interface Metrics {
    * provider.
    */
   cache(hit: boolean): void;
-  /** Records that a watch reconnected. */
   watchRestart(cause: string): void;
-  /** Records that a failed operation will be retried. */
   retry(errorClass: string, operation: string): void;
   /** Records that a resource was deleted without deleting its database. */
   released(cause: "retain" | "abandon" | "observeOnly" | "crdDeleted"): void;
@@ -51,7 +48,6 @@ export interface Metrics {
   ready(databaseClass: string, seconds: number): void;
   /** Records that drift was detected or corrected. Spec changes do not count as drift. */
   drift(what: "found" | "repaired", reason: string): void;
-  /** Records an actor crash. */
   crash(): void;
   /** Records a failure to add a transition or call to an actor's history. */
   historyFailed(): void;

@@ -45,7 +45,6 @@ export interface PrometheusMetrics extends Metrics {
   access(outcome: AccessOutcome): void;
   /** Records the expiry of the serving certificate in Unix milliseconds, or a failed reload. */
   certificate(expiresAt: number | "failed"): void;
-  /** Returns a description of every metric, sorted by name. */
   describe(): readonly MetricDescription[];
 }
 

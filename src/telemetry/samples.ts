@@ -6,11 +6,9 @@
 
 /** The state of one resource's actor. */
 export interface ActorSample {
-  /** Top-level state of the statechart. */
   readonly state: string;
   /** The reason of the first of Ready, Synced and WithinQuota that is not True, or else of Ready. */
   readonly reason: string;
-  /** Whether the resource needs manual intervention. */
   readonly needsAttention?: boolean;
   /** Set if the provider measures the database's storage use. */
   readonly usage?: { readonly databaseClass: string; readonly bytes: number; readonly overQuota: boolean };
@@ -30,7 +28,6 @@ export interface ActorSample {
 /** The state of one provider account. Timestamps are Unix milliseconds. */
 export interface AccountSample {
   readonly databaseClass: string;
-  /** Number of queued calls, by priority. */
   readonly queue: Readonly<Record<string, number>>;
   readonly running: number;
   /** Whether calls are paused because the provider is throttling the account. */
@@ -41,7 +38,6 @@ export interface AccountSample {
   readonly listedAt: number;
   /** Poll interval in milliseconds. */
   readonly periodMs: number;
-  /** Number of resources blocked by the circuit breaker. */
   readonly blockedByBreaker: number;
   /** Number of databases whose resource no longer exists. */
   readonly orphans: number;
@@ -62,7 +58,6 @@ export interface ClassSample {
 
 /** The state of the operator at scrape time. */
 export interface OperatorSample {
-  /** Whether this replica is the leader. */
   readonly leading: boolean;
   readonly actors: Iterable<ActorSample>;
   /** The provider accounts that this process polls. Empty unless it is the leader. */

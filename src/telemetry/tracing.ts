@@ -10,7 +10,6 @@ export type SpanAttributes = Readonly<Record<string, string | number | boolean |
 
 /** An active span. */
 export interface Span {
-  /** Adds attributes to the span. */
   set(attributes: SpanAttributes): void;
 }
 
@@ -33,7 +32,6 @@ export interface SpanOptions {
 
 /** Creates spans. */
 export interface Tracing {
-  /** Whether spans are recorded. */
   readonly enabled: boolean;
   /** Runs `work` in a child of the current span. An error is recorded on the span and rethrown. */
   span<T>(name: string, options: SpanOptions, work: (span: Span) => Promise<T>): Promise<T>;

@@ -44,7 +44,6 @@ export interface DeadlineOptions {
   readonly clock: Clock;
   /** The deadline in milliseconds. */
   readonly ms: number;
-  /** Describes the action in the error message. */
   readonly action: string;
   /** Ends the wait early. */
   readonly signal?: AbortSignal | undefined;

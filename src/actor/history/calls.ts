@@ -23,7 +23,6 @@ import type { Clock } from "../../util/clock.ts";
 import { errorText, list, valueText } from "./text.ts";
 import type { CallRecord, OperationRecord } from "./types.ts";
 
-/** Maximum number of calls recorded per operation. */
 const MAX_CALLS = 12;
 
 /** Collects the calls and Events of one operation. */
@@ -40,7 +39,6 @@ export class CallRecorder {
     );
   }
 
-  /** Records a provider call. */
   cloud(call: ProviderCall): void {
     this.guarded(() => this.#add("cloud", call, () => summarize(call)));
   }

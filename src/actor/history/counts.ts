@@ -15,7 +15,6 @@ export class Counts {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Counts one occurrence. */
   add(name: string): void {
     const slot = this.#slot;
     if (this.#slots.at(-1)?.slot !== slot) this.#slots.push({ slot, counts: {} });

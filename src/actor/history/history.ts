@@ -188,7 +188,6 @@ export class History {
     });
   }
 
-  /** Records that an actor crashed. */
   crashed(uid: string, error: unknown): void {
     this.#microsteps = [];
     this.#guarded(() => {

@@ -83,7 +83,6 @@ export class ResourceHistory {
     }
   }
 
-  /** Returns the API representation. */
   toJSON(): HistoryAnswer {
     const { namespace, name, uid } = this.object.metadata;
     const time = (ms?: number) => ms === undefined ? undefined : new Date(ms).toISOString();

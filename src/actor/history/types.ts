@@ -11,7 +11,6 @@ export interface HistoryAnswer {
   readonly uid: string;
   /** The number of old entries that were evicted. */
   readonly dropped: number;
-  /** When the resource was deleted. */
   readonly goneAt?: string | undefined;
   readonly entries: readonly HistoryEntry[];
 }
@@ -33,7 +32,6 @@ export interface HistoryEntry {
   /** The state before the event, as a dotted path. `""` marks the start of an actor. */
   readonly from: string;
   readonly to: string;
-  /** The intermediate states. */
   readonly via: readonly string[];
   /** The time spent in `from`. */
   readonly durationMs: number;
@@ -49,7 +47,6 @@ export interface HistoryEntry {
   readonly results: readonly OperationRecord[];
   /** The number of later, equivalent entries that were merged into this one. */
   readonly repeated?: number | undefined;
-  /** When this entry last repeated. */
   readonly lastAt?: string | undefined;
 }
 

@@ -27,7 +27,6 @@ import { serveCloud } from "../../providers/simulated/server.ts";
 /** Dependencies of {@linkcode runDemo}. */
 export interface DemoEnvironment extends HostEnvironment {
   readonly print: (text: string) => Promise<void>;
-  /** The directory for credentials. */
   readonly directory: string;
 }
 

@@ -14,7 +14,6 @@ export interface CloudOptions {
   readonly provisionMs?: number | undefined;
   /** Makes the simulation repeatable. */
   readonly seed?: number | undefined;
-  /** The file that persists the state. */
   readonly state?: string | undefined;
   /** A file with one accepted bearer token per line. Without it, requests are not authenticated. */
   readonly tokenFile?: string | undefined;

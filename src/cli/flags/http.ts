@@ -13,7 +13,6 @@ export interface HttpOptions {
   readonly listen: ListenAddress;
   /** Whether local clients can read the dashboard and its API. */
   readonly dashboard: boolean;
-  /** How requests for metrics are authenticated. */
   readonly httpAuth: "none" | "kubernetes";
   /** The certificate and key files. Without them, the server uses plain HTTP. */
   readonly tls?: KeyPairFiles | undefined;

@@ -74,7 +74,6 @@ export interface HostEnvironment {
   readonly tracing?: Tracing | undefined;
   /** Starts a graceful shutdown. */
   readonly signal: AbortSignal;
-  /** Called once the HTTP server is listening. */
   readonly onListen?: (address: ListenAddress, operator: Operator) => void;
 }
 

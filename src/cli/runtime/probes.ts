@@ -24,7 +24,6 @@ export interface ProbeState {
      * The cluster ID. The getter throws until the operator has read the ID, which it does before watching.
      */
     readonly clusterId: string;
-    /** The last error from reading the cluster ID. */
     readonly identityError: string | undefined;
   };
   readonly clock: Clock;

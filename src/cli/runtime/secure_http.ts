@@ -17,7 +17,6 @@ import type { HttpOptions } from "../flags/http.ts";
 /** The access control and certificate of a server. */
 export interface SecureHttp {
   readonly gate: AccessGate | undefined;
-  /** The initial certificate and key. */
   readonly pair: KeyPair | undefined;
   /** Watches the certificate files and calls the callback whenever they change. */
   watchCertificate(use: (pair: KeyPair) => void): void;
@@ -25,7 +24,6 @@ export interface SecureHttp {
   close(): Promise<void>;
 }
 
-/** The timeout of a TokenReview or SubjectAccessReview. */
 const REVIEW_DEADLINE_MS = 5_000;
 const REVIEW_CONCURRENCY = 8;
 

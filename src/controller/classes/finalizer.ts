@@ -30,7 +30,6 @@ export interface ClassUsers {
 export interface ClassFinalizerOptions extends ClassUsers {
   /** Returns the class as the watch last delivered it. */
   readonly watched: () => ExternalDatabaseClass | undefined;
-  /** Returns the cached resources that select the class. */
   readonly resources: () => Iterable<ExternalDatabase>;
   /** Returns whether a resource gets an existing database back. A terminating class still serves it. */
   readonly isReturning: (resource: ExternalDatabase) => boolean;

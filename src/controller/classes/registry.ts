@@ -44,7 +44,6 @@ export interface ClassRegistryOptions extends SharedClassOptions {
   readonly shorthand: ProviderAccount | undefined;
   /** Throws if this process must not write now, for example because it is not the leader. */
   readonly fence: () => void;
-  /** Returns the resources that use the provider account. */
   readonly resourcesOf: (account: ProviderAccount) => Iterable<ExternalDatabase>;
   readonly users: ClassUsers;
   /** Returns the class of the database that returns to the resource, if there is one. */
@@ -111,7 +110,6 @@ export class ClassRegistry {
     });
   }
 
-  /** Name of the default class, if any. */
   get defaultClass(): string | undefined {
     return this.#default?.name ?? this.#o.shorthand?.name;
   }
@@ -129,7 +127,6 @@ export class ClassRegistry {
     for (const object of this.#reflector.values()) this.#applyIfHeld(object.metadata.name, object);
   }
 
-  /** Yields the provider account of each class. */
   *accounts(): Iterable<ProviderAccount> {
     const { shorthand } = this.#o;
     if (shorthand !== undefined) yield shorthand;
@@ -197,7 +194,6 @@ export class ClassRegistry {
     return this.#finalizers.get(this.#runtimeOf(name))!.hold(object, start, signal);
   }
 
-  /** Returns the current state of a resource's class. */
   view(object: ExternalDatabase): ClassView {
     const view = this.#view(object);
     const standing = this.#o.shard?.standing(this.accountNamed(view.name));
@@ -253,7 +249,6 @@ export class ClassRegistry {
     return this.accountNamed(this.nameOf(object));
   }
 
-  /** Returns the provider account of a class. */
   accountNamed(name: string): ProviderAccount {
     const { shorthand } = this.#o;
     return name === shorthand?.name ? shorthand : this.#runtimeOf(name).account;

@@ -22,7 +22,6 @@ export interface ClassState {
   readonly clamped?: string | undefined;
   /** The name of the class, if it is being deleted. */
   readonly terminating?: string | undefined;
-  /** Whether the class is marked as default. */
   readonly isDefault?: boolean;
   /** Name of a newer default class that takes precedence. */
   readonly newerDefault?: string | undefined;
@@ -35,7 +34,6 @@ export interface ClassState {
   readonly account: { readonly name: string | undefined } | undefined;
   /** Whether the provider has yet to respond with the current parameters and Secret. */
   readonly unchecked?: boolean | undefined;
-  /** The account's SQL servers, if it has any. */
   readonly servers?: readonly ServerView[] | undefined;
   /** The servers whose certificates are not verified. Undefined if the provider does not report them. */
   readonly insecureServers?: readonly string[] | undefined;

@@ -38,7 +38,6 @@ export class StatusBackoff {
     this.#pendingUntil.delete(name);
   }
 
-  /** Drops the state of a deleted class. */
   forget(name: string): void {
     this.#pendingUntil.delete(name);
     this.#written.delete(name);
@@ -62,7 +61,6 @@ export class StatusBackoff {
       now >= written.until;
   }
 
-  /** Records that a write is about to be sent. */
   sent(name: string, now: number): void {
     this.#pendingUntil.set(name, now + WATCH_WAIT_MS);
   }

@@ -35,7 +35,6 @@ export class Claim {
     return this.#heldSince !== undefined && this.#elector.leading;
   }
 
-  /** Whether {@linkcode release} was called. */
   get released(): boolean {
     return this.#released;
   }

@@ -30,7 +30,6 @@ import { Claim } from "./claim.ts";
 
 /** The settings and dependencies of a shard. */
 export interface ShardDeps {
-  /** Selects the classes to serve. */
   readonly selector: LabelSelector;
   /** Whether to serve the shorthand class, and the resources whose class does not exist. */
   readonly isDefault: boolean;
@@ -55,7 +54,6 @@ export interface ShardOptions extends ShardDeps {
   readonly log: Logger;
   /** Throws if this process is not its shard's leader. */
   readonly fence: (() => void) | undefined;
-  /** Name of the shorthand class, if there is one. */
   readonly shorthand: string | undefined;
   /** Returns all stored classes, or `undefined` until they have been listed. */
   readonly classes: () => readonly ExternalDatabaseClass[] | undefined;

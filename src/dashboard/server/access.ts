@@ -32,7 +32,6 @@ export interface AccessOptions {
   readonly log: Logger;
   /** Cancels the TokenReview and SubjectAccessReview requests in flight. */
   readonly signal: AbortSignal;
-  /** Receives the outcome of every request. */
   readonly onAccess?: ((access: AccessOutcome) => void) | undefined;
 }
 

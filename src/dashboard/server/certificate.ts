@@ -86,9 +86,7 @@ export interface WatchKeyPairOptions extends KeyPairFiles {
   readonly current: KeyPair;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Installs a new key pair. */
   readonly use: (pair: KeyPair) => void;
-  /** Called when a reload fails. */
   readonly onFailure?: (() => void) | undefined;
 }
 

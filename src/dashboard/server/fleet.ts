@@ -24,13 +24,10 @@ export interface FleetRow {
   readonly used?: string | undefined;
   /** The `WithinQuota` condition, while it is False. */
   readonly overQuota?: RowCondition | undefined;
-  /** Top-level state of the statechart. */
   readonly state: string;
   /** Full state value, such as `Available.inSync`. */
   readonly detail?: string | undefined;
-  /** The name of the resource's ExternalDatabaseClass. */
   readonly className?: string | undefined;
-  /** Whether the resource needs manual intervention. */
   readonly attention?: boolean | undefined;
   /** The `Synced` condition. Its message is omitted while it is True, to keep rows small. */
   readonly synced?: {
@@ -46,7 +43,6 @@ export interface FleetRow {
   readonly providerId?: string | undefined;
   /** The last database that went missing and was replaced by a new one. */
   readonly replaced?: { readonly providerId: string; readonly at: string } | undefined;
-  /** When the resource was created. */
   readonly createdAt?: string | undefined;
   /** When the operator next acts on this resource, for example to retry. Unset if nothing is scheduled. */
   readonly nextTryAt?: string | undefined;
@@ -68,7 +64,6 @@ export interface OrphanRow {
 
 /** A database that outlived its resource on purpose: it is retained, or locked for its recovery window. */
 export interface KeptRow extends OrphanRow {
-  /** The class name. */
   readonly class: string;
   /** When a locked database is purged, in RFC 3339 format. Absent if the database is retained. */
   readonly purgeAt?: string | undefined;

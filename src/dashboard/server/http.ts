@@ -53,7 +53,6 @@ export interface ServeOperatorOptions extends Omit<ListenerOptions, "handle"> {
   readonly metrics: { render(): Promise<string>; readonly contentType: string };
   /** The data of the dashboard. Without it, the server has only probes and metrics, and no client is local. */
   readonly view: FleetView | undefined;
-  /** The folder that contains the built dashboard. */
   readonly dashboardDir?: string | undefined;
   /** Decides who can read metrics. Without it, everyone can. */
   readonly gate?: Pick<AccessGate, "authorize"> | undefined;

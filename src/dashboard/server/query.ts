@@ -10,7 +10,6 @@ import { healthOf, isProblem } from "./health.ts";
 
 /** Default page size. */
 export const DEFAULT_LIMIT = 200;
-/** Maximum page size. */
 const MAX_LIMIT = 1_000;
 
 /** The available sort orders. */

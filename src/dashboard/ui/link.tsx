@@ -7,7 +7,6 @@ export interface LinkProps {
   readonly href: string;
   readonly class?: string;
   readonly label?: string | undefined;
-  /** Whether the link points to the current view. */
   readonly current?: boolean;
   readonly children: ComponentChildren;
 }

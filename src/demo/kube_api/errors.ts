@@ -17,7 +17,6 @@ export class ApiError extends Error {
     super(message);
   }
 
-  /** Returns the response body. */
   toJSON(): JsonObject {
     const { code, reason, message, details } = this;
     return {

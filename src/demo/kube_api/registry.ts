@@ -57,14 +57,12 @@ export class Registry {
     return this.#resources;
   }
 
-  /** Returns a stored object. */
   get(resource: Resource, key: Key): KubeObject {
     const object = this.store.get(collectionOf(resource), key);
     if (object === undefined) throw notFound(resource, key.name);
     return object;
   }
 
-  /** Creates an object. */
   create(
     resource: Resource,
     namespace: string | undefined,

@@ -57,7 +57,6 @@ export class Store {
     return stored;
   }
 
-  /** Removes an object. */
   remove(collection: string, key: Key): void {
     this.#write(collection, formatKey(key), undefined);
   }

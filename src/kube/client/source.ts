@@ -20,11 +20,9 @@ import { send, type Via } from "./request.ts";
 /** About twice the size of a full page of ordinary resources. */
 const MAX_PAGE_BYTES = 6 * 1024 * 1024;
 
-/** Describes how to read one kind of object. */
 interface SourceOptions<T> {
   /** Names the objects in error messages. */
   readonly description: string;
-  /** URL path for watches. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly decode: (value: unknown, call: Call) => T;

@@ -28,7 +28,6 @@ export interface ClusterConfig {
   readonly server: string;
   /** Namespace of the service account or context. */
   readonly namespace: string | undefined;
-  /** True for the service account of a pod. */
   readonly inCluster: boolean;
   readonly proxyUrl: string | undefined;
   /**

@@ -34,7 +34,6 @@ export type ReflectorTuning = Partial<typeof DEFAULT_TUNING>;
 
 /** Receives changes from a reflector. Errors that it throws are logged and ignored. */
 export interface ReflectorHandler<T = ExternalDatabase> {
-  /** Called when an object is added or updated. */
   onUpsert(object: T): void;
   /** Called with the last known state of a deleted object. */
   onGone(lastKnown: T): void;

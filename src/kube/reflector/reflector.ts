@@ -54,7 +54,6 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     await Promise.all(this.#loops.map((loop) => loop.run(signal)));
   }
 
-  /** Forces a new list. */
   relist(): void {
     for (const loop of this.#loops) loop.relist();
   }
@@ -105,17 +104,14 @@ export class Reflector<T extends Watched = ExternalDatabase> {
     return this.#loops.find((loop) => loop.reason !== undefined)?.reason;
   }
 
-  /** Returns the cached object with this UID. */
   get(uid: string): T | undefined {
     return this.#store.get(uid);
   }
 
-  /** Number of cached objects. */
   get size(): number {
     return this.#store.size;
   }
 
-  /** Returns all cached objects. */
   values(): IterableIterator<T> {
     return this.#store.objects();
   }

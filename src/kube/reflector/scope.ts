@@ -18,7 +18,6 @@ export class ReflectorScope<T extends Watched = ExternalDatabase> {
     this.#o = options;
   }
 
-  /** Applies an added or modified object from the watch. */
   async watched(object: T): Promise<void> {
     const { cluster, restores, store } = this.#o;
     const { uid } = object.metadata;

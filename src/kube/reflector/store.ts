@@ -12,7 +12,6 @@ export type Change<T = ExternalDatabase> =
   | { readonly kind: "stale" | "same" }
   | { readonly kind: "upsert"; readonly replaced?: T };
 
-/** Maximum number of deletions to remember. */
 const MAX_DELETED = 10_000;
 
 /** Objects by UID, with an index by name. */

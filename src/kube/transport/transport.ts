@@ -66,7 +66,6 @@ interface Request {
   readonly body?: string;
 }
 
-/** Maximum number of concurrent requests with {@linkcode Call.maxBytes}. */
 const LARGE_CONCURRENCY = 3;
 
 /** Sends requests to one cluster. */

@@ -37,12 +37,10 @@ export class AwsClients {
     throw new ProviderError("rejected", message, { code: "NoRegion" });
   }
 
-  /** Sends a request to RDS. */
   async rds<T>(call: Call, send: (client: RDSClient, options: SendOptions) => Promise<T>): Promise<T> {
     return await send((await this.#clientsFor(call)).rds, { abortSignal: call.signal, call });
   }
 
-  /** Sends a request to STS. */
   async sts<T>(call: Call, send: (client: STSClient, options: SendOptions) => Promise<T>): Promise<T> {
     return await send((await this.#clientsFor(call)).sts, { abortSignal: call.signal, call });
   }

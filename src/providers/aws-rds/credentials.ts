@@ -30,7 +30,6 @@ export interface CredentialOptions {
   readonly parameters: RdsParameters;
   /** Returns the current data of the class's Secret. No other source is used, unless its only key is `ca.crt`. */
   readonly credentials?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
-  /** Reads an environment variable. */
   readonly env: (name: string) => string | undefined;
 }
 

@@ -13,7 +13,6 @@ import type { Call } from "../sql/call.ts";
 export const ERRORS = {
   /** A database, table or row already exists. */
   duplicate: [1007, 1050, 1062],
-  /** A database or table does not exist. */
   missing: [1008, 1049, 1146],
   /**
    * CREATE USER failed because the user exists, or ALTER USER or DROP USER failed because it does not (1396).

@@ -39,7 +39,6 @@ export function createMysqlProvider(options: MysqlProviderOptions): SqlProvider 
 
   const checkName = (name: string) => checkChosenName("mysql", name, chosenNameProblem(name, prefix));
 
-  /** Validates a create request and chooses its server. */
   function serverFor(call: Call, request: CreateRequest): Promise<Server> {
     const engine = request.engine.toLowerCase();
     if (!Object.hasOwn(PLUGINS, engine)) {

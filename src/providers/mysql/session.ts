@@ -93,7 +93,6 @@ export class Session {
     return true;
   }
 
-  /** Releases the locks that the session holds. */
   async unlock(): Promise<void> {
     for (const lock of this.#locks) await this.query(`SELECT RELEASE_LOCK(${lock})`);
   }

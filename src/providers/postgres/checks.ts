@@ -23,7 +23,6 @@ interface Row extends Locale {
   /** The operator's role, quoted for SQL. */
   readonly role: string;
   readonly version: number;
-  /** The attributes that the role lacks. */
   readonly lacks: string;
   readonly identifiable: boolean;
   /** Null if the template does not exist. */

@@ -337,7 +337,6 @@ export function groupOf({ key, owner }: CatalogEntry, access: Access): string {
   return access === "Owner" ? owner : loginName(key, GROUPS[access]);
 }
 
-/** Returns the logins that act as the owner role. */
 function ownerLogins({ key, owner }: CatalogEntry, roles: readonly OwnRole[]): OwnRole[] {
   return roles.filter(({ name, memberships }) =>
     memberships.includes(owner) && name !== visitorName(key) && !name.startsWith(copyPrefix(key))

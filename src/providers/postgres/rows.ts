@@ -45,7 +45,6 @@ export interface ServerInfoRow extends SetupRow {
 export interface CatalogRow extends ServerInfoRow {
   /** The record's key. See {@linkcode keyOf}. */
   readonly key: string;
-  /** The name of the database. */
   readonly name: string;
   readonly record: string | null;
   /** The role that should own the database, according to the record. */
@@ -208,7 +207,6 @@ export function isReplaced({ instance }: CatalogRow, record: DatabaseRecord | un
 /** A database with its catalog row. `record` is the operator's metadata, which unmanaged databases lack. */
 export interface CatalogEntry {
   readonly key: string;
-  /** The name of the database. */
   readonly name: string;
   /** The name of the role that should own the database. */
   readonly owner: string;

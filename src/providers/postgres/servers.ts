@@ -118,7 +118,6 @@ export class Server extends SqlServer<ServerInfo> {
     this.#plaintext = new PlaintextCheck(address, clock);
   }
 
-  /** Closes all connections. */
   close(): Promise<void> {
     return this.pool.close();
   }

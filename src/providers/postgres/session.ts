@@ -143,7 +143,6 @@ export class Session {
     return true;
   }
 
-  /** Releases the locks, if any. */
   async unlock(): Promise<void> {
     if (this.#locked) await this.query("SELECT pg_advisory_unlock_all()");
     this.#locked = false;
@@ -174,7 +173,6 @@ export class ServerPool {
     private target: Pick<Target, "database"> | Target = { database: STORE },
   ) {}
 
-  /** Whether any connection has used TLS. */
   get encrypted(): boolean {
     return this.#encrypted;
   }

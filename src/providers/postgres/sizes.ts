@@ -29,7 +29,6 @@ export class Sizes {
     this.#clock = clock;
   }
 
-  /** Whether measuring is paused after a timeout. */
   get paused(): boolean {
     return this.#clock.monotonic() < this.#pausedUntil;
   }

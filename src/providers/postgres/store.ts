@@ -22,7 +22,6 @@ export const NO_RECORDS = "(SELECT '' AS key, '' AS database, '' AS owner, '' AS
 
 /** Whether tenants can reach the store or the class's template. */
 export interface SetupRow {
-  /** The operator's role. */
   readonly operator: string;
   /** The name of the class's store. It and the other `store_` columns are null if there is none. */
   readonly store: string | null;

@@ -120,7 +120,6 @@ export async function handleAdmin(cloud: SimulatedCloud, request: Request): Prom
   return await app.fetch(request, cloud);
 }
 
-/** Removes the fields whose value is undefined. */
 function defined<T extends object>(value: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(value).filter(([, v]) => v !== undefined)) as {
     [K in keyof T]?: Exclude<T[K], undefined>;

@@ -56,7 +56,6 @@ export interface Effect {
   readonly clientToken: string | undefined;
   /** Tags after the change. */
   readonly tags: Readonly<Record<string, string>>;
-  /** A human-readable description. */
   readonly detail: string;
 }
 
@@ -76,7 +75,6 @@ export class Ledger {
     return this.#dropped;
   }
 
-  /** Records that a call was sent. */
   open(entry: Omit<CallEntry, "seq" | "outcome" | "effectAt" | "answeredAt">): CallEntry {
     const record: CallEntry = {
       ...entry,
@@ -97,7 +95,6 @@ export class Ledger {
     return entry;
   }
 
-  /** Records a change. */
   effect(effect: Omit<Effect, "seq">): void {
     this.#push(this.#effects, { ...effect, seq: ++this.#seq });
   }
@@ -120,7 +117,6 @@ export class Ledger {
     );
   }
 
-  /** Returns the calls that change a database. */
   mutatingCalls(since = 0): CallEntry[] {
     return this.#calls.filter((c) => c.seq > since && mutates(apiVerb(c.verb)));
   }
@@ -151,7 +147,6 @@ export class Ledger {
     return this.#seq;
   }
 
-  /** Clears the log. */
   clear(): void {
     this.#calls.length = 0;
     this.#effects.length = 0;

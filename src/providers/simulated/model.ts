@@ -376,7 +376,6 @@ export class CloudModel {
     record.updatedAt = wall(job.at);
   }
 
-  /** Removes a database. */
   drop(record: CloudRecord, at: number, by: Effect["by"]): void {
     this.store.remove(record);
     this.record("gone", by, record, at, "");

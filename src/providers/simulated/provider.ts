@@ -30,7 +30,6 @@ import { apiVerb, type LockChange, type SimulatedCall } from "./recovery.ts";
 
 /** Options for {@linkcode createSimulatedProvider}. */
 export interface SimulatedProviderOptions {
-  /** The caller's clock. */
   readonly clock: Clock;
   /** Timeout of each call. @default 30_000 */
   readonly timeoutMs?: number | undefined;

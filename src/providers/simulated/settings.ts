@@ -31,7 +31,6 @@ const schema = z.strictObject({
   jitter: fraction.default(0.1),
   /** Calls per second above which the cloud returns 429. 0 means no limit. */
   ratePerSecond: z.number().min(0).default(0),
-  /** Burst size of the rate limit. */
   burst: z.int().min(1).default(10),
   /** Probability that a call is applied but its response is lost. */
   loseAnswers: fraction.default(0),
@@ -41,7 +40,6 @@ const schema = z.strictObject({
   failAfter: fraction.default(0),
   /** Probability that a mutation's response is lost and the mutation is applied late. */
   lateEffects: fraction.default(0),
-  /** Probability that provisioning fails. */
   provisionFailures: fraction.default(0),
   /**
    * Simulates storage autoscaling: a database grows by 75% once, this long after provisioning. 0 disables it.
@@ -49,7 +47,6 @@ const schema = z.strictObject({
   autogrowAfterMs: milliseconds.default(0),
   /** Time after provisioning at which the minor version is upgraded, once. 0 disables it. */
   minorUpgradeAfterMs: milliseconds.default(0),
-  /** The letter case of reported engine names. */
   engineCase: z.enum(["as-is", "lower", "upper", "title"]).default("as-is"),
   /** The minor version appended to a bare major version, so that `14` becomes `14.2`. Null disables it. */
   minorVersion: z.int().min(0).nullable().default(null),
@@ -57,13 +54,10 @@ const schema = z.strictObject({
   engines: z.record(z.string(), z.array(z.string())).nullable().default(null),
   /** The `passwords` capability that `GET /v1` reports. The cloud accepts passwords even with `never`. */
   passwords: z.enum(["always", "asked", "never"]).default("asked"),
-  /** Whether final snapshots are supported. */
   snapshots: z.boolean().default(true),
-  /** Probability that a final snapshot fails. */
   snapshotFailures: fraction.default(0),
   /** Whether the API exposes deletion protection. If false, only manual edits can change it. */
   protectable: z.boolean().default(false),
-  /** Whether new databases have deletion protection. */
   deletionProtection: z.boolean().default(false),
   /** Whether databases can be locked, recovered and purged. Only the `simulated` provider can use this. */
   recovery: z.boolean().default(false),

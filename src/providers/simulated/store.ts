@@ -25,19 +25,16 @@ export class Store {
     return this.#records.get(id);
   }
 
-  /** Adds a database. */
   add(record: CloudRecord): void {
     this.#records.set(record.id, record);
     for (const [key, value] of Object.entries(record.tags)) this.#index(key, value).add(record);
   }
 
-  /** Removes a database. */
   remove(record: CloudRecord): void {
     this.#records.delete(record.id);
     this.#unindex(record);
   }
 
-  /** Replaces a database's tags. */
   setTags(record: CloudRecord, tags: Record<string, string>): void {
     this.#unindex(record);
     record.tags = tags;

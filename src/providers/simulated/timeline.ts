@@ -26,7 +26,6 @@ export class Timeline {
   /** The next job is last, because most new jobs are calls, which are due soon. */
   readonly #jobs: Job[] = [];
 
-  /** Queues a job. */
   push(job: Job): void {
     this.#jobs.splice(this.#jobs.findLastIndex(({ at }) => at > job.at) + 1, 0, job);
   }

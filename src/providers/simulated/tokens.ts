@@ -12,7 +12,6 @@ export interface TokenRecord {
   readonly account: string;
   readonly token: string;
   readonly fingerprint: string;
-  /** The id of the created database. */
   readonly id: string;
   /** Monotonic time of the last use. */
   lastUsed: number;

@@ -37,7 +37,6 @@ export interface CloudRecord {
   updatedAt: number;
   /** Monotonic time from which lists include the database. */
   listedFrom: number;
-  /** Whether deletion protection is enabled. */
   protected: boolean;
   /** When the database may be purged, in epoch milliseconds. Set if it has been locked. */
   purgeAt?: number | undefined;

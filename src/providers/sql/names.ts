@@ -109,7 +109,6 @@ export interface DatabaseId {
    * system identifier. On MySQL, it is a random ID that the operator stores on the server.
    */
   readonly server: string;
-  /** Name of the database. */
   readonly name: string;
   /**
    * The name generated from the create request's idempotency token. Set only if `name` comes from

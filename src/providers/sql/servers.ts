@@ -80,12 +80,10 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
 
   /** Queries the server's identity and version, and passes them to {@linkcode identified}. */
   abstract probe(call: Call): Promise<Info>;
-  /** Closes all connections. */
   abstract close(): Promise<void>;
   /** Compares the databases with the records. Call it only once {@linkcode info} is set. */
   protected abstract readLost(call: Call): Promise<LostRecords>;
 
-  /** Updates {@linkcode lost}. */
   async findLost(call: Call): Promise<void> {
     const lost = await this.readLost(call);
     // A create or a drop that overlaps with the read can look like a loss.
@@ -136,7 +134,6 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
     return this.peers().some(({ info }) => info?.identity === identity);
   }
 
-  /** What the operator knows about the server. */
   get status(): ServerStatus {
     const { label: address, endpoint, identity, problem, spare, info, fault } = this;
     const message =
@@ -483,7 +480,6 @@ export class ServerSet<S extends SqlServer> {
     throw noServer("The class", releases, { engine: engine ?? request.engine, version });
   }
 
-  /** Closes all pools. */
   async close(): Promise<void> {
     const servers = this.#servers;
     this.#servers = [];

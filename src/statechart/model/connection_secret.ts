@@ -16,7 +16,6 @@ import type { RotationRecord } from "./rotation.ts";
 export interface ConnectionDetails {
   /** The URI scheme, such as `postgresql`. */
   readonly type: string;
-  /** The provider's name. */
   readonly provider: string;
   readonly host?: string | undefined;
   readonly port?: string | undefined;

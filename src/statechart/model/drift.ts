@@ -48,7 +48,6 @@ export type Observed = { readonly [K in keyof Database]?: Database[K] | undefine
  */
 export type Compared = Pick<Database, "engine" | "version" | "sizeGb"> & Observed;
 
-/** How one field differs from the spec. */
 interface Difference {
   readonly change?: Change;
   readonly pending?: true;

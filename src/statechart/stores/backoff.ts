@@ -80,7 +80,6 @@ export class Backoff {
     );
   }
 
-  /** Records the start of an operation. */
   start(now: number): void {
     if (now >= this.#secondStartedAt + SECOND) {
       this.#secondStartedAt = now;
@@ -90,7 +89,6 @@ export class Backoff {
     this.#resetSinceStart = false;
   }
 
-  /** Ends the backoff of one operation. */
   clear(operation: Operation): void {
     this.failures[operation] &&= undefined;
   }
@@ -118,7 +116,6 @@ export class Backoff {
     };
   }
 
-  /** Ends the backoff of all operations. */
   reset(now: number): void {
     this.failures = {};
     this.acceptedUpdates = this.acceptedDeletes = 0;

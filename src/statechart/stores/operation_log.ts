@@ -70,7 +70,6 @@ export class OperationLog {
     this.updateAttempts = status?.internal?.updateAttempts ?? [];
   }
 
-  /** Appends an entry. */
   append(entry: LogEntry): void {
     const { kind, outcome, id, at } = entry;
     const others = this.#entries.filter((e) => e.kind !== kind || e.outcome !== outcome || e.id !== id);
@@ -81,7 +80,6 @@ export class OperationLog {
     else if (outcome === "accepted" && ["create", "update", "delete"].includes(kind)) this.mutatedAt = at;
   }
 
-  /** Returns the newest entry that matches. */
   last(matches: (entry: LogEntry) => boolean): LogEntry | undefined {
     return this.#entries.findLast(matches);
   }

@@ -92,7 +92,6 @@ export class ResourceStore {
     return true;
   }
 
-  /** Records that the resource no longer exists. */
   remove(source: CopySource): void {
     if (source !== "watch" || this.removed === undefined) this.removed = source;
   }

@@ -92,7 +92,6 @@ export class SecretStore {
   /** Each user has its own `backoff`, so that its failures never delay another. */
   constructor(readonly user: string | undefined, readonly backoff: Backoff) {}
 
-  /** Records that the provider accepted a password. */
   accept(password: AcceptedPassword): void {
     this.password = password;
     this.suspect = false;

@@ -100,7 +100,6 @@ export interface TransitionFlow {
 
 /** The health, servers and API usage of one provider account, as of its last check. */
 export interface AccountSummary {
-  /** The class name. */
   readonly class: string;
   readonly isDefault: boolean;
   readonly provider: string;

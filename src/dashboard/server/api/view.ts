@@ -12,9 +12,7 @@ export type OperatorSummary = Omit<FleetSummary, keyof FleetCounts>;
 
 /** A read-only view of the fleet, meaning all resources that the operator manages. */
 export interface FleetView {
-  /** Returns one row per resource. */
   rows(): Iterable<FleetRow>;
-  /** Returns the UID of the named resource. */
   find(namespace: string, name: string): string | undefined;
   detail(uid: string): DatabaseDetail | undefined;
   /** Returns the history of an existing or recently deleted resource. */
@@ -23,6 +21,5 @@ export interface FleetView {
   lastDeleted(namespace: string, name: string): HistoryAnswer | undefined;
   summary(): OperatorSummary;
   orphans(): readonly OrphanRow[];
-  /** Returns the locked and retained databases. */
   kept(): readonly KeptRow[];
 }

@@ -78,7 +78,6 @@ function syncRoute(): void {
   poller.refresh();
 }
 
-/** Loads what the current view shows. */
 async function loadView(): Promise<void> {
   const route = model.route.value;
   if (route.view === "fleet") {

@@ -27,7 +27,6 @@ export interface Resource {
   readonly namespaced: boolean;
   /** Whether a CRD defines the type. */
   readonly custom?: boolean;
-  /** Whether the type has a status subresource. */
   readonly hasStatus?: boolean;
   readonly schema: Schema;
   readonly columns: readonly Column[];
