@@ -105,11 +105,11 @@ export class ProviderAccount {
   readonly name: string;
   /** Returns a text that identifies the class and its cluster. */
   readonly classId: () => string;
-  readonly limiter: RateLimiter;
+  readonly limiter: Readonly<RateLimiter>;
   readonly client: ProviderClient;
-  readonly identity: AccountIdentity;
-  readonly breaker: CircuitBreaker;
-  readonly poller: Poller;
+  readonly identity: Readonly<AccountIdentity>;
+  readonly breaker: Readonly<CircuitBreaker>;
+  readonly poller: Readonly<Poller>;
   readonly orphans: OrphanDetector;
   readonly purger: Purger;
   readonly inventory: Inventory = new Inventory((database) => this.purger.schedule(database));

@@ -36,12 +36,8 @@ export class CircuitBreaker {
     },
   ) {}
 
-  #closedAt = Number.NEGATIVE_INFINITY;
-
   /** When the breaker last closed, in monotonic milliseconds, or -Infinity if it never has. */
-  get closedAt(): number {
-    return this.#closedAt;
-  }
+  closedAt: number = Number.NEGATIVE_INFINITY;
 
   get isOpen(): boolean {
     return this.#blocked.size > 0;
@@ -96,7 +92,7 @@ export class CircuitBreaker {
   }
 
   #close(): void {
-    this.#closedAt = this.options.clock.monotonic();
+    this.closedAt = this.options.clock.monotonic();
     this.options.onChange(false, 0);
   }
 

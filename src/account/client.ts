@@ -62,7 +62,7 @@ export interface ProviderClientOptions {
   readonly provider: DatabaseProvider;
   /** Name of the class. */
   readonly databaseClass: string;
-  readonly limiter: RateLimiter;
+  readonly limiter: Readonly<RateLimiter>;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly tracing?: Tracing | undefined;

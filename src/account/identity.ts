@@ -37,22 +37,29 @@ const MAX_CONFIRMATIONS = 2_048;
 
 /** Tracks which account the provider's credentials belong to. Times are monotonic milliseconds. */
 export class AccountIdentity {
-  #info: ProviderInfo | undefined;
+  /** The account ID and capabilities that the provider last returned, if any. */
+  info: ProviderInfo | undefined;
   /** The SQL servers as the provider last reported them, even if the request failed. */
   #reported: readonly ServerStatus[] | undefined;
-  #servers: readonly ServerStatus[] | undefined;
-  #failure: ProviderFailure | undefined;
-  #infoAt = Number.NEGATIVE_INFINITY;
+  /** The provider's SQL servers, if it has any. Unlike `info.servers`, this is current while all are down. */
+  servers: readonly ServerStatus[] | undefined;
+  /** The error, if the last request for the provider account ID failed. */
+  failure: ProviderFailure | undefined;
+  /** Send time of the request that returned {@linkcode info}, or -Infinity before the first response. */
+  infoAt: number = Number.NEGATIVE_INFINITY;
   #failedAt = Number.NEGATIVE_INFINITY;
-  #changedAt = Number.NEGATIVE_INFINITY;
-  #confirmations: readonly number[] = [];
-  #previous: { readonly account: string | undefined; readonly sentAt: number } | undefined;
+  /** When the account ID last changed, or -Infinity if it never has. */
+  changedAt: number = Number.NEGATIVE_INFINITY;
+  /** Times of the recent responses that confirmed the current account ID, oldest first. */
+  confirmations: readonly number[] = [];
+  /** The previous account ID and the send time of the last request that returned it. */
+  previous: { readonly account: string | undefined; readonly sentAt: number } | undefined;
   #pending: Promise<boolean> | undefined;
   /** Number of consecutive failed requests for the provider account ID. */
   #failures = 0;
   /** Earliest time at which a failed request for the provider account ID can be retried. */
   #retryAt = Number.NEGATIVE_INFINITY;
-  #replacedAt = Number.NEGATIVE_INFINITY;
+  replacedAt: number = Number.NEGATIVE_INFINITY;
   /**
    * The signal passed to `run`. Shared `info` requests use this signal, so that one caller cannot cancel a
    * request that others are waiting for.
@@ -78,24 +85,14 @@ export class AccountIdentity {
     this.#trigger = new PollTrigger(options.clock, MIN_INTERVAL_MS);
   }
 
-  /** The account ID and capabilities that the provider last returned, if any. */
-  get info(): ProviderInfo | undefined {
-    return this.#info;
-  }
-
-  /** The provider's SQL servers, if it has any. Unlike `info.servers`, this is current while all are down. */
-  get servers(): readonly ServerStatus[] | undefined {
-    return this.#servers;
-  }
-
   /** Compares the SQL servers with those that the resources record, and updates {@linkcode servers}. */
   reviewServers(reported: readonly ServerStatus[] | undefined = this.#reported): void {
     const { log, resources, onServersChanged } = this.options;
-    const before = this.#servers;
+    const before = this.servers;
     this.#reported = reported;
     const servers = reported && closeReplacements(reported, resources?.() ?? []);
     if (equal(before, servers)) return;
-    this.#servers = servers;
+    this.servers = servers;
     for (const server of servers?.filter(needsAttention) ?? []) {
       if (before?.some((known) => equal(known, server))) continue;
       const error = (server.problem ?? server.endpointProblem)?.message ?? server.closed ??
@@ -106,29 +103,9 @@ export class AccountIdentity {
     onServersChanged?.();
   }
 
-  /** Send time of the request that returned {@linkcode info}, or -Infinity before the first response. */
-  get infoAt(): number {
-    return this.#infoAt;
-  }
-
   /** Send time of the last request that succeeded or failed. */
   get checkedAt(): number {
-    return Math.max(this.#infoAt, this.#failedAt);
-  }
-
-  /** Times of the recent responses that confirmed the current account ID, oldest first. */
-  get confirmations(): readonly number[] {
-    return this.#confirmations;
-  }
-
-  /** When the account ID last changed, or -Infinity if it never has. */
-  get changedAt(): number {
-    return this.#changedAt;
-  }
-
-  /** The previous account ID and the send time of the last request that returned it. */
-  get previous(): { readonly account: string | undefined; readonly sentAt: number } | undefined {
-    return this.#previous;
+    return Math.max(this.infoAt, this.#failedAt);
   }
 
   /**
@@ -144,7 +121,7 @@ export class AccountIdentity {
    * a request fails or the signal aborts. Concurrent callers share one request.
    */
   async confirmSince(since: number, signal: AbortSignal): Promise<void> {
-    while (this.#infoAt < since && !signal.aborted) {
+    while (this.infoAt < since && !signal.aborted) {
       const refreshed = this.#sharedRefresh(this.#running ?? signal); // reports a failure as false
       if (!(await abortable(refreshed, signal).catch(() => false))) return;
     }
@@ -155,17 +132,8 @@ export class AccountIdentity {
    * requests its account ID and capabilities.
    */
   replaced(): void {
-    this.#replacedAt = this.options.clock.monotonic();
+    this.replacedAt = this.options.clock.monotonic();
     this.requestRefresh();
-  }
-
-  get replacedAt(): number {
-    return this.#replacedAt;
-  }
-
-  /** The error, if the last request for the provider account ID failed. */
-  get failure(): ProviderFailure | undefined {
-    return this.#failure;
   }
 
   /**
@@ -182,7 +150,7 @@ export class AccountIdentity {
       this.#trigger.reset();
       const ok = this.#failures === 0 ? await this.refresh(signal) : await this.#sharedRefresh(signal);
       if (!ok) continue;
-      probes = this.#servers?.some(needsAttention) ? probes + 1 : 0;
+      probes = this.servers?.some(needsAttention) ? probes + 1 : 0;
       const ms = probes > 0 ? backoffMs(PROBE, probes - 1, random) : jitter(random, REFRESH_MS);
       await this.#trigger.wait(ms, signal);
     }
@@ -209,22 +177,22 @@ export class AccountIdentity {
     const { client, clock, log, random, onChange } = this.options;
     const sentAt = clock.monotonic();
     try {
-      const before = this.#info;
+      const before = this.info;
       const info = await client.info({ signal });
-      this.#info = info;
+      this.info = info;
       const changed = before !== undefined && before.account !== info.account;
       const receivedAt = clock.monotonic();
       if (changed) {
-        this.#changedAt = receivedAt;
-        this.#previous = { account: before.account, sentAt: this.#infoAt };
+        this.changedAt = receivedAt;
+        this.previous = { account: before.account, sentAt: this.infoAt };
       }
-      this.#confirmations = changed
+      this.confirmations = changed
         ? [receivedAt]
-        : [...this.#confirmations.slice(1 - MAX_CONFIRMATIONS), receivedAt];
-      this.#infoAt = sentAt;
+        : [...this.confirmations.slice(1 - MAX_CONFIRMATIONS), receivedAt];
+      this.infoAt = sentAt;
       this.#failures = 0;
       this.#retryAt = Number.NEGATIVE_INFINITY;
-      this.#failure = undefined;
+      this.failure = undefined;
       this.reviewServers(info.servers);
       // `validate` is a new function each time, whose result changes only with the servers or the class.
       if (!equal(before && { ...before, servers: info.servers, validate: info.validate }, info)) {
@@ -246,14 +214,14 @@ export class AccountIdentity {
       this.#retryAt = clock.monotonic() + backoffMs(servers ? PROBE : RETRY, this.#failures++, random);
       this.reviewServers(servers);
       const failure: ProviderFailure = error instanceof ProviderError ? error : { message: String(error) };
-      if (failure.message !== this.#failure?.message) {
-        this.#failure = failure;
+      if (failure.message !== this.failure?.message) {
+        this.failure = failure;
         log.log("warn", "Cannot reach the provider", {
           code: "ProviderUnreachable",
           provider: client.name,
           error: failure.message,
         });
-        if (this.#info === undefined) onChange();
+        if (this.info === undefined) onChange();
       }
       return false;
     }

@@ -96,8 +96,10 @@ export class Poller {
   /** Tracks the waiting resources, to decide when frequent lists should replace their individual polling. */
   readonly demand: PollDemand = new PollDemand(() => this.requestPoll());
   readonly #o: PollerOptions;
-  #listedAt = Number.NEGATIVE_INFINITY;
-  #listDurationMs = 0;
+  /** When the last complete list was requested, in monotonic milliseconds, or -Infinity before the first. */
+  listedAt: number = Number.NEGATIVE_INFINITY;
+  /** Duration of the last complete list in milliseconds, or of the current list if that is already longer. */
+  listDurationMs = 0;
   #run: { readonly signal: AbortSignal; readonly startedAt: number } | undefined;
   readonly #trigger: PollTrigger;
   readonly #backoff: PollTrigger;
@@ -108,16 +110,6 @@ export class Poller {
     this.#o = options;
     this.#trigger = new PollTrigger(options.clock, MIN_INTERVAL_MS);
     this.#backoff = new PollTrigger(options.clock, MIN_INTERVAL_MS);
-  }
-
-  /** When the last complete list was requested, in monotonic milliseconds, or -Infinity before the first. */
-  get listedAt(): number {
-    return this.#listedAt;
-  }
-
-  /** Duration of the last complete list in milliseconds, or of the current list if that is already longer. */
-  get listDurationMs(): number {
-    return this.#listDurationMs;
   }
 
   /** When the poller started, in monotonic milliseconds, or `undefined` if it is not running. */
@@ -138,7 +130,7 @@ export class Poller {
 
   async run(signal: AbortSignal): Promise<void> {
     this.#run = { signal, startedAt: this.#o.clock.monotonic() };
-    if (this.#listedAt === -Infinity) await this.#waitForResources(signal);
+    if (this.listedAt === -Infinity) await this.#waitForResources(signal);
     await this.#loop(signal);
   }
 
@@ -188,7 +180,7 @@ export class Poller {
     const { log, sink } = this.#o;
     try {
       const list = await this.#list(signal);
-      this.#listedAt = list.sentAt;
+      this.listedAt = list.sentAt;
       this.#logUnreadable(list);
       await sink.onList(list);
       return true;
@@ -268,9 +260,9 @@ export class Poller {
         else if (id === undefined) unidentified ??= message;
         else unreadable.set(id, message);
       }
-      this.#listDurationMs = Math.max(this.#listDurationMs, clock.monotonic() - start);
+      this.listDurationMs = Math.max(this.listDurationMs, clock.monotonic() - start);
     }
-    this.#listDurationMs = clock.monotonic() - start;
+    this.listDurationMs = clock.monotonic() - start;
     const servers = outage !== undefined || completed.size > 0 ? completed : undefined;
     this.#o.sink.onInventory?.(all, allUnreadable, sentAt, { servers, outage });
     const owned = byId.values().filter(({ database }) => database.tags[TAG.uid] !== undefined);

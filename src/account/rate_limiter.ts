@@ -60,8 +60,9 @@ type Job = () => void;
 /** A priority queue of provider calls with concurrency and rate limits. */
 export class RateLimiter {
   readonly #clock: Clock;
-  #concurrency: number;
-  #configuredRate: number;
+  concurrency: number;
+  /** Maximum calls per second, or 0 for no limit. */
+  ratePerSecond: number;
   /** The reduced rate limit that applies when the latest throttling pause ends, in calls per second. */
   #reducedRate = Infinity;
   /** A moving average of the calls per second, and the time of its last update. */
@@ -77,26 +78,27 @@ export class RateLimiter {
   /** Current concurrency limit, which is below the configured one after throttling. */
   #window: number;
   /** How many times throttling has paused the limiter since the last successful call. */
-  #pauses = 0;
+  pauses = 0;
   /**
    * Queued calls that do not count toward the concurrency limit, usually because their operation already does
    * (see `withSlot`). They start before all other calls.
    */
   readonly #slotted = new Queue();
   #slots = 0;
-  #running = 0;
+  running = 0;
   #tokens: number;
   #refilledAt: number;
-  #pausedUntil = Number.NEGATIVE_INFINITY;
+  /** End of the latest pause, in monotonic milliseconds. */
+  pausedUntil: number = Number.NEGATIVE_INFINITY;
   /** Total length of all pauses, including the remainder of the current one. */
   #pausedMs = 0;
   #timer: TimerId | undefined;
 
   constructor(options: RateLimiterOptions) {
     this.#clock = options.clock;
-    this.#concurrency = options.concurrency ?? 64;
-    this.#window = this.#concurrency;
-    this.#configuredRate = options.ratePerSecond ?? 0;
+    this.concurrency = options.concurrency ?? 64;
+    this.#window = this.concurrency;
+    this.ratePerSecond = options.ratePerSecond ?? 0;
     this.#limit = options.limit ?? 100_000;
     this.#onStart = options.onStart ?? (() => {});
     this.#tokens = Math.max(1, this.#rate);
@@ -107,10 +109,10 @@ export class RateLimiter {
   limit(
     { concurrency, ratePerSecond }: { readonly concurrency: number; readonly ratePerSecond: number },
   ): void {
-    if (concurrency === this.#concurrency && ratePerSecond === this.#configuredRate) return;
-    this.#concurrency = concurrency;
+    if (concurrency === this.concurrency && ratePerSecond === this.ratePerSecond) return;
+    this.concurrency = concurrency;
     this.#window = concurrency;
-    this.#configuredRate = ratePerSecond;
+    this.ratePerSecond = ratePerSecond;
     this.#tokens = Math.max(1, ratePerSecond);
     this.#refilledAt = this.#clock.monotonic();
     this.#pump();
@@ -128,21 +130,12 @@ export class RateLimiter {
     return Object.fromEntries(sizes);
   }
 
-  get concurrency(): number {
-    return this.#concurrency;
-  }
-
-  /** Maximum calls per second, or 0 for no limit. */
-  get ratePerSecond(): number {
-    return this.#configuredRate;
-  }
-
   /** The current limit in calls per second, or 0 for no limit. */
   get #rate(): number {
-    const elapsedMs = Math.max(0, this.#clock.monotonic() - this.#pausedUntil);
-    if (elapsedMs >= SLOWDOWN.durationMs) return this.#configuredRate;
+    const elapsedMs = Math.max(0, this.#clock.monotonic() - this.pausedUntil);
+    if (elapsedMs >= SLOWDOWN.durationMs) return this.ratePerSecond;
     return Math.min(
-      this.#configuredRate || Infinity,
+      this.ratePerSecond || Infinity,
       this.#reducedRate * 2 ** (elapsedMs / SLOWDOWN.doublingMs),
     );
   }
@@ -155,23 +148,9 @@ export class RateLimiter {
     return this.#measured.perSecond;
   }
 
-  /** End of the latest pause, in monotonic milliseconds. */
-  get pausedUntil(): number {
-    return this.#pausedUntil;
-  }
-
   /** Total time spent paused so far, in milliseconds. */
   get pausedMs(): number {
-    return this.#pausedMs - Math.max(0, this.#pausedUntil - this.#clock.monotonic());
-  }
-
-  /** Number of pauses since the last successful call. */
-  get pauses(): number {
-    return this.#pauses;
-  }
-
-  get running(): number {
-    return this.#running;
+    return this.#pausedMs - Math.max(0, this.pausedUntil - this.#clock.monotonic());
   }
 
   /**
@@ -181,7 +160,7 @@ export class RateLimiter {
   pause(ms?: number): void {
     const now = this.#clock.monotonic();
     // One episode of throttling fails many concurrent calls. Reduce the limits only for the first of them.
-    if (now >= this.#pausedUntil) {
+    if (now >= this.pausedUntil) {
       this.#window = Math.max(1, Math.floor(this.#window / THROTTLE_DIVISOR));
       const measured = this.#measure(0);
       // If the operator was making few calls, the throttling has another cause, such as other clients of the
@@ -189,11 +168,11 @@ export class RateLimiter {
       if (measured >= SLOWDOWN.minPerSecond) {
         this.#reducedRate = Math.max(SLOWDOWN.minPerSecond, measured / 2);
       } else this.#reducedRate = this.#rate || Infinity;
-      this.#pauses++;
+      this.pauses++;
     }
-    const from = Math.max(this.#pausedUntil, now);
-    this.#pausedUntil = Math.max(this.#pausedUntil, now + (ms ?? exponentialMs(PAUSE, this.#pauses - 1)));
-    this.#pausedMs += Math.max(0, this.#pausedUntil - from);
+    const from = Math.max(this.pausedUntil, now);
+    this.pausedUntil = Math.max(this.pausedUntil, now + (ms ?? exponentialMs(PAUSE, this.pauses - 1)));
+    this.#pausedMs += Math.max(0, this.pausedUntil - from);
   }
 
   /**
@@ -207,15 +186,15 @@ export class RateLimiter {
     { needsSlot = true } = {},
   ): Promise<T> {
     const call = async () => {
-      this.#running++;
+      this.running++;
       this.#measure(1);
       try {
         const value = await work();
-        this.#pauses = 0;
-        this.#window = Math.min(this.#concurrency, this.#window + 1 / this.#window);
+        this.pauses = 0;
+        this.#window = Math.min(this.concurrency, this.#window + 1 / this.#window);
         return value;
       } finally {
-        this.#running--;
+        this.running--;
       }
     };
     if (slot?.prepaid && this.#rate > 0) this.#tokens += 1;
@@ -272,7 +251,7 @@ export class RateLimiter {
   }
 
   #pump(): void {
-    while (this.#running < Math.floor(this.#window) && this.depth > 0) {
+    while (this.running < Math.floor(this.#window) && this.depth > 0) {
       const wait = this.#notBefore() - this.#clock.monotonic();
       if (wait > 0) return this.#wakeIn(wait);
       const job = this.#slotted.shift() ??
@@ -297,7 +276,7 @@ export class RateLimiter {
     const byRate = this.#rate > 0 && this.#tokens < 1 - 1e-6
       ? now + (1 - this.#tokens) / this.#rate * 1_000
       : now;
-    return Math.max(byRate, this.#pausedUntil);
+    return Math.max(byRate, this.pausedUntil);
   }
 
   #wakeIn(ms: number): void {

@@ -63,9 +63,9 @@ const DRAIN_CAP_MS = 50_000;
 /** Runs an operator while this process is the leader. */
 export class LeaderRunner<O extends Runnable> {
   readonly operator: O;
-  readonly elector: LeaderElector | undefined;
+  readonly elector: Readonly<LeaderElector> | undefined;
   readonly #o: LeaderRunnerOptions<O>;
-  #phase: Phase;
+  phase: Phase;
 
   constructor(options: LeaderRunnerOptions<O>) {
     this.#o = options;
@@ -73,11 +73,7 @@ export class LeaderRunner<O extends Runnable> {
     const elector = lease && new LeaderElector({ lease, clock, random, log, identity });
     this.elector = elector;
     this.operator = options.operator(elector && (() => elector.check()));
-    this.#phase = elector === undefined ? "working" : "standby";
-  }
-
-  get phase(): Phase {
-    return this.#phase;
+    this.phase = elector === undefined ? "working" : "standby";
   }
 
   /** Runs until the signal aborts, then shuts down. After a lost lease or a restore, shuts down and rejects. */
@@ -90,7 +86,7 @@ export class LeaderRunner<O extends Runnable> {
     }
   }
 
-  async #elect(elector: LeaderElector, signal: AbortSignal): Promise<void> {
+  async #elect(elector: Readonly<LeaderElector>, signal: AbortSignal): Promise<void> {
     const { log } = this.#o;
     const leading = Promise.withResolvers<void>();
     const lost = Promise.withResolvers<never>();
@@ -103,7 +99,7 @@ export class LeaderRunner<O extends Runnable> {
     }).catch((error: unknown) => lost.reject(error));
     await Promise.race([leading.promise, lost.promise, aborted(signal)]);
     if (signal.aborted) return;
-    this.#phase = "working";
+    this.phase = "working";
     const work = this.operator.run(signal, elector.cleanHandover);
     work.catch((error: unknown) => {
       if (error instanceof ClusterRestoredError) return; // already logged
@@ -114,7 +110,7 @@ export class LeaderRunner<O extends Runnable> {
 
   async #end(): Promise<void> {
     const { log, callTimeoutMs } = this.#o;
-    this.#phase = "stopping";
+    this.phase = "stopping";
     log.log("info", "The operator is stopping", { code: "OperatorStopping" });
     await this.operator.drain(Math.min(callTimeoutMs + DRAIN_EXTRA_MS, DRAIN_CAP_MS));
     const open = this.operator.mutationsInFlight;

@@ -410,7 +410,7 @@ export class Operator {
         this.supervisor.onAccountChanged(account, all);
       },
       isSynced: () => this.reflector.synced && this.supervisor.backlog === 0,
-      isKnown: (uid) => this.supervisor.has(uid) || this.reflector.get(uid) !== undefined,
+      isKnown: (uid) => (this.supervisor.runner(uid) ?? this.reflector.get(uid)) !== undefined,
       isWatched: (namespace) => namespaces?.length ? namespaces.includes(namespace) : true,
       all: () => this.reflector.values(),
       warn: ({ name }, reason, note) => {

@@ -136,11 +136,6 @@ export class Supervisor {
     return this.#queue.size;
   }
 
-  /** Returns whether the resource with this UID has a runner. */
-  has(uid: string): boolean {
-    return this.#runners.has(uid);
-  }
-
   /** Returns the actor's latest copy of a resource, which includes the results of its own writes. */
   latest(uid: string): ExternalDatabase | undefined {
     return this.#runners.get(uid)?.object;

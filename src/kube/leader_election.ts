@@ -94,8 +94,10 @@ export class LeaderElector {
    */
   #recordDeadline = { monotonic: -Infinity, wall: -Infinity };
   #lastRequest: Promise<unknown> = Promise.resolve();
-  #problem: string | undefined;
-  #cleanHandover = false;
+  /** The error message, if the last attempt to acquire or renew failed. */
+  problem: string | undefined;
+  /** Whether this process took the Lease directly from a holder that released it cleanly. */
+  cleanHandover = false;
   /** The highest `leaseTransitions` that this process has seen. */
   #latestTerm = 0;
 
@@ -119,16 +121,6 @@ export class LeaderElector {
   /** Identity of the process that held the Lease when it was last read or written. */
   get holder(): string | undefined {
     return this.#record?.holderIdentity || undefined;
-  }
-
-  /** The error message, if the last attempt to acquire or renew failed. */
-  get problem(): string | undefined {
-    return this.#problem;
-  }
-
-  /** Whether this process took the Lease directly from a holder that released it cleanly. */
-  get cleanHandover(): boolean {
-    return this.#cleanHandover;
   }
 
   get leading(): boolean {
@@ -216,7 +208,7 @@ export class LeaderElector {
     while (!ended.aborted) {
       try {
         const taken = await this.#try(signal, this.#deadline);
-        this.#problem = undefined;
+        this.problem = undefined;
         if (taken) return true;
         failures = 0;
       } catch (error) {
@@ -224,7 +216,7 @@ export class LeaderElector {
         const lostRace = isConflict(error); // another standby was faster
         if (!lostRace) {
           failures++;
-          this.#problem = messageOf(error);
+          this.problem = messageOf(error);
         }
         log.log(failures === 1 && !lostRace ? "warn" : "debug", "Failed to acquire the lease", {
           code: "LeaseAcquireFailed",
@@ -257,10 +249,10 @@ export class LeaderElector {
           if (ended.aborted) return undefined; // released during the renewal
           return `the lease is now held by "${this.#record?.holderIdentity ?? ""}"`;
         }
-        this.#problem = undefined;
+        this.problem = undefined;
       } catch (error) {
         if (ended.aborted) return undefined;
-        this.#problem = messageOf(error);
+        this.problem = messageOf(error);
         log.log("warn", "Failed to renew the lease; retrying", {
           code: "LeaseRenewFailed",
           error: messageOf(error),
@@ -324,7 +316,7 @@ export class LeaderElector {
     await this.#store((write) => lease.update(record.resourceVersion, write, signal), signal);
     // Only the process whose write replaced the release gets here, and only if it received the response.
     const releasedMsAgo = Math.abs(this.#o.clock.now() - (record.cleanReleaseAt ?? -Infinity));
-    this.#cleanHandover = free && releasedMsAgo <= MAX_HANDOVER_AGE_MS &&
+    this.cleanHandover = free && releasedMsAgo <= MAX_HANDOVER_AGE_MS &&
       record.leaseTransitions >= latestTerm;
     return true;
   }

@@ -79,7 +79,8 @@ export class ClassRuntime {
   /** When the spec last changed, in monotonic milliseconds. */
   changedAt: number = Number.NEGATIVE_INFINITY;
   readonly #o: ClassRuntimeOptions;
-  #object: ExternalDatabaseClass | undefined;
+  /** The class object, or `undefined` if it does not exist. */
+  object: ExternalDatabaseClass | undefined;
   #check: ClassCheck = {};
   /** The error message, if the provider could not be created. */
   #providerError: string | undefined;
@@ -88,7 +89,8 @@ export class ClassRuntime {
   #running: { readonly abort: AbortController; readonly done: Promise<unknown> } | undefined;
   /** Aborts when the operator stops. Undefined until {@linkcode start}. */
   #signal: AbortSignal | undefined;
-  #rotatedAt = Number.NEGATIVE_INFINITY;
+  /** When the credentials last changed, in monotonic milliseconds. */
+  credentialsAt: number = Number.NEGATIVE_INFINITY;
   /** When the class last selected another Secret. */
   #referencedAt = Number.NEGATIVE_INFINITY;
 
@@ -98,19 +100,14 @@ export class ClassRuntime {
     this.account = options.createAccount(options.name, absentProvider(options.name));
   }
 
-  /** The class object, or `undefined` if it does not exist. */
-  get object(): ExternalDatabaseClass | undefined {
-    return this.#object;
-  }
-
   /** When the deletion of the class was requested, if it waits for finalizers. */
   get deletedAt(): string | undefined {
-    return this.#object?.metadata.deletionTimestamp;
+    return this.object?.metadata.deletionTimestamp;
   }
 
   /** The reason that the class cannot be used, if any. */
   get missing(): string | undefined {
-    if (this.#object === undefined) return `ExternalDatabaseClass "${this.name}" does not exist`;
+    if (this.object === undefined) return `ExternalDatabaseClass "${this.name}" does not exist`;
     const problem = this.#problem;
     return problem && `ExternalDatabaseClass "${this.name}" is invalid: ${problem}`;
   }
@@ -124,14 +121,9 @@ export class ClassRuntime {
     return this.#check.problem ?? this.#providerError;
   }
 
-  /** When the credentials last changed, in monotonic milliseconds. */
-  get credentialsAt(): number {
-    return this.#rotatedAt;
-  }
-
   /** Whether the class is deleted and has no work in progress. */
   get idle(): boolean {
-    return this.#object === undefined && this.#running === undefined &&
+    return this.object === undefined && this.#running === undefined &&
       this.account.client.mutationsInFlight === 0;
   }
 
@@ -159,8 +151,8 @@ export class ClassRuntime {
 
   /** Applies a new version of the class. Pass `undefined` if it was deleted. */
   apply(object: ExternalDatabaseClass | undefined): void {
-    const before = this.#object;
-    this.#object = object;
+    const before = this.object;
+    this.object = object;
     const recreated = object !== undefined && before?.metadata.uid !== object.metadata.uid;
     if (
       before !== undefined && before.metadata.deletionTimestamp !== this.deletedAt && object !== undefined
@@ -342,7 +334,7 @@ export class ClassRuntime {
       secret: `${watch.key.namespace}/${watch.key.name}`,
       exists: watch.data !== undefined,
     });
-    this.#rotatedAt = this.#o.clock.monotonic();
+    this.credentialsAt = this.#o.clock.monotonic();
     this.#stop(); // restarting resets the backoff
     this.#update();
     this.#o.onChange();

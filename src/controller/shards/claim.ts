@@ -15,9 +15,10 @@ const CONTESTED_AFTER_MS = 20_000;
 export class Claim {
   readonly #o: LeaderElectorOptions;
   readonly #elector: LeaderElector;
-  #heldSince: number | undefined;
+  /** When the Lease was last acquired, or `undefined` if it is not held. */
+  heldSince: number | undefined;
   #waitingSince: number;
-  #released = false;
+  released = false;
 
   constructor(options: LeaderElectorOptions) {
     this.#o = options;
@@ -25,18 +26,9 @@ export class Claim {
     this.#waitingSince = options.clock.monotonic();
   }
 
-  /** When the Lease was last acquired, or `undefined` if it is not held. */
-  get heldSince(): number | undefined {
-    return this.#heldSince;
-  }
-
   /** Whether the Lease is held and has not expired. Check this immediately before sending a request. */
   get valid(): boolean {
-    return this.#heldSince !== undefined && this.#elector.leading;
-  }
-
-  get released(): boolean {
-    return this.#released;
+    return this.heldSince !== undefined && this.#elector.leading;
   }
 
   /**
@@ -46,7 +38,7 @@ export class Claim {
   get rival(): string | undefined {
     const { clock, identity } = this.#o;
     const { holder } = this.#elector;
-    const contested = this.#heldSince === undefined &&
+    const contested = this.heldSince === undefined &&
       clock.monotonic() - this.#waitingSince >= CONTESTED_AFTER_MS;
     return contested && holder !== identity ? holder : undefined;
   }
@@ -54,14 +46,14 @@ export class Claim {
   /** Runs until the claim is released or the signal aborts. Calls `onChange` when the Lease is acquired or lost. */
   async run(signal: AbortSignal, onChange: () => void): Promise<void> {
     const { clock } = this.#o;
-    while (!signal.aborted && !this.#released) {
+    while (!signal.aborted && !this.released) {
       await this.#elector.run(signal, {
         onStartedLeading: () => {
-          this.#heldSince = clock.monotonic();
+          this.heldSince = clock.monotonic();
           onChange();
         },
         onStoppedLeading: () => {
-          this.#heldSince = undefined;
+          this.heldSince = undefined;
           this.#waitingSince = clock.monotonic();
           onChange();
         },
@@ -71,8 +63,8 @@ export class Claim {
 
   /** Gives up the Lease. Never rejects: if the request fails, the Lease expires. */
   release(signal: AbortSignal): Promise<void> {
-    this.#released = true;
-    this.#heldSince = undefined;
+    this.released = true;
+    this.heldSince = undefined;
     return this.#elector.release(signal);
   }
 }

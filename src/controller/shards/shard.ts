@@ -106,7 +106,7 @@ const MIN_UPDATE_MS = 100;
 export class Shard {
   readonly #o: ShardOptions;
   readonly #trigger: PollTrigger;
-  readonly #claims = new Map<string, Claim>();
+  readonly #claims = new Map<string, Readonly<Claim>>();
   #served = new Map<string, ServedClass>();
   /** Names of all classes, as of the last update. */
   #existing = new Set<string>();
