@@ -10,6 +10,7 @@
 import type { ClassRecovery } from "../api/class_schema.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import type { Services } from "../telemetry/services.ts";
 import type { Clock } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import type { Logger } from "../telemetry/log.ts";
@@ -66,14 +67,11 @@ export interface AccountSettings {
 }
 
 /** Options for a {@linkcode ProviderAccount}. */
-export interface ProviderAccountOptions extends AccountSettings {
+export interface ProviderAccountOptions extends AccountSettings, Services {
   /** Name of the class that configures this provider account. */
   readonly name: string;
   readonly provider: DatabaseProvider;
   readonly cluster: Cluster;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly metrics: Metrics;
   readonly tracing?: Tracing | undefined;
   readonly callTimeoutMs: number;
@@ -397,19 +395,10 @@ export class ProviderAccount {
     const { info } = identity;
     return {
       provider: info && {
-        account: info.account,
+        ...info,
         readLagMs: info.readLagSeconds * 1_000,
         effectBoundMs: info.effectBoundSeconds * 1_000,
         name: this.client.name,
-        passwords: info.passwords,
-        snapshots: info.snapshots,
-        defaultDeletionPolicy: info.defaultDeletionPolicy,
-        defaultOnMissing: info.defaultOnMissing,
-        deletionProtection: info.deletionProtection,
-        fields: info.fields,
-        engines: info.engines,
-        settings: info.settings,
-        validate: info.validate,
       },
       accountCheckedAt: identity.infoAt,
       accountCheckTimes: identity.confirmations,

@@ -5,6 +5,7 @@
  * @module
  */
 import { abortable } from "@std/async";
+import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
 import type { Clock } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
@@ -68,11 +69,8 @@ export class AccountIdentity {
   readonly #trigger: PollTrigger;
 
   constructor(
-    private readonly options: {
+    private readonly options: Services & {
       readonly client: ProviderClient;
-      readonly clock: Clock;
-      readonly random: Random;
-      readonly log: Logger;
       /**
        * Called when the provider account's ID or capabilities change. Until the provider first responds, also
        * called for each new error.

@@ -5,6 +5,7 @@
  * @module
  */
 import { OPERATOR_NAME, TAG } from "../api/constants.ts";
+import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Logger } from "../telemetry/log.ts";
@@ -68,11 +69,8 @@ export interface PollerSink {
 }
 
 /** Options for a {@linkcode Poller}. */
-export interface PollerOptions {
+export interface PollerOptions extends Services {
   readonly client: ProviderClient;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly periodMs: () => number;
   readonly clusterId: () => string;
   /** Returns whether all resources have been delivered to their actors. @default true */

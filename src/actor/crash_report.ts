@@ -9,22 +9,15 @@ import { type Cluster, ignoreNotFound } from "../kube/port.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Clock } from "../util/clock.ts";
 import { messageOf } from "../util/text.ts";
-import { keyOf, timestamp } from "./env.ts";
+import { keyOf, type OperationEnv, timestamp } from "./env.ts";
 import { withTimes } from "./status/desired_status.ts";
-
-/** The dependencies of {@linkcode reportCrash}. */
-export interface CrashEnv {
-  readonly cluster: Cluster;
-  readonly clock: Clock;
-  readonly log: Logger;
-}
 
 /**
  * Logs an actor crash and sets the reason `ActorFailed` on the resource's conditions. A failed status write
  * is not retried, because the actor restarts soon.
  */
 export function reportCrash(
-  env: CrashEnv,
+  env: OperationEnv,
   object: ExternalDatabase,
   error: unknown,
   crashes: number,
@@ -51,7 +44,7 @@ export function reportCrash(
 }
 
 async function writeCondition(
-  { cluster, clock }: CrashEnv,
+  { cluster, clock }: OperationEnv,
   object: ExternalDatabase,
   message: string,
   signal: AbortSignal,

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Services } from "../telemetry/services.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
@@ -42,7 +43,7 @@ export interface OperatorSettings {
 }
 
 /** The operator's dependencies and settings. Times are in milliseconds. */
-export interface OperatorDeps extends OperatorSettings {
+export interface OperatorDeps extends OperatorSettings, Services {
   readonly cluster: Cluster;
   readonly secrets: Secrets;
   /** Runs the Jobs that copy PostgreSQL databases. Without it, resources that request a copy report an error. */
@@ -53,9 +54,6 @@ export interface OperatorDeps extends OperatorSettings {
   /** Sharding settings. If omitted, the operator serves all classes and holds no Leases for them. */
   readonly shard?: ShardDeps | undefined;
   readonly recorder: EventRecorder;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly metrics: Metrics;
   /** Traces reconciles, operations and calls. @default no tracing */
   readonly tracing?: Tracing | undefined;

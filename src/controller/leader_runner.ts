@@ -7,6 +7,7 @@
  *
  * @module
  */
+import type { Services } from "../telemetry/services.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Random } from "../util/random.ts";
@@ -35,15 +36,12 @@ export interface Runnable {
 }
 
 /** Options for a {@linkcode LeaderRunner}. */
-export interface LeaderRunnerOptions<O extends Runnable> {
+export interface LeaderRunnerOptions<O extends Runnable> extends Services {
   /**
    * Creates the operator. `fence` throws unless this process is the leader, and is undefined without leader
    * election.
    */
   readonly operator: (fence: (() => void) | undefined) => O;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /** The lease holder identity, unique to this process. */
   readonly identity: string;
   /** If omitted, leader election is disabled. */

@@ -5,6 +5,7 @@
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
+import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Logger } from "../telemetry/log.ts";
@@ -15,11 +16,8 @@ import type { Cluster } from "../kube/port.ts";
 import { reread } from "../kube/reflector/restore.ts";
 
 /** Options for a {@linkcode TombstoneVerifier}. */
-export interface TombstoneVerifierOptions {
+export interface TombstoneVerifierOptions extends Services {
   readonly cluster: Cluster;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly onExists: (object: ExternalDatabase) => void;
 }
 

@@ -10,6 +10,7 @@
 import { EventsV1Api, V1MicroTime } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../api/constants.ts";
 import type { ObjectMeta } from "../api/schema.ts";
+import type { Services } from "../telemetry/services.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Logger, LogLevel } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
@@ -59,11 +60,8 @@ export interface EventMeta {
 }
 
 /** Options for {@linkcode EventQueue}. */
-export interface EventRecorderOptions {
+export interface EventRecorderOptions extends Services {
   readonly events: EventsPort;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly metrics?: Pick<Metrics, "eventDropped"> | undefined;
   /** Pod or host name. It is truncated to the API server's limit of 128 characters. */
   readonly reportingInstance: string;

@@ -11,6 +11,7 @@
  *
  * @module
  */
+import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Logger } from "../telemetry/log.ts";
@@ -26,11 +27,8 @@ export class FencedError extends Error {
 }
 
 /** Options for a {@linkcode LeaderElector}. The default times match client-go. */
-export interface LeaderElectorOptions {
+export interface LeaderElectorOptions extends Services {
   readonly lease: LeasePort;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   /**
    * The name that this process writes to the Lease as `holderIdentity`. Processes that use the same name do
    * not exclude each other: they all count as the holder.

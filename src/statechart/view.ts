@@ -73,6 +73,17 @@ export interface ServerView extends ServerStatus {
   readonly databases: number | undefined;
 }
 
+type Capability = "passwords" | "snapshots" | "deletionProtection" | "fields" | "engines" | "settings";
+type DefaultPolicy = "defaultDeletionPolicy" | "defaultOnMissing";
+
+/** What the statechart knows about a provider. */
+interface ProviderView extends Pick<ProviderInfo, "account" | "validate" | Capability | DefaultPolicy> {
+  readonly readLagMs: number;
+  readonly effectBoundMs: number;
+  /** The provider name written to connection Secrets. */
+  readonly name?: string | undefined;
+}
+
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
 export interface View {
   readonly now: number;
@@ -82,31 +93,7 @@ export interface View {
    */
   readonly wallNow: number;
   /** The provider's account and capabilities, or `undefined` until it first responds. */
-  readonly provider: {
-    readonly account: string | undefined;
-    readonly readLagMs: number;
-    readonly effectBoundMs: number;
-    /** The provider name written to connection Secrets. */
-    readonly name?: string | undefined;
-    /**
-     * `always` if every database needs a password from the operator, and `asked` if a password is set only
-     * when the spec requests a connection Secret. Absent if the provider cannot set passwords.
-     */
-    readonly passwords?: "always" | "asked" | undefined;
-    /** Whether the provider supports final snapshots. */
-    readonly snapshots?: boolean | undefined;
-    /** Deletion policy of a created database when neither the resource nor its class sets one. */
-    readonly defaultDeletionPolicy?: "Snapshot" | undefined;
-    /** `onMissing` of a created database when neither the resource nor its class sets it. */
-    readonly defaultOnMissing?: "Report" | undefined;
-    /** Whether the provider supports deletion protection. */
-    readonly deletionProtection?: boolean | undefined;
-    /** The provider-specific spec fields that the provider supports. */
-    readonly fields?: readonly ProviderField[] | undefined;
-    readonly engines?: ProviderInfo["engines"];
-    readonly settings?: ProviderInfo["settings"];
-    readonly validate?: ProviderInfo["validate"];
-  } | undefined;
+  readonly provider: ProviderView | undefined;
   /**
    * When the last successful request for the provider account ID was sent, or -Infinity if there was none.
    */

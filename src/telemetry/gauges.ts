@@ -13,14 +13,15 @@ import { finite, type Instruments, MAX_LABEL_VALUES } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
 import type { AccountSample, ActorSample, ClassSample, OperatorSample } from "./samples.ts";
 
+/** The controller's name in controller-runtime's metrics. */
+export const CONTROLLER = "externaldatabase";
+
+type Cap = (label: string, value: string) => string;
+
 /** Registers the gauges and returns a function that updates them and removes obsolete series. */
-export function createGaugeUpdater(
-  instruments: Instruments,
-  controller: string,
-  capped: (label: string, value: string) => string,
-): (sample: OperatorSample) => void {
+export function createGaugeUpdater(instruments: Instruments, capped: Cap): (sample: OperatorSample) => void {
   const fleet = resourceGauges(instruments, capped);
-  const accounts = accountGauges(instruments, controller, capped);
+  const accounts = accountGauges(instruments, capped);
   const classes = classGauges(instruments);
   const leading = instruments.gauge(
     "leader_election_master_status",
@@ -40,9 +41,9 @@ export function createGaugeUpdater(
     "1 if this shard holds the Leases of the class and its account, otherwise 0. Only shards report it.",
     "database_class",
   );
-  leading.set({ name: controller }, 0);
+  leading.set({ name: CONTROLLER }, 0);
   return (sample) => {
-    leading.set({ name: controller }, sample.leading ? 1 : 0);
+    leading.set({ name: CONTROLLER }, sample.leading ? 1 : 0);
     synced.set(sample.synced ? 1 : 0);
     // Omit the metric until the first contact. A value of 0 would look like a contact in 1970.
     if (sample.lastKubeContactAt === undefined) contact.remove();
@@ -75,10 +76,7 @@ function classGauges(instruments: Instruments): (classes: readonly ClassSample[]
   };
 }
 
-function resourceGauges(
-  instruments: Instruments,
-  capped: (label: string, value: string) => string,
-): (actors: Iterable<ActorSample>) => void {
+function resourceGauges(instruments: Instruments, capped: Cap): (actors: Iterable<ActorSample>) => void {
   const actors = instruments.gauge(
     "externaldatabase_actors",
     "Resources, by state and by the reason of the first of Ready, Synced and WithinQuota that is not True.",
@@ -179,11 +177,7 @@ function resourceGauges(
   };
 }
 
-function accountGauges(
-  instruments: Instruments,
-  controller: string,
-  capped: (label: string, value: string) => string,
-): (accounts: readonly AccountSample[]) => void {
+function accountGauges(instruments: Instruments, capped: Cap): (accounts: readonly AccountSample[]) => void {
   const depth = instruments.gauge("workqueue_depth", "Provider calls waiting in the rate limiter.", "name");
   const byClass: Gauge<"database_class">[] = [];
   const classGauge = (name: string, help: string) => {
@@ -210,10 +204,7 @@ function accountGauges(
     "externaldatabase_last_list_timestamp_seconds",
     "When the last complete poll started or, before the first, when polling started.",
   );
-  const period = classGauge(
-    "externaldatabase_list_period_seconds",
-    "Interval between polls.",
-  );
+  const period = classGauge("externaldatabase_list_period_seconds", "Interval between polls.");
   const absent = classGauge(
     "externaldatabase_mass_absence",
     "Missing databases that are not recreated, because many disappeared at once.",
@@ -234,7 +225,7 @@ function accountGauges(
     "externaldatabase_retained_databases",
     "Databases that were kept on purpose when their resource stopped using them.",
   );
-  depth.set({ name: controller }, 0);
+  depth.set({ name: CONTROLLER }, 0);
   return (accounts) => {
     for (const metric of [queue, throttledTime, ...byClass]) metric.reset();
     let waiting = 0;
@@ -255,28 +246,27 @@ function accountGauges(
       blocked.inc(labels, finite(account.blockedPurges));
       retained.inc(labels, finite(account.retained));
     }
-    depth.set({ name: controller }, waiting);
+    depth.set({ name: CONTROLLER }, waiting);
   };
 }
 
 /** Histogram buckets for event loop lag, in seconds. */
 const LAG_SECONDS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
+/** What the process metrics report besides memory and CPU time. */
+export interface ProcessOptions {
+  /** Enables the event loop metrics. */
+  readonly loop?: LoopMonitor | undefined;
+  /** Enables the counter of lost log lines. */
+  readonly lostLogLines?: (() => number) | undefined;
+  /** The operator version. @default unknown */
+  readonly version?: string | undefined;
+}
+
 /** Registers the metrics for memory, CPU time, event loop lag and lost log lines. */
-export function addProcessGauges(
-  instruments: Instruments,
-  options: {
-    readonly loop?: LoopMonitor | undefined;
-    readonly lostLogLines?: (() => number) | undefined;
-    readonly version?: string | undefined;
-  },
-): void {
-  instruments.gauge(
-    "externaldatabase_build_info",
-    "Always 1.",
-    "version",
-  )
-    .set({ version: options.version ?? "unknown" }, 1);
+export function addProcessGauges(instruments: Instruments, options: ProcessOptions): void {
+  const buildInfo = instruments.gauge("externaldatabase_build_info", "Always 1.", "version");
+  buildInfo.set({ version: options.version ?? "unknown" }, 1);
   const startedAt = performance.timeOrigin / 1_000;
   instruments.collected(
     "process_start_time_seconds",
@@ -287,16 +277,9 @@ export function addProcessGauges(
     const { user, system } = cpuUsage();
     return (user + system) / 1e6;
   });
-  instruments.collected(
-    "process_resident_memory_bytes",
-    "Resident memory of the process.",
-    () => Deno.memoryUsage().rss,
-  );
-  instruments.collected(
-    "deno_heap_used_bytes",
-    "V8 heap memory in use.",
-    () => Deno.memoryUsage().heapUsed,
-  );
+  const memory = (kind: keyof Deno.MemoryUsage) => () => Deno.memoryUsage()[kind];
+  instruments.collected("process_resident_memory_bytes", "Resident memory of the process.", memory("rss"));
+  instruments.collected("deno_heap_used_bytes", "V8 heap memory in use.", memory("heapUsed"));
   instruments.collected(
     "deno_heap_limit_bytes",
     "V8 heap size limit. The process exits if it exceeds this limit.",
@@ -305,15 +288,12 @@ export function addProcessGauges(
   instruments.collected(
     "deno_external_memory_bytes",
     "Memory that V8 uses outside its heap.",
-    () => Deno.memoryUsage().external,
+    memory("external"),
   );
   const { loop, lostLogLines } = options;
   if (loop) {
-    instruments.collected(
-      "deno_event_loop_lag_seconds",
-      "Most recent event loop lag sample.",
-      () => loop.lagMs() / 1_000,
-    );
+    const lagSeconds = () => loop.lagMs() / 1_000;
+    instruments.collected("deno_event_loop_lag_seconds", "Most recent event loop lag sample.", lagSeconds);
     const lags = instruments.histogram(
       "deno_event_loop_delay_seconds",
       "Distribution of event loop lag samples.",

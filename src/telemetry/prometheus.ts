@@ -8,13 +8,10 @@
  */
 import { Registry } from "prom-client";
 import type { AccessOutcome, Metrics } from "./metrics.ts";
-import { addProcessGauges, createGaugeUpdater } from "./gauges.ts";
+import { addProcessGauges, CONTROLLER, createGaugeUpdater, type ProcessOptions } from "./gauges.ts";
 import { finite, Instruments, labelCap, type MetricDescription } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
 import type { OperatorSample } from "./samples.ts";
-
-/** The controller's name in controller-runtime's metrics. */
-const CONTROLLER = "externaldatabase";
 
 /** Histogram buckets for request durations, in seconds. */
 const CALL_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
@@ -22,16 +19,6 @@ const CALL_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 3
 const QUEUE_SECONDS = [0.001, 0.01, 0.1, 0.5, 1, 5, 15, 30, 60, 120, 300, 600];
 /** Histogram buckets for provisioning time, which ranges from seconds to about an hour. */
 const READY_SECONDS = [1, 5, 15, 30, 60, 120, 300, 600, 900, 1_200, 1_800, 3_600, 7_200];
-
-/** Options for {@linkcode createMetrics}. */
-export interface MetricsOptions {
-  /** Enables the event loop metrics. */
-  readonly loop?: LoopMonitor | undefined;
-  /** Enables the counter of lost log lines. */
-  readonly lostLogLines?: (() => number) | undefined;
-  /** The operator version. @default unknown */
-  readonly version?: string | undefined;
-}
 
 /** {@linkcode Metrics} that Prometheus can scrape. */
 export interface PrometheusMetrics extends Metrics {
@@ -49,7 +36,7 @@ export interface PrometheusMetrics extends Metrics {
 }
 
 /** Creates the operator's metrics in a new registry. */
-export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
+export function createMetrics(options: ProcessOptions = {}): PrometheusMetrics {
   const registry = new Registry();
   const instruments = new Instruments(registry);
   const reconciles = instruments.counter(
@@ -186,7 +173,7 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
   expiry.remove();
   const capped = labelCap();
   const classLabel = (databaseClass: string) => capped("database_class", databaseClass);
-  const refresh = createGaugeUpdater(instruments, CONTROLLER, capped);
+  const refresh = createGaugeUpdater(instruments, capped);
   addProcessGauges(instruments, options);
 
   const controller = CONTROLLER;
@@ -235,10 +222,8 @@ export function createMetrics(options: MetricsOptions = {}): PrometheusMetrics {
       cloudTime.observe(labels, finite(seconds));
     },
     queued(databaseClass, lane, waited) {
-      queueTime.observe(
-        { database_class: classLabel(databaseClass), lane: capped("lane", lane) },
-        finite(waited),
-      );
+      const labels = { database_class: classLabel(databaseClass), lane: capped("lane", lane) };
+      queueTime.observe(labels, finite(waited));
     },
     kubeRequest(verb, code, seconds) {
       const method = capped("method", verb);

@@ -9,6 +9,7 @@
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { checkClass, type ClassCheck } from "../../api/class_validate.ts";
 import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
+import type { Services } from "../../telemetry/services.ts";
 import type { Clock } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
 import type { Logger } from "../../telemetry/log.ts";
@@ -39,15 +40,12 @@ export interface ClassesDeps {
 }
 
 /** The dependencies that all classes share. */
-export interface SharedClassOptions {
+export interface SharedClassOptions extends Services {
   readonly classes: ClassesDeps;
   readonly createAccount: (name: string, provider: DatabaseProvider) => ProviderAccount;
   /** Defaults for the settings that a class omits. */
   readonly settings: AccountSettings;
   readonly callTimeoutMs: number;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly metrics: Metrics;
   readonly reflector: ReflectorTuning & Pick<ReflectorOptions, "restores">;
 }

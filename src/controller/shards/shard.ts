@@ -21,6 +21,7 @@ import { FencedError } from "../../kube/leader_election.ts";
 import { matchesSelector } from "../../statechart/model/access.ts";
 import { UNRESOLVED_CLASS } from "../../statechart/model/class.ts";
 import type { Logger } from "../../telemetry/log.ts";
+import type { Services } from "../../telemetry/services.ts";
 import { checksum } from "../../util/checksum.ts";
 import type { Clock } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
@@ -48,10 +49,7 @@ export interface ShardDeps {
 }
 
 /** Options for a {@linkcode Shard}. */
-export interface ShardOptions extends ShardDeps {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface ShardOptions extends ShardDeps, Services {
   /** Throws if this process is not its shard's leader. */
   readonly fence: (() => void) | undefined;
   readonly shorthand: string | undefined;

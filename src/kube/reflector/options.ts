@@ -5,6 +5,7 @@
  */
 import { CRD_NAME } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import type { Services } from "../../telemetry/services.ts";
 import type { Clock } from "../../util/clock.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import type { Metrics } from "../../telemetry/metrics.ts";
@@ -46,13 +47,10 @@ export interface ReflectorHandler<T = ExternalDatabase> {
 }
 
 /** Options for a `Reflector`. */
-export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends ReflectorTuning {
+export interface ReflectorOptions<T extends Watched = ExternalDatabase> extends ReflectorTuning, Services {
   readonly cluster: Source<T>;
   /** Names the watched objects in logs. @default "ExternalDatabases" */
   readonly description?: string;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
   readonly metrics: Metrics;
   /** Namespaces to watch. @default all */
   readonly namespaces?: readonly string[] | undefined;

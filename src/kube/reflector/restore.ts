@@ -10,6 +10,7 @@
 import { FINALIZER } from "../../api/constants.ts";
 import { isOlder, isOlderVersion } from "../../api/resource_version.ts";
 import type { Logger } from "../../telemetry/log.ts";
+import type { Services } from "../../telemetry/services.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import type { Clock } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
@@ -24,10 +25,7 @@ export class ClusterRestoredError extends Error {
 }
 
 /** Options for a {@linkcode RestoreGuard}. */
-export interface RestoreGuardOptions {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
+export interface RestoreGuardOptions extends Services {
   /** Aborts the guard's reads at shutdown. */
   readonly stopped: AbortSignal;
 }

@@ -3,28 +3,39 @@
  *
  * @module
  */
+import { z } from "zod";
 
-/** The body of a request to create a database. `sizeGb` is in GiB. */
-export interface CreateBody {
-  readonly name: string;
-  readonly engine: string;
-  readonly version: string;
-  readonly sizeGb: number;
-  readonly tags?: Readonly<Record<string, string>> | undefined;
-  readonly clientToken?: string | undefined;
-  readonly masterUsername?: string | undefined;
-  readonly masterPassword?: string | undefined;
-  readonly deletionProtection?: boolean | undefined;
-}
+const key = z.string().min(1).max(128);
+const version = z.string().regex(/^[0-9A-Za-z][0-9A-Za-z._+-]{0,62}$/);
+const sizeGb = z.int32().min(1).max(65_536);
 
-/** The body of a request to change a database. A tag set to `null` is removed. */
-export interface ModifyBody {
-  readonly sizeGb?: number | undefined;
-  readonly version?: string | undefined;
-  readonly tags?: Readonly<Record<string, string | null>> | undefined;
-  readonly masterPassword?: string | undefined;
-  readonly deletionProtection?: boolean | undefined;
-}
+/** The schema of a request to create a database. */
+export const createBody = z.object({
+  name: z.string().min(1).max(255),
+  engine: z.string().regex(/^[A-Za-z][A-Za-z0-9-]{0,62}$/),
+  version,
+  sizeGb,
+  tags: z.record(key, z.string().max(1024)).optional(),
+  clientToken: z.string().min(1).max(255).optional(),
+  masterUsername: z.string().min(1).max(63).optional(),
+  masterPassword: z.string().min(1).max(255).optional(),
+  deletionProtection: z.boolean().optional(),
+});
+
+/** The schema of a request to change a database. */
+export const modifyBody = z.object({
+  sizeGb: sizeGb.optional(),
+  version: version.optional(),
+  tags: z.record(key, z.string().max(1024).nullable()).optional(),
+  masterPassword: z.string().min(1).max(255).optional(),
+  deletionProtection: z.boolean().optional(),
+});
+
+/** A value of {@linkcode createBody}. `sizeGb` is in GiB. */
+export type CreateBody = Readonly<z.infer<typeof createBody>>;
+
+/** A value of {@linkcode modifyBody}. A tag set to `null` is removed. */
+export type ModifyBody = Readonly<z.infer<typeof modifyBody>>;
 
 /** A request as plain data, which can be queued and saved. */
 export type CloudCall =

@@ -11,12 +11,14 @@ import {
   type CloudResponse,
   conflict,
   type CreateBody,
+  createBody,
   type InfoView,
   invalid,
   type ModifyBody,
+  modifyBody,
   notFound,
 } from "../http/protocol.ts";
-import { checkCreate, checkModify } from "./request.ts";
+import { checkBody } from "./request.ts";
 import { patched, type ProviderInfo } from "../provider.ts";
 import type { Effect, Ledger } from "./ledger.ts";
 import {
@@ -103,12 +105,12 @@ export class CloudModel {
           return { response: { status: 200, body }, effect: "none" };
         }
         case "create":
-          return this.#create(checkCreate(call.body), context);
+          return this.#create(checkBody(createBody, call.body), context);
         case "modify": {
           const { unlock, postponePurgeSeconds } = this.parts.settings.recovery
             ? call.body as LockChange
             : {};
-          const body = { ...checkModify(call.body), unlock, postponePurgeSeconds };
+          const body = { ...checkBody(modifyBody, call.body), unlock, postponePurgeSeconds };
           return this.#modify(this.#find(call.id, context.account), body, context);
         }
         case "lock":

@@ -12,43 +12,8 @@ import { InvalidResponseError, readText } from "../http/response.ts";
 /** Maximum size of a request body in bytes. */
 const MAX_BODY = 1_000_000;
 
-const key = z.string().min(1).max(128);
-const version = z.string().regex(/^[0-9A-Za-z][0-9A-Za-z._+-]{0,62}$/);
-const sizeGb = z.int32().min(1).max(65_536);
-
-/** The schema of a request to create a database. */
-export const createBody = z.object({
-  name: z.string().min(1).max(255),
-  engine: z.string().regex(/^[A-Za-z][A-Za-z0-9-]{0,62}$/),
-  version,
-  sizeGb,
-  tags: z.record(key, z.string().max(1024)).optional(),
-  clientToken: z.string().min(1).max(255).optional(),
-  masterUsername: z.string().min(1).max(63).optional(),
-  masterPassword: z.string().min(1).max(255).optional(),
-  deletionProtection: z.boolean().optional(),
-});
-
-/** The schema of a request to change a database. */
-export const modifyBody = z.object({
-  sizeGb: sizeGb.optional(),
-  version: version.optional(),
-  tags: z.record(key, z.string().max(1024).nullable()).optional(),
-  masterPassword: z.string().min(1).max(255).optional(),
-  deletionProtection: z.boolean().optional(),
-});
-
-/** Validates the body of a create request. Throws 400 `InvalidParameter`, naming the field. */
-export function checkCreate(body: unknown): CreateBody {
-  return check(createBody, body);
-}
-
-/** Validates the body of a modify request. Throws 400 `InvalidParameter`, naming the field. */
-export function checkModify(body: unknown): ModifyBody {
-  return check(modifyBody, body);
-}
-
-function check<T>(schema: z.ZodType<T>, body: unknown): T {
+/** Validates the body of a request. Throws 400 `InvalidParameter`, naming the field. */
+export function checkBody<T>(schema: z.ZodType<T>, body: unknown): T {
   const result = schema.safeParse(body);
   if (result.success) return result.data;
   const issue = result.error.issues[0];
