@@ -11,11 +11,9 @@ import type { ClassRecovery } from "../api/class_schema.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Services } from "../telemetry/services.ts";
-import type { Clock } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
-import type { Logger } from "../telemetry/log.ts";
+import { withFields } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
-import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Cluster } from "../kube/port.ts";
 import { type Database, type DatabaseProvider, ProviderError, serverOf } from "../providers/provider.ts";
@@ -138,7 +136,7 @@ export class ProviderAccount {
     this.#periodMs = options.periodMs;
     const periodMs = () => this.#periodMs;
     const { provider, cluster, clock, random, metrics, resources, callTimeoutMs } = options;
-    const log = withClassName(options.log, options.name);
+    const log = withFields(options.log, { databaseClass: options.name });
     this.limiter = new RateLimiter({
       clock,
       concurrency: options.concurrency,
@@ -214,11 +212,10 @@ export class ProviderAccount {
     });
     const inherited = ({ tags }: Database) =>
       tags[TAG.className] === this.name && isInherited(tags, options.clusterId(), this.recovery);
-    const grants = new GrantKeeper(
-      this.client,
-      () => resources.all(),
-      (...event) => resources.warn(this, ...event),
-    );
+    const warn = (reason: string, note: string) => resources.warn(this, reason, note);
+    const grants = new GrantKeeper(this.client, () => resources.all(), warn);
+    const isServed = ({ tags }: Database) =>
+      tags[TAG.className] === this.name && resources.isWatched(tags[TAG.namespace] ?? "");
     this.poller = new Poller({
       client: this.client,
       clock,
@@ -249,18 +246,13 @@ export class ProviderAccount {
         },
         onList: async (list) => {
           await resources.onList(list, this);
-          await this.orphans.scan(list, options.stopped, list.others.filter(inherited));
+          const others = list.others.filter(inherited);
+          await this.orphans.scan(list, options.stopped, others);
           const stores = this.#usable.flatMap(({ needsGrants: id }) =>
             id === undefined ? [] : { id, tags: {} }
           );
-          const databases = [
-            ...list.byId.values().map(({ database }) => database),
-            ...list.others.filter(inherited),
-          ]
-            .filter(({ needsGrants, tags }) =>
-              needsGrants && tags[TAG.className] === this.name &&
-              resources.isWatched(tags[TAG.namespace] ?? "")
-            );
+          const databases = [...list.byId.values().map(({ database }) => database), ...others]
+            .filter((database) => database.needsGrants && isServed(database));
           if (resources.isSynced()) await grants.repair([...stores, ...databases], options.stopped);
         },
         onFailed: () => this.#hasPolled = true,
@@ -280,9 +272,7 @@ export class ProviderAccount {
     });
     this.kept = () =>
       [...this.inventory.kept.values()].filter((database) =>
-        (database.tags[TAG.cluster] === options.clusterId() || inherited(database)) &&
-        database.tags[TAG.className] === this.name &&
-        resources.isWatched(database.tags[TAG.namespace] ?? "")
+        (database.tags[TAG.cluster] === options.clusterId() || inherited(database)) && isServed(database)
       );
     this.purger = new Purger({
       client: this.client,
@@ -296,7 +286,7 @@ export class ProviderAccount {
       // The circuit breaker knows of missing databases only after a poll.
       synced: () => resources.isSynced() && this.poller.listedAt > -Infinity,
       isBreakerOpen: () => this.breaker.isOpen,
-      warn: (reason, note) => resources.warn(this, reason, note),
+      warn,
     });
   }
 
@@ -418,9 +408,4 @@ export class ProviderAccount {
       serversChangedAt: this.#serversChangedAt,
     };
   }
-}
-
-/** Returns a logger that adds the class name to each line. */
-function withClassName(log: Logger, name: string): Logger {
-  return { log: (level, message, fields) => log.log(level, message, { databaseClass: name, ...fields }) };
 }

@@ -262,13 +262,13 @@ export class ProviderClient {
     let sentAt = Number.POSITIVE_INFINITY;
     let receivedAt = Number.NEGATIVE_INFINITY;
     const send = (pageToken: string | undefined) => this.page(tags, pageToken, priority, context, scope);
-    const broken = (how: "circle" | "endless") =>
-      new ProviderError(
+    const broken = (how: "circle" | "endless") => {
+      const fault = how === "circle" ? "repeats a page token" : "has too many pages";
+      return new ProviderError(
         "retryable",
-        `Cannot search for the database by tag: the provider's list ${
-          how === "circle" ? "repeats a page token" : "has too many pages"
-        }`,
+        `Cannot search for the database by tag: the provider's list ${fault}`,
       );
+    };
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       const { items, nextPageToken } = page.value;
       throwIfUnreadable(page.value);
@@ -294,13 +294,8 @@ export class ProviderClient {
   }
 
   tag(id: string, tags: TagPatch, how: MutationCall, handover?: Handover, quotaGb?: number) {
-    return this.#modify(
-      id,
-      "metadata",
-      { tags },
-      how,
-      (o) => this.#provider.tag(id, tags, { ...o, handover, quotaGb }),
-    );
+    const send = (o: CallOptions) => this.#provider.tag(id, tags, { ...o, handover, quotaGb });
+    return this.#modify(id, "metadata", { tags }, how, send);
   }
 
   repair(id: string, how: MutationCall, extensions?: readonly string[]) {
@@ -320,13 +315,8 @@ export class ProviderClient {
   }
 
   postponePurge(id: string, seconds: number, how: MutationCall, tags?: TagPatch) {
-    return this.#modify(
-      id,
-      "values",
-      {},
-      how,
-      (o) => this.#has("recovery").postpone(id, seconds, { ...o, tags }),
-    );
+    const send = (o: CallOptions) => this.#has("recovery").postpone(id, seconds, { ...o, tags });
+    return this.#modify(id, "values", {}, how, send);
   }
 
   /** Deletes a database, taking a snapshot first if `finalSnapshot` is set. */
@@ -426,11 +416,8 @@ export class ProviderClient {
       "externaldatabase.class": this.databaseClass,
       "externaldatabase.lane": pending.priority,
     });
-    return tracing.span(
-      `cloud ${pending.verb}`,
-      { attributes: facts, client: true },
-      (span) => this.#call(pending, span),
-    );
+    const options = { attributes: facts, client: true };
+    return tracing.span(`cloud ${pending.verb}`, options, (span) => this.#call(pending, span));
   }
 
   #call<T>(
@@ -467,18 +454,14 @@ export class ProviderClient {
         return { value, sentAt, receivedAt: clock.monotonic() };
       } catch (error) {
         // Redact the password before the error reaches the history or a trace.
-        const failure = redactPassword(
-          explainDeniedHost(classify(error, precondition !== undefined), verb === "info"),
-          request?.password,
-        );
+        const explained = explainDeniedHost(classify(error, precondition !== undefined), verb === "info");
+        const failure = redactPassword(explained, request?.password);
         if (failure instanceof ProviderError) {
           outcome = failure.errorClass;
           this.#o.onFailure?.(failure);
           const { retryAfterMs } = failure;
           if (failure.errorClass === "throttled" || retryAfterMs !== undefined) {
-            limiter.pause(
-              retryAfterMs === undefined ? undefined : Math.min(retryAfterMs, RETRY_AFTER_CAP_MS),
-            );
+            limiter.pause(retryAfterMs && Math.min(retryAfterMs, RETRY_AFTER_CAP_MS));
             if (limiter.pauses > 1) this.#o.onThrottled?.(failure);
           }
         } else outcome = "notSent";
@@ -488,12 +471,8 @@ export class ProviderClient {
       } finally {
         if (precondition !== undefined) this.#mutations--;
         span.set({ "externaldatabase.outcome": outcome, "externaldatabase.queued_ms": sentAt - queuedAt });
-        metrics.cloudCall(
-          { provider: this.name, databaseClass },
-          verb,
-          outcome,
-          (clock.monotonic() - sentAt) / 1_000,
-        );
+        const seconds = (clock.monotonic() - sentAt) / 1_000;
+        metrics.cloudCall({ provider: this.name, databaseClass }, verb, outcome, seconds);
       }
     };
     // Keep the caller's trace context. Otherwise, a queued call would join the trace of the call that ran

@@ -7,10 +7,8 @@
 import { abortable } from "@std/async";
 import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
-import type { Clock } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
-import type { Logger } from "../telemetry/log.ts";
-import { jitter, type Random } from "../util/random.ts";
+import { jitter } from "../util/random.ts";
 import { sleep } from "../util/wait.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import { ProviderError, type ProviderInfo, type ServerStatus } from "../providers/provider.ts";

@@ -79,6 +79,7 @@ export class OrphanDetector {
     const { cluster, log } = this.options;
     const namespace = database.tags[TAG.namespace] ?? "";
     const name = database.tags[TAG.crName] ?? "";
+    const fields = { providerId: database.id, namespace, name };
     try {
       const found = await cluster.get({ namespace, name }, { signal }).catch(ignoreNotFound);
       if (found && found.metadata.uid === database.tags[TAG.uid]) return void this.#owned.add(database.id);
@@ -86,24 +87,14 @@ export class OrphanDetector {
       if (signal.aborted) return;
       log.log("warn", "Failed to check whether a database is orphaned", {
         code: "OrphanCheckFailed",
-        providerId: database.id,
-        namespace,
-        name,
+        ...fields,
         error: messageOf(error),
       });
       return; // the next poll retries
     }
     this.#orphans.set(database.id, database);
-    log.log(
-      "error",
-      "Found an orphaned database whose resource no longer exists; the operator will not delete it",
-      {
-        code: "OrphanFound",
-        providerId: database.id,
-        namespace,
-        name,
-        uid: database.tags[TAG.uid],
-      },
-    );
+    const message =
+      "Found an orphaned database whose resource no longer exists; the operator will not delete it";
+    log.log("error", message, { code: "OrphanFound", ...fields, uid: database.tags[TAG.uid] });
   }
 }

@@ -7,9 +7,7 @@
 import { OPERATOR_NAME, TAG } from "../api/constants.ts";
 import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
-import type { Clock } from "../util/clock.ts";
-import type { Logger } from "../telemetry/log.ts";
-import { jitter, type Random } from "../util/random.ts";
+import { jitter } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import { eachPage } from "../providers/paging.ts";
@@ -129,21 +127,6 @@ export class Poller {
   async run(signal: AbortSignal): Promise<void> {
     this.#run = { signal, startedAt: this.#o.clock.monotonic() };
     if (this.listedAt === -Infinity) await this.#waitForResources(signal);
-    await this.#loop(signal);
-  }
-
-  /**
-   * Delays the first database list until the resources have loaded. Otherwise, resources that load after that
-   * list would request a second one.
-   */
-  async #waitForResources(signal: AbortSignal): Promise<void> {
-    const { clock, isSynced = () => true } = this.#o;
-    for (let ms = 0; ms < SYNC_WAIT.maxMs && !isSynced() && !signal.aborted; ms += SYNC_WAIT.stepMs) {
-      await sleep(clock, SYNC_WAIT.stepMs, signal).catch(() => {});
-    }
-  }
-
-  async #loop(signal: AbortSignal): Promise<void> {
     const { random } = this.#o;
     const periodMs = this.#o.periodMs();
     let failures = 0;
@@ -156,6 +139,17 @@ export class Poller {
       // After a failure, ignore requests for an early poll. They would defeat the backoff.
       if (ok) await this.#wait(jitter(random, periodMs, 0.05), signal);
       else await this.#backoff.wait(backoffMs(RETRY, failures - 1, random), signal);
+    }
+  }
+
+  /**
+   * Delays the first database list until the resources have loaded. Otherwise, resources that load after that
+   * list would request a second one.
+   */
+  async #waitForResources(signal: AbortSignal): Promise<void> {
+    const { clock, isSynced = () => true } = this.#o;
+    for (let ms = 0; ms < SYNC_WAIT.maxMs && !isSynced() && !signal.aborted; ms += SYNC_WAIT.stepMs) {
+      await sleep(clock, SYNC_WAIT.stepMs, signal).catch(() => {});
     }
   }
 
@@ -184,10 +178,7 @@ export class Poller {
       return true;
     } catch (error) {
       if (signal.aborted) return false;
-      const known = error instanceof ProviderError ? error : new ProviderError(
-        "retryable",
-        messageOf(error),
-      );
+      const known = error instanceof ProviderError ? error : new ProviderError("retryable", messageOf(error));
       log.log("warn", "Failed to list the databases", {
         code: "DatabaseListFailed",
         class: known.errorClass,
@@ -208,17 +199,11 @@ export class Poller {
   #logUnreadable({ unreadable, unidentified }: ListResult): void {
     const errors = new Map(unreadable);
     if (unidentified !== undefined) errors.set("", unidentified);
-    for (const [id, message] of errors) {
+    const message =
+      "Cannot parse a database in the provider's list; skipping it without treating it as missing";
+    for (const [id, error] of errors) {
       if (this.#logged.has(id)) continue;
-      this.#o.log.log(
-        "warn",
-        "Cannot parse a database in the provider's list; skipping it without treating it as missing",
-        {
-          code: "DatabaseUnreadable",
-          ...(id === "" ? {} : { providerId: id }),
-          error: message,
-        },
-      );
+      this.#o.log.log("warn", message, { code: "DatabaseUnreadable", ...(id && { providerId: id }), error });
     }
     this.#logged = new Set(errors.keys());
   }
@@ -238,10 +223,7 @@ export class Poller {
     let pages = 0;
     const send = (pageToken: string | undefined) => client.page(tags, pageToken, "poll", { signal });
     const broken = () =>
-      new ProviderError(
-        "retryable",
-        "The provider repeats a page token or returns too many pages",
-      );
+      new ProviderError("retryable", "The provider repeats a page token or returns too many pages");
     for await (const page of eachPage(send, (p) => p.value.nextPageToken, broken)) {
       sentAt = Math.min(sentAt, page.sentAt);
       pages++;

@@ -21,11 +21,10 @@ export function findPredecessors(
   own?: ProviderAccount,
 ): Predecessor[] {
   const found = new Map<string, Predecessor>();
+  const requested = specOf(object).providerId ?? "";
   for (const account of accounts) {
     for (const { id, tags, database, error } of account.inventory.namesakes(object.metadata)) {
-      const named = [id, database?.identifier, database?.databaseName].includes(
-        specOf(object).providerId ?? "",
-      );
+      const named = [id, database?.identifier, database?.databaseName].includes(requested);
       if (isReplaced({ tags }) && !named) continue;
       const className = tags[TAG.className] ?? account.name;
       const home = accounts.find(({ name }) => name === className);

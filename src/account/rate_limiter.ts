@@ -106,9 +106,7 @@ export class RateLimiter {
   }
 
   /** Changes the limits. Running calls are unaffected. */
-  limit(
-    { concurrency, ratePerSecond }: { readonly concurrency: number; readonly ratePerSecond: number },
-  ): void {
+  limit({ concurrency, ratePerSecond }: Pick<RateLimiter, "concurrency" | "ratePerSecond">): void {
     if (concurrency === this.concurrency && ratePerSecond === this.ratePerSecond) return;
     this.concurrency = concurrency;
     this.#window = concurrency;
@@ -119,10 +117,7 @@ export class RateLimiter {
   }
 
   get depth(): number {
-    return PRIORITIES.reduce(
-      (sum, priority) => sum + this.#queues[priority].jobs.size,
-      this.#slotted.jobs.size,
-    );
+    return PRIORITIES.reduce((sum, each) => sum + this.#queues[each].jobs.size, this.#slotted.jobs.size);
   }
 
   get queue(): Readonly<Record<Priority, number>> {
@@ -134,10 +129,8 @@ export class RateLimiter {
   get #rate(): number {
     const elapsedMs = Math.max(0, this.#clock.monotonic() - this.pausedUntil);
     if (elapsedMs >= SLOWDOWN.durationMs) return this.ratePerSecond;
-    return Math.min(
-      this.ratePerSecond || Infinity,
-      this.#reducedRate * 2 ** (elapsedMs / SLOWDOWN.doublingMs),
-    );
+    const recovered = this.#reducedRate * 2 ** (elapsedMs / SLOWDOWN.doublingMs);
+    return Math.min(this.ratePerSecond || Infinity, recovered);
   }
 
   /** Adds calls to the moving average, whose time constant is one second, and returns the average. */
@@ -266,10 +259,8 @@ export class RateLimiter {
   #notBefore(): number {
     const now = this.#clock.monotonic();
     if (this.#rate > 0) {
-      this.#tokens = Math.min(
-        Math.max(1, this.#rate),
-        this.#tokens + (now - this.#refilledAt) / 1_000 * this.#rate,
-      );
+      const refill = (now - this.#refilledAt) / 1_000 * this.#rate;
+      this.#tokens = Math.min(Math.max(1, this.#rate), this.#tokens + refill);
       this.#refilledAt = now;
     }
     // Tolerate rounding errors, which would otherwise cause a loop of zero-length timers.

@@ -4,11 +4,8 @@
  * @module
  */
 import type { Services } from "../telemetry/services.ts";
-import type { Clock } from "../util/clock.ts";
-import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import type { Entropy } from "../util/passwords.ts";
-import type { Random } from "../util/random.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import type { Jobs } from "../kube/jobs_port.ts";
 import type { Cluster, EventRecorder } from "../kube/port.ts";

@@ -8,9 +8,6 @@
  * @module
  */
 import type { Services } from "../telemetry/services.ts";
-import type { Clock } from "../util/clock.ts";
-import type { Logger } from "../telemetry/log.ts";
-import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { aborted } from "../util/wait.ts";
 import { LeaderElector } from "../kube/leader_election.ts";

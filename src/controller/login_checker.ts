@@ -62,7 +62,8 @@ export class LoginChecker {
         } catch (error) {
           if (error instanceof SupersededError || signal.aborted) continue;
           const { namespace, name } = object.metadata;
-          env.log.log("warn", "Failed to test the credentials in a connection Secret", {
+          const message = "Failed to test the credentials in a connection Secret";
+          env.log.log("warn", message, {
             code: "LoginCheckFailed",
             namespace,
             name,

@@ -101,9 +101,7 @@ export class Operator {
     const resources = this.#accountResources();
     const shard = this.shard = deps.shard && new Shard({
       ...deps.shard,
-      clock,
-      random,
-      log,
+      ...services,
       fence: deps.fence,
       classes: () => this.classes.list(),
       shorthand: deps.provider?.name,

@@ -157,17 +157,9 @@ function summarizeEvents(
   return {
     [Symbol.asyncIterator]() {
       const inner = events[Symbol.asyncIterator]();
-      return {
-        async next(): Promise<IteratorResult<WatchEvent<Summary>>> {
-          const next = await inner.next();
-          if (next.done) return next;
-          const event = next.value;
-          return {
-            done: false,
-            value: event.type === "BOOKMARK" ? event : { ...event, object: summaryOf(event.object) },
-          };
-        },
-      };
+      const summarize = (event: WatchEvent<StoredSecret>): WatchEvent<Summary> =>
+        event.type === "BOOKMARK" ? event : { ...event, object: summaryOf(event.object) };
+      return { next: () => inner.next().then((next) => next.done ? next : { value: summarize(next.value) }) };
     },
   };
 }

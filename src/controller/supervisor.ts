@@ -94,13 +94,13 @@ export class Supervisor {
     this.#queue = new WorkQueue(
       options.clock,
       (d) => d.kind === "gone" ? this.#gone(d.object) : this.#upsert(d.object),
-      (d, error) =>
+      ({ object: { metadata: { namespace, name } } }, error) => {
+        const fields = { namespace, name, error: messageOf(error) };
         options.log.log("error", "Failed to deliver a resource to its actor", {
           code: "DispatchFailed",
-          namespace: d.object.metadata.namespace,
-          name: d.object.metadata.name,
-          error: messageOf(error),
-        }),
+          ...fields,
+        });
+      },
     );
     this.#env = {
       ...options,
@@ -366,19 +366,9 @@ export class Supervisor {
     const { metrics, log, onTransition } = this.#o;
     metrics.transition(t.from, t.to);
     this.#drifts.follow(t);
-    const { namespace, name, uid } = t.object.metadata;
+    const { object: { metadata: { namespace, name, uid } }, from = "", ...step } = t;
     if (t.to !== undefined) {
-      log.log("info", "Transition", {
-        code: "Transition",
-        namespace,
-        name,
-        uid,
-        from: t.from ?? "",
-        to: t.to,
-        event: t.event,
-        reason: t.reason,
-        durationMs: t.durationMs,
-      });
+      log.log("info", "Transition", { code: "Transition", namespace, name, uid, from, ...step });
     }
     onTransition?.(t);
   }

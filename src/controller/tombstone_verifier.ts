@@ -7,9 +7,6 @@
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
-import type { Clock } from "../util/clock.ts";
-import type { Logger } from "../telemetry/log.ts";
-import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import type { Cluster } from "../kube/port.ts";

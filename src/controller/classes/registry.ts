@@ -258,7 +258,8 @@ export class ClassRegistry {
   async run(signal: AbortSignal): Promise<void> {
     this.#signal = signal;
     for (const runtime of this.#runtimes.values()) runtime.start(signal);
-    await Promise.all([this.#watch(signal), this.#syncStatuses(signal)]);
+    const watching = this.#probe(signal).then((ok) => ok ? this.#reflector.run(signal) : undefined);
+    await Promise.all([watching, this.#syncStatuses(signal)]);
   }
 
   /** Closes the providers of the stored classes. Call once the calls in flight have had time to finish. */
@@ -291,10 +292,6 @@ export class ClassRegistry {
     return created;
   }
 
-  async #watch(signal: AbortSignal): Promise<void> {
-    if (await this.#probe(signal)) await this.#reflector.run(signal);
-  }
-
   /** Waits until the classes can be listed. Returns false if the signal aborts first. */
   async #probe(signal: AbortSignal): Promise<boolean> {
     const { classes, clock, random, log } = this.#o;
@@ -318,13 +315,8 @@ export class ClassRegistry {
         if (logged !== message) {
           logged = message;
           if (none) {
-            log.log(
-              "info",
-              `Continuing without classes: the CRD ${CLASS_CRD_NAME} is not installed or the operator cannot list it`,
-              {
-                code: "ClassCrdMissing",
-              },
-            );
+            const cause = `the CRD ${CLASS_CRD_NAME} is not installed or the operator cannot list it`;
+            log.log("info", `Continuing without classes: ${cause}`, { code: "ClassCrdMissing" });
           } else log.log("warn", "Failed to list the classes", { code: "ClassListFailed", error: message });
         }
         this.#problem = message;
@@ -446,15 +438,12 @@ export class ClassRegistry {
     } catch (error) {
       // A stale copy of the class fails the patch's tests. The watch then delivers a newer one.
       const raced = error instanceof KubeError && ["notFound", "invalid"].includes(error.kind);
-      this.#o.log.log(
-        raced || signal.aborted ? "debug" : "warn",
-        "Failed to update the finalizers of a class",
-        {
-          code: "ClassFinalizerFailed",
-          databaseClass: runtime.name,
-          error: messageOf(error),
-        },
-      );
+      const level = raced || signal.aborted ? "debug" : "warn";
+      const fields = { databaseClass: runtime.name, error: messageOf(error) };
+      this.#o.log.log(level, "Failed to update the finalizers of a class", {
+        code: "ClassFinalizerFailed",
+        ...fields,
+      });
     }
   }
 

@@ -10,11 +10,8 @@ import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts
 import { checkClass, type ClassCheck } from "../../api/class_validate.ts";
 import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import type { Services } from "../../telemetry/services.ts";
-import type { Clock } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
-import type { Logger } from "../../telemetry/log.ts";
 import type { Metrics } from "../../telemetry/metrics.ts";
-import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";

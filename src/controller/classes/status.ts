@@ -48,22 +48,26 @@ export interface ClassState {
 
 type ConditionFields = Pick<Condition, "type" | "status" | "reason" | "message">;
 
+function conditionOf(type: string) {
+  return (status: Condition["status"], reason: string, message: string) => ({
+    type,
+    status,
+    reason,
+    message,
+  });
+}
+
 function accepted({ specError, clamped, isDefault, newerDefault }: ClassState): ConditionFields {
+  const result = conditionOf("Accepted");
   if (specError !== undefined) {
-    return {
-      type: "Accepted",
-      status: "False",
-      reason: "Invalid",
-      message: `The class is invalid: ${normalize(specError)}`,
-    };
+    return result("False", "Invalid", `The class is invalid: ${normalize(specError)}`);
   }
   const message = !isDefault
     ? "The class is valid"
     : newerDefault === undefined
     ? "The class is valid and is the default"
     : `The class is valid. It is marked as default, but the newer class "${newerDefault}" takes precedence`;
-  const fullMessage = clamped === undefined ? message : `${message}; ${clamped}`;
-  return { type: "Accepted", status: "True", reason: "Accepted", message: fullMessage };
+  return result("True", "Accepted", clamped === undefined ? message : `${message}; ${clamped}`);
 }
 
 /** A fault keeps its reason while the class is being deleted, because the deletion may wait for its repair. */
@@ -81,16 +85,7 @@ function ready(state: ClassState): ConditionFields {
 function usable(
   { specError, credentials, conflict, unchecked, account, servers = [], error }: ClassState,
 ): ConditionFields {
-  const condition = (
-    status: ConditionFields["status"],
-    reason: string,
-    message: string,
-  ): ConditionFields => ({
-    type: "Ready",
-    status,
-    reason,
-    message,
-  });
+  const condition = conditionOf("Ready");
   if (specError !== undefined) {
     return condition("False", "NotAccepted", `The class is invalid: ${normalize(specError)}`);
   }
@@ -140,31 +135,23 @@ function serversOf({ servers }: ClassState, before: ClassStatus["servers"]): Cla
     const { message: _, ...known } = before?.find((each) => each.address === address) ?? {};
     const note = noteOn(server);
     const learned = Object.entries({ identity, version, databases, message: note && normalize(note) });
-    return {
-      ...known,
-      address,
-      reachable,
-      ...Object.fromEntries(learned.filter(([, v]) => v !== undefined)),
-    };
+    const defined = Object.fromEntries(learned.filter(([, v]) => v !== undefined));
+    return { ...known, address, reachable, ...defined };
   }) ?? before;
 }
 
 function verified({ insecureServers }: ClassState): ConditionFields[] {
   if (insecureServers === undefined) return [];
-  const type = "ConnectionVerified";
+  const condition = conditionOf("ConnectionVerified");
   if (insecureServers.length === 0) {
-    return [{
-      type,
-      status: "True",
-      reason: "Verified",
-      message: "Connections to all database servers are encrypted and require a trusted certificate",
-    }];
+    const message = "Connections to all database servers are encrypted and require a trusted certificate";
+    return [condition("True", "Verified", message)];
   }
   const message = normalize(
     `Connections to ${insecureServers.join(", ")} are unverified or unencrypted. ` +
       "Set sslmode=verify-full in each server's URL",
   );
-  return [{ type, status: "False", reason: "Unverified", message }];
+  return [condition("False", "Unverified", message)];
 }
 
 function configured({ warnings }: ClassState): ConditionFields[] {
@@ -182,13 +169,8 @@ export function classConditions(state: ClassState): ConditionFields[] {
 
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
 export function statusFingerprint(state: ClassState): string {
-  return withoutVarying(
-    JSON.stringify([
-      ...classConditions(state),
-      state.account?.name,
-      serversOf(state, []),
-    ]),
-  );
+  const shown = [...classConditions(state), state.account?.name, serversOf(state, [])];
+  return withoutVarying(JSON.stringify(shown));
 }
 
 /** Returns the desired status of a class. `time` is the transition time for conditions that changed. */
@@ -235,8 +217,6 @@ export function classStatusPatch(
   { metadata, status }: ExternalDatabaseClass,
   desired: ClassStatus,
 ): JsonPatchOperation[] | undefined {
-  return equal(status, desired) ? undefined : [
-    testUid(metadata.uid),
-    { op: "add", path: "/status", value: desired },
-  ];
+  if (equal(status, desired)) return undefined;
+  return [testUid(metadata.uid), { op: "add", path: "/status", value: desired }];
 }

@@ -50,11 +50,8 @@ export class StatusBackoff {
   }
 
   /** Returns whether a status with this fingerprint can be written now. */
-  mayWrite(
-    { metadata: { name, uid, generation } }: ExternalDatabaseClass,
-    fingerprint: string,
-    now: number,
-  ): boolean {
+  mayWrite({ metadata }: ExternalDatabaseClass, fingerprint: string, now: number): boolean {
+    const { name, uid, generation } = metadata;
     if (now < (this.#pendingUntil.get(name) ?? now)) return false;
     const written = this.#written.get(name);
     return written === undefined || written.uid !== uid || written.text !== textOf(generation, fingerprint) ||
@@ -66,11 +63,8 @@ export class StatusBackoff {
   }
 
   /** Records a successful write. Failed writes do not increase the backoff. */
-  stored(
-    { metadata: { name, uid, generation } }: ExternalDatabaseClass,
-    fingerprint: string,
-    now: number,
-  ): void {
+  stored({ metadata }: ExternalDatabaseClass, fingerprint: string, now: number): void {
+    const { name, uid, generation } = metadata;
     const text = textOf(generation, fingerprint);
     const before = this.#written.get(name);
     const times = before?.uid === uid && before.text === text ? before.times + 1 : 0;

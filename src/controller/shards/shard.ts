@@ -20,12 +20,10 @@ import type { LeasePort } from "../../kube/client/lease.ts";
 import { FencedError } from "../../kube/leader_election.ts";
 import { matchesSelector } from "../../statechart/model/access.ts";
 import { UNRESOLVED_CLASS } from "../../statechart/model/class.ts";
-import type { Logger } from "../../telemetry/log.ts";
+import { withFields } from "../../telemetry/log.ts";
 import type { Services } from "../../telemetry/services.ts";
 import { checksum } from "../../util/checksum.ts";
-import type { Clock } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
-import type { Random } from "../../util/random.ts";
 import { fencedLease } from "../fenced_cluster.ts";
 import { Claim } from "./claim.ts";
 
@@ -253,7 +251,7 @@ export class Shard {
         ...key === ALL_SHARDS ? SHARED_LEASE : { identity },
         clock,
         random,
-        log: { log: (level, message, fields) => log.log(level, message, { lease: name, ...fields }) },
+        log: withFields(log, { lease: name }),
       });
       this.#claims.set(key, claim);
       void claim.run(stopped, () => this.requestUpdate());
