@@ -20,11 +20,8 @@ export function describeFailure(error: unknown): string {
   let message = "";
   let current = error;
   for (let depth = 0; current !== undefined && current !== null && depth <= MAX_CAUSES; depth++) {
-    const text = (current instanceof Error ? current.message || current.name : String(current)).replace(
-      /\s+/g,
-      " ",
-    )
-      .trim();
+    const raw = current instanceof Error ? current.message || current.name : String(current);
+    const text = raw.replace(/\s+/g, " ").trim();
     message = message === "" ? text : appendCause(message, text);
     current = current instanceof Error ? current.cause : undefined;
   }

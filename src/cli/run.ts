@@ -72,21 +72,16 @@ async function dispatch(
       const { runStart } = await import("./commands/start.ts");
       const tracing = await loadTracing(project.version);
       const log = logger(invocation.options, tracing);
-      return await untilSignal(
-        SYSTEM.clock,
-        (signal) => runStart(invocation.options, { ...SYSTEM, log, signal, tracing }),
-      );
+      const work = (signal: AbortSignal) => runStart(invocation.options, { ...SYSTEM, log, signal, tracing });
+      return await untilSignal(SYSTEM.clock, work);
     }
     case "demo": {
       const { runDemo } = await import("./commands/demo.ts");
       const tracing = await loadTracing(project.version);
       const log = logger(invocation.options, tracing);
-      return await untilSignal(
-        SYSTEM.clock,
-        (signal) =>
-          runDemo(invocation.options, { ...SYSTEM, log, signal, print, tracing, directory: DEMO_DIRECTORY }),
-        INTERACTIVE_SIGNALS,
-      );
+      const environment = { ...SYSTEM, log, print, tracing, directory: DEMO_DIRECTORY };
+      const work = (signal: AbortSignal) => runDemo(invocation.options, { ...environment, signal });
+      return await untilSignal(SYSTEM.clock, work, INTERACTIVE_SIGNALS);
     }
     case "demo-tool": {
       const { runTool } = await DEMO_TOOLS[invocation.tool]();
@@ -95,11 +90,8 @@ async function dispatch(
     case "cloud": {
       const { runCloud } = await import("./commands/cloud.ts");
       const log = logger({ logFormat: "text", logLevel: "info" });
-      return await untilSignal(
-        SYSTEM.clock,
-        (signal) => runCloud(invocation.options, { ...SYSTEM, log, signal }),
-        INTERACTIVE_SIGNALS,
-      );
+      const work = (signal: AbortSignal) => runCloud(invocation.options, { ...SYSTEM, log, signal });
+      return await untilSignal(SYSTEM.clock, work, INTERACTIVE_SIGNALS);
     }
   }
 }

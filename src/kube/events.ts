@@ -11,10 +11,8 @@ import { EventsV1Api, V1MicroTime } from "@kubernetes/client-node";
 import { OPERATOR_NAME } from "../api/constants.ts";
 import type { ObjectMeta } from "../api/schema.ts";
 import type { Services } from "../telemetry/services.ts";
-import type { Clock } from "../util/clock.ts";
-import type { Logger, LogLevel } from "../telemetry/log.ts";
+import type { LogLevel } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
-import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import { apiConfiguration, send } from "./client/request.ts";
@@ -183,9 +181,8 @@ export class EventQueue implements EventRecorder {
         this.#dropped = 0;
       }
       if (warnings.length + others.length === 0 || this.#stop.signal.aborted) continue;
-      await sleep(clock, Math.max(0, pause - (clock.monotonic() - started)), this.#stop.signal).catch(
-        () => {},
-      );
+      const remainingMs = Math.max(0, pause - (clock.monotonic() - started));
+      await sleep(clock, remainingMs, this.#stop.signal).catch(() => {});
     }
   }
 
@@ -221,12 +218,8 @@ export class EventQueue implements EventRecorder {
 
   async #create(series: Series, at: number): Promise<void> {
     const { event, name } = series;
-    const meta: EventMeta = {
-      name,
-      at,
-      note: truncateNote(event.note),
-      reportingInstance: this.#o.reportingInstance.slice(0, 128),
-    };
+    const reportingInstance = this.#o.reportingInstance.slice(0, 128);
+    const meta = { name, at, note: truncateNote(event.note), reportingInstance };
     await this.#o.events.create(event, meta, this.#stop.signal);
     series.written = 1;
   }
@@ -260,11 +253,7 @@ export function createEventsPort(transport: Transport): EventsPort {
     async create(event, meta, signal) {
       const { apiVersion, kind, metadata } = event.regarding;
       const { name, namespace, uid, resourceVersion } = metadata;
-      const call = {
-        signal,
-        verb: "create",
-        action: `Recording the Event ${event.reason} for ${namespace}/${name}`,
-      };
+      const action = `Recording the Event ${event.reason} for ${namespace}/${name}`;
       const body = {
         metadata: { name: meta.name, namespace: namespace || CLUSTER_EVENTS },
         eventTime: new V1MicroTime(meta.at), // the API server requires six fractional digits
@@ -277,18 +266,18 @@ export function createEventsPort(transport: Transport): EventsPort {
         reportingInstance: meta.reportingInstance,
       };
       const request = { namespace: body.metadata.namespace, body, fieldManager: OPERATOR_NAME };
-      await send(transport, call, (via) => api.createNamespacedEvent(request, via));
+      await send(
+        transport,
+        { signal, verb: "create", action },
+        (via) => api.createNamespacedEvent(request, via),
+      );
     },
     async series(namespace, name, count, at, signal) {
       const call = { signal, verb: "patch", action: `Updating the Event ${namespace}/${name}` };
       const body = { series: { count, lastObservedTime: new V1MicroTime(at) } };
       const request = { namespace: namespace || CLUSTER_EVENTS, name, body, fieldManager: OPERATOR_NAME };
-      await send(
-        transport,
-        call,
-        (via) => api.patchNamespacedEvent(request, via),
-        "application/merge-patch+json",
-      );
+      const contentType = "application/merge-patch+json";
+      await send(transport, call, (via) => api.patchNamespacedEvent(request, via), contentType);
     },
   };
 }

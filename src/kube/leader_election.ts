@@ -13,9 +13,7 @@
  */
 import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
-import type { Clock } from "../util/clock.ts";
-import type { Logger } from "../telemetry/log.ts";
-import { jitter, type Random } from "../util/random.ts";
+import { jitter } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep, withDeadline } from "../util/wait.ts";
 import type { LeasePort, LeaseRecord, LeaseWrite } from "./client/lease.ts";
@@ -133,11 +131,10 @@ export class LeaderElector {
    */
   check(): void {
     if (this.leading) return;
-    throw new FencedError(
-      this.#held
-        ? "Request not sent: the leader election lease was not renewed in time"
-        : "Request not sent: this process is not the leader",
-    );
+    const why = this.#held
+      ? "the leader election lease was not renewed in time"
+      : "this process is not the leader";
+    throw new FencedError(`Request not sent: ${why}`);
   }
 
   /**
@@ -170,25 +167,22 @@ export class LeaderElector {
     this.#released.abort();
     if (!wasLeading) return;
     const { lease, clock, log } = this.#o;
+    const deadline = { clock, ms: this.#retry * 2, action: "Releasing the lease", signal };
+    const request = async (inner: AbortSignal) => {
+      // Read first, because a renewal whose response was dropped may have changed the resourceVersion.
+      const record = await lease.get(inner);
+      // A restore of etcd can bring back an earlier release. Replace it, because it may be a clean one.
+      if (record === undefined || ![this.#o.identity, ""].includes(record.holderIdentity)) return;
+      const write = {
+        ...this.#write(),
+        holderIdentity: "",
+        leaseDurationSeconds: 1,
+        ...(clean && { cleanReleaseAt: clock.now() }),
+      };
+      await lease.update(record.resourceVersion, write, inner);
+    };
     try {
-      await this.#exclusive(() =>
-        withDeadline(
-          { clock, ms: this.#retry * 2, action: "Releasing the lease", signal },
-          async (inner) => {
-            // Read first, because a renewal whose response was dropped may have changed the resourceVersion.
-            const record = await lease.get(inner);
-            // A restore of etcd can bring back an earlier release. Replace it, because it may be a clean one.
-            if (record === undefined || ![this.#o.identity, ""].includes(record.holderIdentity)) return;
-            const write = {
-              ...this.#write(),
-              holderIdentity: "",
-              leaseDurationSeconds: 1,
-              ...(clean && { cleanReleaseAt: clock.now() }),
-            };
-            await lease.update(record.resourceVersion, write, inner);
-          },
-        )
-      );
+      await this.#exclusive(() => withDeadline(deadline, request));
     } catch (error) {
       log.log("warn", "Failed to release the lease; leaving it to expire", {
         code: "LeaseReleaseFailed",
@@ -265,23 +259,17 @@ export class LeaderElector {
     const { clock } = this.#o;
     // Use at most half of the renew deadline, which leaves time to retry if the response is lost.
     const limit = Math.min(ms, this.#deadline / 2);
-    return this.#exclusive(() =>
-      withDeadline(
-        { clock, ms: limit, action: "Renewing the lease", signal },
-        (inner) => this.#acquireOrRenew(inner),
-      )
-    );
+    const deadline = { clock, ms: limit, action: "Renewing the lease", signal };
+    return this.#exclusive(() => withDeadline(deadline, (inner) => this.#acquireOrRenew(inner)));
   }
 
   async #acquireOrRenew(signal: AbortSignal): Promise<boolean> {
     const { lease, identity } = this.#o;
     if (this.#record?.holderIdentity === identity && this.#held) {
       // The leader can renew without reading first, because the resourceVersion detects conflicts.
+      const { resourceVersion } = this.#record;
       try {
-        return await this.#store(
-          (write) => lease.update(this.#record?.resourceVersion ?? "", write, signal),
-          signal,
-        );
+        return await this.#store((write) => lease.update(resourceVersion, write, signal), signal);
       } catch (error) {
         if (!(error instanceof KubeError) || (error.kind !== "conflict" && error.kind !== "notFound")) {
           throw error;

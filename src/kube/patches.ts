@@ -11,11 +11,7 @@ import type { ExternalDatabase, ExternalDatabaseStatus } from "../api/schema.ts"
 import type { JsonPatchOperation } from "./port.ts";
 import { equal } from "../util/equal.ts";
 
-/** The metadata that a finalizer patch needs. */
-type Metadata = Pick<
-  ExternalDatabase["metadata"],
-  "uid" | "resourceVersion" | "finalizers" | "deletionTimestamp"
->;
+type Metadata = ExternalDatabase["metadata"];
 
 /** Returns the UID test with which every patch starts. */
 export function testUid(uid: string): JsonPatchOperation {
@@ -92,14 +88,8 @@ export function annotationBytes(annotations: Readonly<Record<string, string>> = 
 }
 
 /** Sets an annotation, or returns `undefined` if it does not fit. The patch fails if that annotation has changed. */
-export function annotate(
-  { annotations, droppedAnnotationBytes = 0, resourceVersion }: Pick<
-    ExternalDatabase["metadata"],
-    "annotations" | "droppedAnnotationBytes" | "resourceVersion"
-  >,
-  key: string,
-  value: string,
-): JsonPatchOperation[] | undefined {
+export function annotate(metadata: Metadata, key: string, value: string): JsonPatchOperation[] | undefined {
+  const { annotations, droppedAnnotationBytes = 0, resourceVersion } = metadata;
   const bytes = annotationBytes({ ...annotations, [key]: value }) + droppedAnnotationBytes;
   if (bytes > MAX_ANNOTATION_BYTES) return undefined;
   const parent = "/metadata/annotations";
@@ -181,6 +171,7 @@ export function patchStatus(
   const writes = [...setFields("/status", status, fields), ...internalWrites];
   if (writes.length === 0) return undefined;
   const guarded = (["providerId", "incarnation"] as const).filter((field) => guard[field] !== false);
+  const writesCopy = status.copy && writes.some(({ path }) => path === "/status/copy");
   const changesOwnership = guarded.some((field) => field in change && change[field] !== status[field]);
   return [
     testUid(object.metadata.uid),
@@ -189,11 +180,7 @@ export function patchStatus(
       ? testOwnership(object)
       : testFields(object, "status", guarded.filter((field) => status[field] !== undefined))),
     // A delayed write must not reopen a copy's earlier attempt.
-    ...testFields(
-      object,
-      "status",
-      status.copy && writes.some(({ path }) => path === "/status/copy") ? ["copy"] : [],
-    ),
+    ...testFields(object, "status", writesCopy ? ["copy"] : []),
     ...writes,
   ];
 }

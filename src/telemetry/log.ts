@@ -92,5 +92,10 @@ export interface Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
+/** Returns a logger that adds `common` to each line. */
+export function withFields(log: Logger, common: LogFields): Logger {
+  return { log: (level, message, fields) => log.log(level, message, { ...common, ...fields }) };
+}
+
 /** A logger that drops everything. */
 export const silentLogger: Logger = { log: () => {} };

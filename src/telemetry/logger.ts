@@ -50,14 +50,8 @@ export function createLogger(options: LoggerOptions): LineLogger {
     log(level, message, fields = {}) {
       if (SEVERITY[level] < minSeverity) return;
       try {
-        options.write(
-          render(
-            timeOf(options.clock),
-            level,
-            message,
-            prepareFields({ ...options.context?.(), ...fields }),
-          ) + "\n",
-        );
+        const all = prepareFields({ ...options.context?.(), ...fields });
+        options.write(render(timeOf(options.clock), level, message, all) + "\n");
       } catch {
         lost++; // A closed pipe must not stop the operator. A metric reports this count.
       }
@@ -76,6 +70,7 @@ export function stdoutWriter(): (line: string) => void {
 }
 
 type Value = string | number | boolean | null;
+type Field = [name: string, value: Value];
 
 function timeOf(clock: Clock): string {
   const now = clock.now();
@@ -84,9 +79,9 @@ function timeOf(clock: Clock): string {
 }
 
 /** Orders, masks and truncates the fields. */
-function prepareFields(fields: LogFields): [string, Value][] {
+function prepareFields(fields: LogFields): Field[] {
   const others = Object.keys(fields).filter((key) => !ORDERED.has(key)).sort();
-  const result: [string, Value][] = [];
+  const result: Field[] = [];
   for (const key of [...ORDER, ...others.slice(0, MAX_FIELDS)]) {
     const value = fields[key];
     if (value === undefined) continue;
@@ -112,24 +107,14 @@ function truncate(text: string, limit: number, length = text.length): string {
   return text.length <= limit ? text : `${text.slice(0, limit)}… (${length} characters)`;
 }
 
-function jsonLine(
-  time: string,
-  level: LogLevel,
-  message: string,
-  fields: readonly [string, Value][],
-): string {
+function jsonLine(time: string, level: LogLevel, message: string, fields: readonly Field[]): string {
   const line: Record<string, Value> = { time, level, msg: sanitize(message) };
   for (const [key, value] of fields) line[key] = value;
   // JSON.stringify escapes only ASCII control characters. safeJson also escapes the Unicode ones.
   return safeJson(line);
 }
 
-function textLine(
-  time: string,
-  level: LogLevel,
-  message: string,
-  fields: readonly [string, Value][],
-): string {
+function textLine(time: string, level: LogLevel, message: string, fields: readonly Field[]): string {
   let line = `${time} ${level.toUpperCase().padEnd(5)} ${escape(sanitize(message))}`;
   for (const [key, value] of fields) line += ` ${escape(key)}=${textValue(value)}`;
   return line;

@@ -10,7 +10,6 @@ import { Registry } from "prom-client";
 import type { AccessOutcome, Metrics } from "./metrics.ts";
 import { addProcessGauges, CONTROLLER, createGaugeUpdater, type ProcessOptions } from "./gauges.ts";
 import { finite, Instruments, labelCap, type MetricDescription } from "./instruments.ts";
-import type { LoopMonitor } from "./event_loop.ts";
 import type { OperatorSample } from "./samples.ts";
 
 /** Histogram buckets for request durations, in seconds. */

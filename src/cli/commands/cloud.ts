@@ -42,15 +42,10 @@ export async function runCloud(options: CloudOptions, environment: CloudEnvironm
   if (options.state !== undefined) await loadFile(cloud, options.state);
   if (provisionMs !== undefined) cloud.configure({ provisionMs });
   const file = options.state === undefined ? undefined : new StateFile(cloud, options.state, clock);
-  const server = await listenOn(options.listen, "listen", () =>
-    serveCloud(cloud, {
-      hostname: options.listen.hostname,
-      port: options.listen.port,
-      admin: options.admin,
-      tokens,
-      ...(file === undefined ? {} : { durable: () => file.durable() }),
-      onError,
-    }));
+  const durable = file && (() => file.durable());
+  const serve = () =>
+    serveCloud(cloud, { ...options.listen, admin: options.admin, tokens, durable, onError });
+  const server = await listenOn(options.listen, "listen", serve);
   try {
     log.log("info", "The simulated cloud is listening", {
       code: "CloudListening",
@@ -58,7 +53,7 @@ export async function runCloud(options: CloudOptions, environment: CloudEnvironm
       account: cloud.settings.account,
     });
     onListen?.(server.url, cloud);
-    await (file === undefined ? aborted(signal) : file.keep({ signal, onError }));
+    await (file === undefined ? aborted(signal) : file.keep(signal, onError));
   } finally {
     await server.close();
     if (options.state !== undefined) await saveFile(cloud, options.state);

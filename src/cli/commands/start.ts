@@ -41,14 +41,8 @@ function logConfiguration(
   log: Logger,
 ): void {
   if (config.skipTlsVerify) {
-    log.log(
-      "warn",
-      "Ignoring insecure-skip-tls-verify in the kubeconfig. Certificates are always verified.",
-      {
-        code: "InsecureTlsIgnored",
-        cluster: config.source,
-      },
-    );
+    const message = "Ignoring insecure-skip-tls-verify in the kubeconfig. Certificates are always verified.";
+    log.log("warn", message, { code: "InsecureTlsIgnored", cluster: config.source });
   }
   if (shorthand.provider === "simulated") {
     log.log("warn", "Using the simulated provider. Its databases are not real and are lost on exit.", {

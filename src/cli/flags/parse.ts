@@ -100,12 +100,8 @@ export async function parseCommandLine(
     return command;
   };
 
-  define<StartFlags>(
-    "start",
-    "run the operator against a cluster",
-    START_FLAGS,
-    (values) => toStartOptions(values, options.inPod),
-  );
+  const toOptions = (values: StartFlags) => toStartOptions(values, options.inPod);
+  define("start", "run the operator against a cluster", START_FLAGS, toOptions);
   define("demo", "run the operator locally with an embedded Kubernetes API and sample databases", DEMO_FLAGS)
     .addHelpText("after", DEMO_TOOLS_HELP);
   define("cloud", "serve a mock cloud API for --provider http", CLOUD_FLAGS);

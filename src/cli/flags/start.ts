@@ -70,22 +70,27 @@ export interface DemoOptions extends LogOptions {
   readonly samples: number;
 }
 
-const LOG_FLAGS: readonly Flag[] = [
-  {
-    name: "log-format",
-    value: "format",
-    choices: ["json", "text"],
-    default: "json",
-    description: "log format",
-  },
-  {
-    name: "log-level",
-    value: "level",
-    choices: ["debug", "info", "warn", "error"],
-    default: "info",
-    description: "minimum log level",
-  },
-];
+const LOG_FORMAT: Flag = {
+  name: "log-format",
+  value: "format",
+  choices: ["json", "text"],
+  description: "log format",
+};
+
+const LOG_LEVEL: Flag = {
+  name: "log-level",
+  value: "level",
+  choices: ["debug", "info", "warn", "error"],
+  description: "minimum log level",
+};
+
+const POLL_INTERVAL: Flag = {
+  name: "poll-interval",
+  key: "pollIntervalMs",
+  value: "duration",
+  parse: durationBetween("10s", "24h"),
+  description: "how often to check each database for drift",
+};
 
 /** Flags of `start`. */
 export const START_FLAGS: readonly Flag[] = [
@@ -123,14 +128,7 @@ export const START_FLAGS: readonly Flag[] = [
     parse: podSettings,
     description: "placement, resources, labels and user ID of those Jobs' pods, as in the Helm value copies",
   },
-  {
-    name: "poll-interval",
-    key: "pollIntervalMs",
-    value: "duration",
-    default: DEFAULT_POLL_INTERVAL,
-    parse: durationBetween("10s", "24h"),
-    description: "how often to check each database for drift",
-  },
+  { ...POLL_INTERVAL, default: DEFAULT_POLL_INTERVAL },
   {
     name: "cache-ttl",
     key: "cacheTtlMs",
@@ -204,7 +202,8 @@ export const START_FLAGS: readonly Flag[] = [
     description:
       "ID that identifies this cluster in database tags (default: the UID of the kube-system namespace)",
   },
-  ...LOG_FLAGS,
+  { ...LOG_FORMAT, default: "json" },
+  { ...LOG_LEVEL, default: "info" },
 ];
 
 /** Flags of `demo`. */
@@ -232,14 +231,7 @@ export const DEMO_FLAGS: readonly Flag[] = [
     parse: durationBetween("0s", "10m"),
     description: "how long the simulated cloud takes to create a database",
   },
-  {
-    name: "poll-interval",
-    key: "pollIntervalMs",
-    value: "duration",
-    default: "10s",
-    parse: durationBetween("10s", "24h"),
-    description: "how often to check each database for drift",
-  },
+  { ...POLL_INTERVAL, default: "10s" },
   {
     name: "samples",
     value: "count",
@@ -247,10 +239,8 @@ export const DEMO_FLAGS: readonly Flag[] = [
     parse: integerBetween(0, 1000),
     description: "number of sample databases to create",
   },
-  ...LOG_FLAGS.map((flag) => {
-    if (flag.name === "log-format") return { ...flag, default: "text" };
-    return flag.name === "log-level" ? { ...flag, default: "warn" } : flag;
-  }),
+  { ...LOG_FORMAT, default: "text" },
+  { ...LOG_LEVEL, default: "warn" },
 ];
 
 /** The values of {@linkcode START_FLAGS}. */

@@ -64,24 +64,20 @@ export function httpUrl(text: string): string {
   return url.href.replace(/\/+$/, "");
 }
 
+const DNS_LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+
 /** Validates an RFC 1123 label, such as a namespace name. */
 export function dnsLabel(text: string): string {
-  if (!/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text)) {
-    throw new Error(
-      "Use at most 63 lowercase letters, digits or dashes, starting and ending with a letter or digit",
-    );
-  }
-  return text;
+  if (DNS_LABEL.test(text)) return text;
+  throw new Error(
+    "Use at most 63 lowercase letters, digits or dashes, starting and ending with a letter or digit",
+  );
 }
 
 /** Validates an RFC 1123 subdomain, such as an object name. */
 export function dnsName(text: string): string {
-  if (
-    text.length > 253 || !text.split(".").every((part) => /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(part))
-  ) {
-    throw new Error("Use at most 253 lowercase letters, digits, dashes or dots, as in a DNS name");
-  }
-  return text;
+  if (text.length <= 253 && text.split(".").every((part) => DNS_LABEL.test(part))) return text;
+  throw new Error("Use at most 253 lowercase letters, digits, dashes or dots, as in a DNS name");
 }
 
 /** Validates a Kubernetes label selector. */

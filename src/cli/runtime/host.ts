@@ -78,15 +78,11 @@ export interface HostEnvironment {
 }
 
 /** The output directory of `tools/build_dashboard.ts`. */
-const DASHBOARD_FOLDER = fromFileUrl("../../../dist/page");
+const DASHBOARD_FOLDER = decodeURIComponent(new URL("../../../dist/page", import.meta.url).pathname);
 /** How long to wait for pending Events during shutdown. */
 const FLUSH_MS = 2_000;
 /** The timeout of a Lease request. It is less than half the Lease duration, which leaves time for a retry. */
 const LEASE_DEADLINE_MS = 5_000;
-
-function fromFileUrl(path: string): string {
-  return decodeURIComponent(new URL(path, import.meta.url).pathname);
-}
 
 /** Returns the settings of a shard, or `undefined` if the operator serves all classes. */
 function shardOf(
@@ -117,12 +113,10 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
   // manages. Renew those on a separate connection, so that they cannot delay the leader election Lease.
   const shardTransport = transport.separate({ deadlineMs: LEASE_DEADLINE_MS, concurrency: 16 });
   const shard = shardOf(options, shardTransport);
+  const services = { clock, random, log, metrics };
   const recorder = new EventQueue({
+    ...services,
     events: createEventsPort(transport),
-    clock,
-    random,
-    log,
-    metrics,
     reportingInstance: identity,
   });
   const history = new History(clock, { onFailure: logFirstError({ log, metrics }) });
@@ -136,18 +130,13 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         classes: { ...options.classes, port: createClasses(transport) },
         shard,
         recorder,
-        clock,
-        random,
-        log,
-        metrics,
+        ...services,
         tracing,
         ratePerSecond: options.rate ?? 0,
         fence,
         history,
       }),
-    clock,
-    random,
-    log,
+    ...services,
     identity,
     lease: lease && createLeasePort(leaseTransport, { ...lease, name: shard?.identity ?? lease.name }),
     callTimeoutMs: options.callTimeoutMs,

@@ -7,7 +7,7 @@ import { CoreV1Api, CustomObjectsApi } from "@kubernetes/client-node";
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { CLASS_KIND, CLASS_PLURAL, GROUP, OPERATOR_NAME, VERSION } from "../../api/constants.ts";
 import type { ClassesPort } from "../class_port.ts";
-import { apiConfiguration, JSON_PATCH, send } from "./request.ts";
+import { apiConfiguration, JSON_PATCH, send, type Via } from "./request.ts";
 import type { StoredSecret } from "../secrets_port.ts";
 import type { Call, Transport } from "../transport/transport.ts";
 import { source, toMetadata } from "./source.ts";
@@ -23,12 +23,8 @@ export function createClasses(transport: Transport): ClassesPort {
     (name, operations, { signal }) => {
       const call = { verb: "patch", action: `Patching ${part} of ${CLASS_KIND} ${name}`, signal };
       const body = { ...RESOURCE, name, body: operations, fieldManager: OPERATOR_NAME };
-      return send(
-        transport,
-        call,
-        async (via) => toClass(await objects[method](body, via), call),
-        JSON_PATCH,
-      );
+      const work = async (via: Via) => toClass(await objects[method](body, via), call);
+      return send(transport, call, work, JSON_PATCH);
     };
   return {
     classes: source(transport, {

@@ -37,16 +37,10 @@ export function createJobs(transport: Transport, namespace: string, pod: PodSett
     async start(request, options) {
       const call = sender(request.name, options);
       const target = { namespace, fieldManager: OPERATOR_NAME };
-      const job = await call(
-        "create",
-        "Creating",
-        (via) => batch.createNamespacedJob({ ...target, body: jobFor(request, pod) }, via),
-      );
-      await call(
-        "create",
-        "Creating the Secret of",
-        (via) => core.createNamespacedSecret({ ...target, body: secretFor(request, uidOf(job)) }, via),
-      );
+      const job = { ...target, body: jobFor(request, pod) };
+      const created = await call("create", "Creating", (via) => batch.createNamespacedJob(job, via));
+      const secret = { ...target, body: secretFor(request, uidOf(created)) };
+      await call("create", "Creating the Secret of", (via) => core.createNamespacedSecret(secret, via));
     },
     async get(name, options) {
       const call = sender(name, options);
@@ -54,29 +48,31 @@ export function createJobs(transport: Transport, namespace: string, pod: PodSett
         .catch(ignoreNotFound);
       if (job === undefined) return undefined;
       // Selecting by UID excludes the pod and the Events of an earlier Job with the same name.
-      const pods = await call("list", "Reading the pod of", (via) =>
-        core.listNamespacedPod(
-          { namespace, labelSelector: `batch.kubernetes.io/controller-uid=${uidOf(job)}`, limit: 1 },
-          via,
-        ));
+      const ofJob = {
+        namespace,
+        labelSelector: `batch.kubernetes.io/controller-uid=${uidOf(job)}`,
+        limit: 1,
+      };
+      const pods = await call("list", "Reading the pod of", (via) => core.listNamespacedPod(ofJob, via));
       const state = stateOf(job, pods.items[0]);
       if (state !== undefined) return state;
       // Only an Event tells why a quota or an admission controller refused the pod.
-      const events = await call("list", "Reading the Events of", (via) =>
-        core.listNamespacedEvent(
-          { namespace, fieldSelector: `involvedObject.uid=${uidOf(job)},reason=FailedCreate`, limit: 16 },
-          via,
-        ));
+      const fieldSelector = `involvedObject.uid=${uidOf(job)},reason=FailedCreate`;
+      const refusals = { namespace, fieldSelector, limit: 16 };
+      const events = await call(
+        "list",
+        "Reading the Events of",
+        (via) => core.listNamespacedEvent(refusals, via),
+      );
       return { phase: "Pending", message: events.items.at(-1)?.message };
     },
     async delete(name, options) {
       // By default, Kubernetes orphans the dependents of a Job.
-      const body = { propagationPolicy: "Background" };
-      await sender(name, options)(
-        "delete",
-        "Deleting",
-        (via) => batch.deleteNamespacedJob({ namespace, name, body }, via),
-      ).catch(ignoreNotFound);
+      const request = { namespace, name, body: { propagationPolicy: "Background" } };
+      const call = sender(name, options);
+      await call("delete", "Deleting", (via) => batch.deleteNamespacedJob(request, via)).catch(
+        ignoreNotFound,
+      );
     },
   };
 }

@@ -31,16 +31,9 @@ export function createSecrets(transport: Transport): Secrets {
           : core.listNamespacedSecret({ ...page, namespace, labelSelector: SELECTOR }, options),
     });
   const everywhere = within(undefined);
-  const callOf = (
-    verb: string,
-    doing: string,
-    { namespace, name }: ObjectKey,
-    signal: AbortSignal,
-  ): Call => ({
-    verb,
-    action: `${doing} the Secret ${namespace}/${name}`,
-    signal,
-  });
+  const callOf = (verb: string, doing: string, key: ObjectKey, signal: AbortSignal): Call => {
+    return { verb, action: `${doing} the Secret ${key.namespace}/${key.name}`, signal };
+  };
   return {
     get: (key, options) => everywhere.get({ namespace: key.namespace, name: key.name }, options),
     list: (request) => within(request.namespace).list(request),
@@ -49,18 +42,23 @@ export function createSecrets(transport: Transport): Secrets {
       const call = callOf("create", "Creating", metadata, signal);
       const body = { apiVersion: "v1", kind: "Secret", metadata, type, data };
       const request = { namespace: metadata.namespace, body, fieldManager: OPERATOR_NAME };
-      return toSecret(
-        await send(transport, call, (via) => core.createNamespacedSecret(request as never, via)),
+      const created = await send(
+        transport,
         call,
+        (via) => core.createNamespacedSecret(request as never, via),
       );
+      return toSecret(created, call);
     },
     async patch({ namespace, name }, operations, { signal }) {
       const call = callOf("patch", "Patching", { namespace, name }, signal);
       const request = { namespace, name, body: operations, fieldManager: OPERATOR_NAME };
-      return toSecret(
-        await send(transport, call, (via) => core.patchNamespacedSecret(request, via), JSON_PATCH),
+      const patched = await send(
+        transport,
         call,
+        (via) => core.patchNamespacedSecret(request, via),
+        JSON_PATCH,
       );
+      return toSecret(patched, call);
     },
     async delete({ namespace, name }, uid, { signal }) {
       const call = callOf("delete", "Deleting", { namespace, name }, signal);

@@ -25,7 +25,7 @@ interface SourceOptions<T> {
   readonly description: string;
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
-  readonly decode: (value: unknown, call: Call) => T;
+  readonly decode: Decode<T>;
   readonly get: (key: ObjectKey, via: Via) => Promise<unknown>;
   readonly list: (
     page: { limit?: number; _continue?: string; fieldSelector?: string },
@@ -80,12 +80,9 @@ export function source<T extends Watched>(transport: Transport, kind: SourceOpti
   };
 }
 
-function toEvent<T>(
-  line: string,
-  call: Call,
-  decode: (value: unknown, call: Call) => T,
-  now: number,
-): WatchEvent<T> {
+type Decode<T> = (value: unknown, call: Call) => T;
+
+function toEvent<T>(line: string, call: Call, decode: Decode<T>, now: number): WatchEvent<T> {
   const { type, object } = (JSON.parse(line) ?? {}) as { type?: unknown; object?: unknown };
   switch (type) {
     case "ADDED":
@@ -107,11 +104,7 @@ function toEvent<T>(
   }
 }
 
-function toPage<T>(
-  response: unknown,
-  call: Call,
-  decode: (value: unknown, call: Call) => T,
-): ListPage<T> {
+function toPage<T>(response: unknown, call: Call, decode: Decode<T>): ListPage<T> {
   const { items, metadata } = (response ?? {}) as {
     items?: unknown;
     metadata?: { continue?: string; _continue?: string; resourceVersion?: string };

@@ -78,18 +78,12 @@ export function pluginCredentials(
     async () => {
       const options: { headers?: Record<string, string>; cert?: unknown; key?: unknown } = { headers: {} };
       try {
-        await withDeadline(
-          { clock, ms: PLUGIN_MS, action },
-          () => source.applyToHTTPSOptions(options as never),
-        );
+        const deadline = { clock, ms: PLUGIN_MS, action };
+        await withDeadline(deadline, () => source.applyToHTTPSOptions(options as never));
       } catch (cause) {
         const why = messageOf(cause).trim().split("\n")[0]?.slice(0, 300);
-        throw new ConfigError(
-          `Credential plugin "${command}" of kubeconfig user "${user.name}" failed: ${
-            why || "no error message"
-          }`,
-          { cause },
-        );
+        const plugin = `Credential plugin "${command}" of kubeconfig user "${user.name}"`;
+        throw new ConfigError(`${plugin} failed: ${why || "no error message"}`, { cause });
       }
       // Use the client certificate only if the plugin returned it, in which case it is a string. A
       // certificate from the kubeconfig itself is loaded by `readTls`.

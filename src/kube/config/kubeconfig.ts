@@ -25,6 +25,7 @@ export interface LoadedKubeconfig {
  */
 export async function readKubeconfig(paths: string, origin: string): Promise<LoadedKubeconfig> {
   const files = paths.split(":").map((path) => path.trim()).filter((path) => path !== "");
+  const action = `Cannot read the kubeconfig from ${origin}`;
   const merged = new KubeConfig();
   const read: string[] = [];
   for (const file of files) {
@@ -32,23 +33,16 @@ export async function readKubeconfig(paths: string, origin: string): Promise<Loa
       await Deno.stat(file);
     } catch (cause) {
       if (cause instanceof Deno.errors.NotFound && files.length > 1) continue;
-      throw new ConfigError(`Cannot read the kubeconfig from ${origin}: ${fileProblem(file, cause)}`, {
-        cause,
-      });
+      throw new ConfigError(`${action}: ${fileProblem(file, cause)}`, { cause });
     }
-    merge(merged, await readOne(file, origin));
+    merge(merged, await readOne(file, action));
     read.push(file);
   }
-  if (read.length === 0) {
-    throw new ConfigError(
-      `Cannot read the kubeconfig from ${origin}: none of these files exist: "${paths}"`,
-    );
-  }
+  if (read.length === 0) throw new ConfigError(`${action}: none of these files exist: "${paths}"`);
   return { config: merged, file: read.join(":") };
 }
 
-async function readOne(file: string, origin: string): Promise<KubeConfig> {
-  const action = `Cannot read the kubeconfig from ${origin}`;
+async function readOne(file: string, action: string): Promise<KubeConfig> {
   const text = await readText(action, file);
   const config = new KubeConfig();
   try {

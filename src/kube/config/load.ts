@@ -121,44 +121,26 @@ async function fromKubeconfig(
   origin: string,
   options: LoadConfigOptions,
 ): Promise<ClusterConfig> {
-  const loaded = await readKubeconfig(paths, origin);
-  const { config, file } = loaded;
+  const { config, file } = await readKubeconfig(paths, origin);
   const where = `the kubeconfig ${file}`;
+  const unusable = (why: string) => new ConfigError(`Cannot use ${where}: ${why}`);
   const name = options.context ?? config.getCurrentContext();
   const known = config.getContexts().map((c) => `"${c.name}"`).join(", ") || "none";
-  if (!name) {
-    throw new ConfigError(
-      `Cannot use ${where}: it has no current-context. Set --context (available: ${known})`,
-    );
-  }
+  if (!name) throw unusable(`it has no current-context. Set --context (available: ${known})`);
   const context = config.getContextObject(name);
-  if (!context) {
-    throw new ConfigError(
-      `Cannot use ${where}: it has no context "${name}". Set --context (available: ${known})`,
-    );
-  }
+  if (!context) throw unusable(`it has no context "${name}". Set --context (available: ${known})`);
   config.setCurrentContext(name);
+  const dangling = (what: string) => unusable(`context "${name}" refers to ${what}, which is not defined`);
   const cluster = config.getCluster(context.cluster);
-  if (!cluster) {
-    throw new ConfigError(
-      `Cannot use ${where}: context "${name}" refers to cluster "${context.cluster}", which is not defined`,
-    );
-  }
+  if (!cluster) throw dangling(`cluster "${context.cluster}"`);
   const user = context.user ? config.getUser(context.user) : null;
-  if (context.user && !user) {
-    throw new ConfigError(
-      `Cannot use ${where}: context "${name}" refers to user "${context.user}", which is not defined`,
-    );
-  }
+  if (context.user && !user) throw dangling(`user "${context.user}"`);
   if (!/^https?:\/\/[^/]/.test(cluster.server)) {
-    throw new ConfigError(
-      `Cannot use ${where}: server "${cluster.server}" of cluster "${cluster.name}" is not an http or https URL`,
-    );
+    throw unusable(`server "${cluster.server}" of cluster "${cluster.name}" is not an http or https URL`);
   }
   if (cluster.tlsServerName) {
-    throw new ConfigError(
-      `Cannot use ${where}: tls-server-name of cluster "${cluster.name}" is not supported; use a server URL that matches the certificate`,
-    );
+    const fix = "use a server URL that matches the certificate";
+    throw unusable(`tls-server-name of cluster "${cluster.name}" is not supported; ${fix}`);
   }
   const readTls = () => kubeconfigTls(where, cluster, user);
   await readTls();
@@ -209,10 +191,7 @@ function userCredentials(config: KubeConfig, cluster: Cluster, user: User | null
   if (user.exec || user.authProvider) return pluginCredentials(config, cluster, user, clock, impersonate);
   if (user.username) {
     const bytes = new TextEncoder().encode(`${user.username}:${user.password ?? ""}`);
-    return staticCredentials({
-      ...impersonate,
-      Authorization: `Basic ${btoa(String.fromCharCode(...bytes))}`,
-    });
+    return staticCredentials({ ...impersonate, Authorization: `Basic ${bytes.toBase64()}` });
   }
   return staticCredentials(impersonate);
 }

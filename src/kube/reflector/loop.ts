@@ -194,10 +194,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
   #next(events: AsyncIterator<WatchEvent<T>>, signal: AbortSignal): Promise<IteratorResult<WatchEvent<T>>> {
     const { clock, watchTimeoutSeconds, idleMarginMs, bookmarkLimitMs } = this.#o;
     const whole = watchTimeoutSeconds * 1_000 + idleMarginMs;
-    const limit = Math.min(
-      this.#bookmarksSeen ? Math.min(bookmarkLimitMs, whole) : whole,
-      MAX_TIMER_MS,
-    );
+    const limit = Math.min(whole, this.#bookmarksSeen ? bookmarkLimitMs : Infinity, MAX_TIMER_MS);
     const deadline = { clock, ms: limit, action: "The watch", signal };
     return withDeadline(deadline, () => events.next()).catch((error: unknown) => {
       const silent = error instanceof DeadlineError;
@@ -214,11 +211,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
     const { uid, resourceVersion } = event.object.metadata;
     if (event.type === "DELETED") {
       const known = this.#o.store.get(uid);
-      if (known) {
-        this.#scope.gone(
-          isOlderVersion(resourceVersion, known.metadata.resourceVersion) ? known : event.object,
-        );
-      }
+      const isStale = known && isOlderVersion(resourceVersion, known.metadata.resourceVersion);
+      if (known) this.#scope.gone(isStale ? known : event.object);
     } else await this.#scope.watched(event.object);
     this.#advance(resourceVersion);
   }
@@ -249,11 +243,8 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
 
   async #backOff(error: unknown, listing: boolean, signal: AbortSignal): Promise<void> {
     const { clock, log, metrics, namespace, random, backoffCapMs } = this.#o;
-    const kind = error instanceof KubeError
-      ? error.kind
-      : error instanceof SilentWatchError
-      ? "silent"
-      : "error";
+    const otherKind = error instanceof SilentWatchError ? "silent" : "error";
+    const kind = error instanceof KubeError ? error.kind : otherKind;
     const healthy = this.#healthySince !== undefined &&
       clock.monotonic() - this.#healthySince >= HEALTHY_MS;
     if (healthy) this.#failures = 0;

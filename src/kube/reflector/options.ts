@@ -6,10 +6,7 @@
 import { CRD_NAME } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Services } from "../../telemetry/services.ts";
-import type { Clock } from "../../util/clock.ts";
-import type { Logger } from "../../telemetry/log.ts";
 import type { Metrics } from "../../telemetry/metrics.ts";
-import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { PAGE_SIZE } from "../list_all.ts";
 import { KubeError, type KubeErrorKind, type Source, type Watched } from "../port.ts";

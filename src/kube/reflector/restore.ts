@@ -9,12 +9,9 @@
  */
 import { FINALIZER } from "../../api/constants.ts";
 import { isOlder, isOlderVersion } from "../../api/resource_version.ts";
-import type { Logger } from "../../telemetry/log.ts";
 import type { Services } from "../../telemetry/services.ts";
 import { backoffMs } from "../../util/backoff.ts";
-import type { Clock } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
-import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import { ignoreNotFound, KubeError, type Source, type Watched } from "../port.ts";
@@ -110,14 +107,8 @@ export class RestoreGuard {
         return await read(stopped);
       } catch (error) {
         stopped.throwIfAborted();
-        log.log(
-          "warn",
-          "Failed to check whether etcd was restored; changing nothing until a retry succeeds",
-          {
-            code: "RestoreCheckFailed",
-            error: messageOf(error),
-          },
-        );
+        const message = "Failed to check whether etcd was restored; changing nothing until a retry succeeds";
+        log.log("warn", message, { code: "RestoreCheckFailed", error: messageOf(error) });
         const retryAfterMs = error instanceof KubeError ? error.retryAfterMs ?? 0 : 0;
         await sleep(clock, retryAfterMs + backoffMs(RETRY, failures, random), stopped);
       }

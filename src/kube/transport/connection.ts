@@ -84,7 +84,7 @@ export class Connection {
         if (entry.retired && entry.inUse === 0) entry.client.close();
       },
       timedOut: () => {
-        if (entry === this.#entry) this.#retire();
+        if (entry === this.#entry) this.close();
       },
     };
   }
@@ -98,7 +98,11 @@ export class Connection {
 
   /** Closes the client once it is idle. A later request creates a new one. */
   close(): void {
-    this.#retire();
+    const entry = this.#entry;
+    this.#entry = undefined;
+    if (!entry) return;
+    entry.retired = true;
+    if (entry.inUse === 0) entry.client.close();
   }
 
   async #readTls(): Promise<void> {
@@ -116,23 +120,9 @@ export class Connection {
     const { cert, key } = identity;
     const material = { ...this.#tls, ...(cert && key ? { cert, key } : {}) };
     const fingerprint = JSON.stringify(material);
-    if (this.#entry?.fingerprint !== fingerprint) this.#retire();
-    return this.#entry ??= {
-      client: this.create({
-        ...material,
-        ...(this.config.proxyUrl ? { proxyUrl: this.config.proxyUrl } : {}),
-      }),
-      fingerprint,
-      inUse: 0,
-      retired: false,
-    };
-  }
-
-  #retire(): void {
-    const entry = this.#entry;
-    this.#entry = undefined;
-    if (!entry) return;
-    entry.retired = true;
-    if (entry.inUse === 0) entry.client.close();
+    if (this.#entry?.fingerprint !== fingerprint) this.close();
+    const { proxyUrl } = this.config;
+    const options = proxyUrl ? { ...material, proxyUrl } : material;
+    return this.#entry ??= { client: this.create(options), fingerprint, inUse: 0, retired: false };
   }
 }

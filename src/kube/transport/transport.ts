@@ -78,7 +78,6 @@ export class Transport {
   readonly #slots: Semaphore;
   readonly #largeSlots = new Semaphore(LARGE_CONCURRENCY);
   readonly #connection: Connection;
-  readonly #deadlineMs: number;
 
   constructor(options: TransportOptions) {
     this.#options = options;
@@ -88,7 +87,6 @@ export class Transport {
     this.#fetch = options.fetch ?? ((url, init) => fetch(url, init));
     this.#slots = new Semaphore(options.concurrency ?? 64);
     this.#connection = new Connection(options.config, options.clock, options.createClient);
-    this.#deadlineMs = options.deadlineMs ?? 30_000;
   }
 
   /** Returns a transport with its own connection and concurrency limit. */
@@ -106,30 +104,19 @@ export class Transport {
       ...(typeof body === "string" ? { body } : {}),
     };
     const slots = call.maxBytes === undefined ? this.#slots : this.#largeSlots;
-    return await this.#measured(call, () =>
-      slots.run(() =>
-        withDeadline(
-          { clock: this.clock, ms: this.#deadlineMs, action: call.action, signal: call.signal },
-          (signal) =>
-            this.#exchange(request, signal, call, async (response) => {
-              const text = await textOf(response, call);
-              const type = response.headers.get("content-type")?.split(";")[0]?.trim() ?? "";
-              if (response.ok && text !== "" && !type.endsWith("json")) {
-                throw new KubeError("server", `${call.action}: expected JSON but received "${type}"`, {
-                  status: response.status,
-                });
-              }
-              const bytes = () => Promise.reject(new TypeError("binary responses are not supported"));
-              return {
-                value: new ResponseContext(response.status, { "content-type": "application/json" }, {
-                  text: () => Promise.resolve(text),
-                  binary: bytes,
-                  stream: () => null,
-                }),
-                status: response.status,
-              };
-            }),
-        ), call.signal));
+    const read = async (response: Response) => {
+      const { status, headers } = response;
+      const text = await textOf(response, call);
+      const type = headers.get("content-type")?.split(";")[0]?.trim() ?? "";
+      if (response.ok && text !== "" && !type.endsWith("json")) {
+        throw new KubeError("server", `${call.action}: expected JSON but received "${type}"`, { status });
+      }
+      const binary = () => Promise.reject(new TypeError("binary responses are not supported"));
+      const content = { text: () => Promise.resolve(text), binary, stream: () => null };
+      return { value: new ResponseContext(status, { "content-type": "application/json" }, content), status };
+    };
+    const exchange = () => this.#withDeadline(call, (signal) => this.#exchange(request, signal, call, read));
+    return await this.#measured(call, () => slots.run(exchange, call.signal));
   }
 
   /** Opens a watch at an absolute path. The timeout applies only to the response headers. */
@@ -149,19 +136,16 @@ export class Transport {
       stream.abort();
       handle?.done();
     };
+    const exchange = (signal: AbortSignal) => {
+      signal.addEventListener("abort", () => stream.abort(signal.reason), { once: true });
+      return this.#exchange(request, stream.signal, call, (response, acquired) => {
+        handle = acquired;
+        const body = response.body ?? new ReadableStream({ start: (c) => c.close() });
+        return Promise.resolve({ value: { body, close }, status: response.status, keep: true });
+      });
+    };
     try {
-      return await this.#measured(call, () =>
-        withDeadline(
-          { clock: this.clock, ms: this.#deadlineMs, action: call.action, signal: call.signal },
-          (signal) => {
-            signal.addEventListener("abort", () => stream.abort(signal.reason), { once: true });
-            return this.#exchange(request, stream.signal, call, (response, acquired) => {
-              handle = acquired;
-              const body = response.body ?? new ReadableStream({ start: (c) => c.close() });
-              return Promise.resolve({ value: { body, close }, status: response.status, keep: true });
-            });
-          },
-        ));
+      return await this.#measured(call, () => this.#withDeadline(call, exchange));
     } catch (error) {
       close();
       throw error;
@@ -171,6 +155,10 @@ export class Transport {
   /** Closes the connection once it is idle. */
   close(): void {
     this.#connection.close();
+  }
+
+  #withDeadline<T>({ action, signal }: Call, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return withDeadline({ clock: this.clock, ms: this.#options.deadlineMs ?? 30_000, action, signal }, work);
   }
 
   async #exchange<T>(
@@ -253,11 +241,8 @@ export class Transport {
   #hint(failed: KubeError, error: unknown): KubeError {
     if (!this.config.skipTlsVerify || !isTlsFault(error)) return failed;
     const host = new URL(this.config.server).hostname;
-    return new KubeError(
-      failed.kind,
-      `${failed.message} (insecure-skip-tls-verify needs deno's flag --unsafely-ignore-certificate-errors=${host})`,
-      { cause: error },
-    );
+    const hint = `insecure-skip-tls-verify needs deno's flag --unsafely-ignore-certificate-errors=${host}`;
+    return new KubeError(failed.kind, `${failed.message} (${hint})`, { cause: error });
   }
 }
 
