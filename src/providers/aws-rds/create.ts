@@ -114,14 +114,8 @@ function sameRequest(database: Database, request: CreateRequest): Database {
       (version === expected.version || version.startsWith(`${expected.version}.`)));
   const same = engine === request.engine.toLowerCase() && fits &&
     tags[TAG.restoredFrom] === request.tags[TAG.restoredFrom];
-  if (!same) {
-    throw existsError(
-      identifier,
-      "was already created with different parameters",
-      "IdempotencyMismatch",
-    );
-  }
-  return database;
+  if (same) return database;
+  throw existsError(identifier, "was already created with different parameters", "IdempotencyMismatch");
 }
 
 /** Resolves a spec's engine and instance class. Throws `rejected` if they are unsupported or a tag is invalid. */

@@ -86,12 +86,8 @@ export class CredentialCache {
       const webIdentityToken = (await readConfigFile(tokenFile, subject, this.options, signal)).trim();
       const call = new Call("info", signal, undefined, [webIdentityToken]);
       const roleSessionName = env("AWS_ROLE_SESSION_NAME") || SESSION_NAME;
-      const load = fromWebToken({
-        roleArn,
-        roleSessionName,
-        webIdentityToken,
-        clientConfig: this.stsConfig(call),
-      });
+      const clientConfig = this.stsConfig(call);
+      const load = fromWebToken({ roleArn, roleSessionName, webIdentityToken, clientConfig });
       return await load().catch((error: unknown) => this.#stsFailed(call, roleArn, error));
     }
 
@@ -108,11 +104,8 @@ export class CredentialCache {
       timeout: 5_000,
     })().catch((error: unknown) => {
       // Omit the text of JSON syntax errors. It quotes the response, which may contain a secret key.
-      throw new Error(
-        `EKS Pod Identity returned no credentials (${
-          error instanceof SyntaxError ? "invalid JSON" : messageOf(error)
-        })`,
-      );
+      const why = error instanceof SyntaxError ? "invalid JSON" : messageOf(error);
+      throw new Error(`EKS Pod Identity returned no credentials (${why})`);
     });
   }
 

@@ -17,10 +17,8 @@ export const awsRds: ProviderDefinition<RdsParameters> = {
   engines: ENGINE_NAMES,
   secretKeys: "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN",
   classTags: true,
-  open: (request, options) =>
-    createLazyProvider(
-      "aws-rds",
-      async () => (await import("./provider.ts")).createRdsProvider({ ...options, ...request }),
-      ["logins", "snapshots"],
-    ),
+  open(request, options) {
+    const load = async () => (await import("./provider.ts")).createRdsProvider({ ...options, ...request });
+    return createLazyProvider("aws-rds", load, ["logins", "snapshots"]);
+  },
 };

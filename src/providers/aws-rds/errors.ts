@@ -91,11 +91,8 @@ export function asProviderError(call: Call, error: unknown, now: number): unknow
     new ProviderError(errorClass, text, { code, ...(cause === undefined ? {} : { cause }) });
   if (error instanceof DeadlineError) return failed(lost, `No response within ${error.ms} ms`, "Timeout");
   if (call.signal.aborted) {
-    return failed(
-      lost,
-      call.mayHaveEffect ? "The request was canceled" : "The request was canceled before it was sent",
-      "Aborted",
-    );
+    const when = call.mayHaveEffect ? "" : " before it was sent";
+    return failed(lost, `The request was canceled${when}`, "Aborted");
   }
   if (error instanceof InvalidResponseError) return failed(lost, error.message, "InvalidResponse", error);
   const awsError = awsErrorOf(error);

@@ -92,21 +92,12 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     };
     const exchange = mutates(verb) ? transport.mutate : transport.read;
     if (mutates(verb)) beforeSend?.(); // Checks leadership, so do not await between here and the fetch.
-    let received: RawResponse & { readonly retryAfter: string | null; readonly date: string | null };
-    try {
-      received = await withDeadline(
-        { clock, ms: timeoutMs, action: "The request", signal },
-        async (inner) => {
-          const response = await exchange(`${base}${path}`, { ...init, signal: inner });
-          const { status, headers } = response;
-          const [retryAfter, date] = [headers.get("retry-after"), headers.get("date")];
-          return { status, text: await readText(response), retryAfter, date };
-        },
-      );
-    } catch (cause) {
-      throw transportError(verb, signal, cause);
-    }
-    const { status, retryAfter, date } = received;
+    const deadline = { clock, ms: timeoutMs, action: "The request", signal };
+    const received = await withDeadline(deadline, async (inner) => {
+      const response = await exchange(`${base}${path}`, { ...init, signal: inner });
+      return { status: response.status, headers: response.headers, text: await readText(response) };
+    }).catch((cause: unknown) => Promise.reject(transportError(verb, signal, cause)));
+    const { status, headers } = received;
     const { secret } = apiRequest;
     // Redact the password before the text is truncated for an error message. Truncation could cut the
     // password in two, and the remaining part would not be recognized. Skip short passwords, because
@@ -128,15 +119,9 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     const redacted = withoutToken === undefined ? undefined : redact(withoutToken, secret);
     // Retry-After can be a date. Compare it with the server's Date header, because the local clock may
     // differ.
-    const now = Date.parse(date ?? "");
-    throw httpError({
-      verb,
-      status,
-      code,
-      message: redacted,
-      retryAfter,
-      now: Number.isNaN(now) ? clock.now() : now,
-    });
+    const date = Date.parse(headers.get("date") ?? "");
+    const now = Number.isNaN(date) ? clock.now() : date;
+    throw httpError({ verb, status, code, message: redacted, retryAfter: headers.get("retry-after"), now });
   }
 
   /**
@@ -155,25 +140,16 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       if (!(cause instanceof InvalidResponseError)) throw cause;
       const { verb, secret } = apiRequest;
       const why = redact(cause.message, secret);
-      throw new ProviderError(
-        lostResponseClass(verb),
-        `HTTP status ${status}, but ${why}`,
-        {
-          code: "InvalidResponse",
-          cause: secret === undefined ? cause : new InvalidResponseError(why),
-        },
-      );
+      throw new ProviderError(lostResponseClass(verb), `HTTP status ${status}, but ${why}`, {
+        code: "InvalidResponse",
+        cause: secret === undefined ? cause : new InvalidResponseError(why),
+      });
     }
   }
 
   async function patch(id: string, body: ModifyBody, call: CallOptions) {
-    const apiRequest: ApiRequest = {
-      verb: "modify",
-      method: "PATCH",
-      path: idPath(id),
-      body,
-      secret: body.masterPassword,
-    };
+    const secret = body.masterPassword;
+    const apiRequest: ApiRequest = { verb: "modify", method: "PATCH", path: idPath(id), body, secret };
     return await sendAndParse(apiRequest, call, (json) => parseDatabase(json, id));
   }
 
@@ -185,11 +161,8 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       return withDefaults(reported);
     },
     async get(id, call) {
-      return await sendAndParse(
-        { verb: "get", method: "GET", path: idPath(id) },
-        call,
-        (json) => parseDatabase(json, id),
-      );
+      const apiRequest: ApiRequest = { verb: "get", method: "GET", path: idPath(id) };
+      return await sendAndParse(apiRequest, call, (json) => parseDatabase(json, id));
     },
     async list(call) {
       const { tags, limit, pageToken } = call;
@@ -198,23 +171,20 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
       );
       query.push(`limit=${limit ?? 100}`);
       if (pageToken !== undefined) query.push(`pageToken=${encodeURIComponent(pageToken)}`);
-      const path = `/databases?${query.join("&")}`;
-      return await sendAndParse(
-        { verb: "list", method: "GET", path },
-        call,
-        (json) => parsePage(json, { tags, pageToken }),
-      );
+      const apiRequest: ApiRequest = { verb: "list", method: "GET", path: `/databases?${query.join("&")}` };
+      return await sendAndParse(apiRequest, call, (json) => parsePage(json, { tags, pageToken }));
     },
     async create(request, call) {
       const { password, deletionProtection: _unsupported, ...rest } = request;
       const login = password === undefined
         ? {}
         : { masterUsername: MASTER_USERNAME, masterPassword: password };
+      const body = { ...rest, ...login };
       const apiRequest: ApiRequest = {
         verb: "create",
         method: "POST",
         path: "/databases",
-        body: { ...rest, ...login },
+        body,
         secret: password,
       };
       return await sendAndParse(apiRequest, call, (json) => parseDatabase(json));
@@ -225,12 +195,10 @@ export function createHttpProvider(options: HttpProviderOptions): DatabaseProvid
     async delete(id, call) {
       const snapshot = call.finalSnapshot;
       const query = snapshot === undefined ? "" : `?finalSnapshot=${encodeURIComponent(snapshot)}`;
-      const apiRequest: ApiRequest = {
-        verb: "delete",
-        method: "DELETE",
-        path: `${idPath(id)}${query}`,
-      };
-      const { status, text } = await send(apiRequest, call);
+      const { status, text } = await send(
+        { verb: "delete", method: "DELETE", path: idPath(id) + query },
+        call,
+      );
       if (text.trim() === "" || isObject(tryParseJson(text))) return; // Some clouds return an empty body.
       // An HTML page, for example from a login proxy, does not confirm the delete.
       const what = `HTTP status ${status}, but the response is not a JSON object`;
@@ -246,12 +214,8 @@ function redact(text: string, secret: string | undefined): string {
 
 /** Validates the URL and appends `/v1`. Errors omit the URL, which may contain a secret. */
 function baseUrl(text: string): string {
-  let url: URL;
-  try {
-    url = new URL(text);
-  } catch {
-    throw new Error("The cloud URL is not a valid URL");
-  }
+  const url = URL.parse(text);
+  if (url === null) throw new Error("The cloud URL is not a valid URL");
   if (url.protocol !== "http:" && url.protocol !== "https:") {
     throw new Error(
       `The cloud URL must use http or https, not "${url.protocol}"`,
@@ -286,25 +250,14 @@ function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): Pr
   if (cause instanceof InvalidResponseError) {
     return new ProviderError(lostResponseClass(verb), cause.message, { code: "InvalidResponse", cause });
   }
-  const unsent = neverConnected(cause);
-  const what = unsent ? "Cannot connect to the provider" : "The connection to the provider was lost";
-  return new ProviderError(
-    unsent ? "retryable" : lostResponseClass(verb),
-    `${what} (${reason(cause)})`,
-    {
-      code: unsent ? "Unreachable" : "ConnectionLost",
-      cause,
-    },
-  );
+  const [errorClass, code, what] = neverConnected(cause)
+    ? ["retryable", "Unreachable", "Cannot connect to the provider"] as const
+    : [lostResponseClass(verb), "ConnectionLost", "The connection to the provider was lost"] as const;
+  return new ProviderError(errorClass, `${what} (${reason(cause)})`, { code, cause });
 }
 
 /** Returns the root cause of a network error, with URLs removed. */
 function reason(error: unknown): string {
-  return printable(
-    innermostReason(error).replace(/^error sending request.*?: client error/, "client error").replace(
-      /https?:\S+/g,
-      "",
-    ),
-    160,
-  );
+  const text = innermostReason(error).replace(/^error sending request.*?: client error/, "client error");
+  return printable(text.replace(/https?:\S+/g, ""), 160);
 }

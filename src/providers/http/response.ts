@@ -121,6 +121,7 @@ function toDatabase(
   { name, endpoint, pending, state, access, usedGb, clientToken, ...rest }: z.output<typeof databaseBody>,
 ): Database {
   const { version, sizeGb } = pending ?? {};
+  const changes = { ...(version !== undefined && { version }), ...(sizeGb !== undefined && { sizeGb }) };
   return {
     ...rest,
     ...(usedGb === undefined || usedGb === null ? {} : { usedBytes: Math.ceil(usedGb * GIB) }),
@@ -129,14 +130,7 @@ function toDatabase(
     providerState: printable(state, 253),
     access: access ?? accessOf(rest.engine, name),
     ...(endpoint === undefined ? {} : { endpoint: printable(endpoint, 1024) }),
-    ...(version === undefined && sizeGb === undefined ? {} : {
-      updates: {
-        pending: {
-          ...(version === undefined ? {} : { version }),
-          ...(sizeGb === undefined ? {} : { sizeGb }),
-        },
-      },
-    }),
+    ...(Object.keys(changes).length > 0 && { updates: { pending: changes } }),
   };
 }
 

@@ -144,40 +144,26 @@ async function publicGrants(session: Session, engine: Engine): Promise<Grant[]> 
 
 /** Returns the grants on a database, or `undefined` if they are hidden. Omits the operator, its roles and superusers. */
 async function userGrants(session: Session, name: string): Promise<Grant[] | undefined> {
+  const writesDatabase = `'Y' IN (${WRITES.map((each) => `${each}_priv`)})`;
+  const writesTable = `LOWER(CONCAT(table_priv, column_priv)) REGEXP '${WRITES.join("|")}'`;
+  const readsAll = "select_priv = 'Y' AND super_priv = 'N' AND user NOT LIKE 'mysql.%'";
   const sources = [
-    [
-      "db",
-      "''",
-      "''",
-      `'Y' IN (${WRITES.map((each) => `${each}_priv`)})`,
-      `db WHERE ${literal(name)} LIKE db`,
-    ],
-    [
-      "db",
-      "''",
-      "table_name",
-      `LOWER(CONCAT(table_priv, column_priv)) REGEXP '${WRITES.join("|")}'`,
-      `tables_priv WHERE db = ${literal(name)}`,
-    ],
+    ["db", "''", "''", writesDatabase, `db WHERE ${literal(name)} LIKE db`],
+    ["db", "''", "table_name", writesTable, `tables_priv WHERE db = ${literal(name)}`],
     ["db", "routine_type", "routine_name", "0", `procs_priv WHERE db = ${literal(name)}`],
-    [
-      "NULL",
-      "''",
-      "''",
-      "0",
-      "user WHERE select_priv = 'Y' AND super_priv = 'N' AND user NOT LIKE 'mysql.%'",
-    ],
+    ["NULL", "''", "''", "0", `user WHERE ${readsAll}`],
   ].map(([db, kind, item, writes, source]) =>
     `SELECT user AS user, host AS host, ${db} AS db, CAST(${kind} AS CHAR) AS kind, CAST(${item} AS CHAR) AS item,
       ${writes} AS writes
     FROM mysql.${source} AND user NOT IN ('PUBLIC', SUBSTRING_INDEX(USER(), '@', 1))
     /*!80000 AND LOCATE(CONCAT('\`', user, '\`@'), CONVERT(CURRENT_ROLE() USING ascii)) = 0 */`
   );
-  const rows = await session.query<
-    Record<"user" | "host" | "kind" | "item", string> & { db: string | null; writes: number | string }
-  >(
-    `${sources.join(" UNION ALL ")} LIMIT ${MAX_ROWS}`,
-  ).catch((error) => isError(error, "forbidden") ? undefined : Promise.reject(error));
+  type Row = Record<"user" | "host" | "kind" | "item", string> & {
+    db: string | null;
+    writes: number | string;
+  };
+  const rows = await session.query<Row>(`${sources.join(" UNION ALL ")} LIMIT ${MAX_ROWS}`)
+    .catch((error) => isError(error, "forbidden") ? undefined : Promise.reject(error));
   return rows?.map(({ user, host, db, kind, item, writes }) => ({
     user,
     host,

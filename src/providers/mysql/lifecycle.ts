@@ -89,13 +89,8 @@ export class Lifecycle {
       (found.record.derived ?? found.record.request) === undefined && this.id.derived !== undefined
     ) {
       const { access: _access, lock: _lock, ...rest } = found.database;
-      return {
-        ...rest,
-        id: formatId(this.id),
-        state: "Available",
-        tags: {},
-        problem: lostRecord(this.id.name),
-      };
+      const problem = lostRecord(this.id.name);
+      return { ...rest, id: formatId(this.id), state: "Available", tags: {}, problem };
     }
     return await this.#inspect(this.#present(found));
   }
@@ -127,11 +122,8 @@ export class Lifecycle {
         throw locked ? this.#taken() : this.#busy();
       }
       if (found.record.request !== requestDigest(request)) {
-        throw this.#error(
-          "exists",
-          "IdempotencyMismatch",
-          "was created with the same token and different parameters",
-        );
+        const text = "was created with the same token and different parameters";
+        throw this.#error("exists", "IdempotencyMismatch", text);
       }
       return locked ? await this.#resume(found, request) : found.database;
     }
@@ -139,18 +131,13 @@ export class Lifecycle {
     if (!server.satisfies(request.version)) {
       throw this.#error("retryable", "ServerChanged", `cannot be created on ${server.info!.versionName}`);
     }
-    const charset = charsetOf(
-      server.options,
-      requestedSettings(charsetSchema, request),
-      server.info!.collation,
-    );
+    const settings = requestedSettings(charsetSchema, request);
+    const charset = charsetOf(server.options, settings, server.info!.collation);
     // Grants outlive a dropped database, and a chosen name may have been used before.
     const stale = this.id.derived === undefined ? [] : await this.#revokeFromTenants();
     if (stale.some(({ isTenant }) => isTenant)) {
-      throw nameTaken(
-        this.id.name,
-        "is covered by a grant to another tenant, which only an administrator can revoke",
-      );
+      const why = "is covered by a grant to another tenant, which only an administrator can revoke";
+      throw nameTaken(this.id.name, why);
     }
     const open = await openGrant(session, server.info!.engine, this.id.name);
     if (open !== undefined) throw this.#error("rejected", "OpenGrant", `would not be private. ${open}`);

@@ -53,14 +53,11 @@ export async function checkPrivileges(
   );
   const onSchema = heldOn((database) => covers({ database }, SCHEMA));
   const missing = lacking(onNew, [...OWNER, "GRANT OPTION"]);
+  const newDatabases = literalGrants ? "*.*" : `${identifier(`${grantPattern(prefix)}%`)}.*`;
   const fixes = [
     ...grant(lacking(global, ["CREATE USER", "PROCESS"]), "*.*"),
     // The server takes all privileges on a database from one grant, so the statement names them all.
-    ...grant(
-      missing.length > 0 ? OWNER : [],
-      literalGrants ? "*.*" : `${identifier(`${grantPattern(prefix)}%`)}.*`,
-    )
-      .map((statement) => `${statement} WITH GRANT OPTION`),
+    ...grant(missing.length > 0 ? OWNER : [], newDatabases).map((sql) => `${sql} WITH GRANT OPTION`),
     ...grant(lacking(onSchema, STORE.slice(1)).length > 0 ? STORE : [], `${SCHEMA}.*`),
   ];
   const admin = engine === "mysql" ? "CONNECTION_ADMIN" : "CONNECTION ADMIN";

@@ -215,12 +215,8 @@ export class Server extends SqlServer<ServerInfo> {
       for (const row of rows) {
         try {
           const collation = existing.get(row.name) ?? await this.#confirmMissing(session, row.name);
-          const { database, dropped } = this.#entry(
-            info,
-            { server: info.identity, name: row.name },
-            row,
-            collation,
-          );
+          const listed = { server: info.identity, name: row.name };
+          const { database, dropped } = this.#entry(info, listed, row, collation);
           if (!dropped && tags.every(([key, value]) => database.tags[key] === value)) items.push(database);
         } catch (error) {
           const derived = /"derived": ?"(\w+)"/.exec(row.record)?.[1];

@@ -139,11 +139,8 @@ export async function endAccess(
   const former = new Set<string>();
   // A session can grant more until it ends, so repeat until nothing is left.
   for (let round = 0;; round++) {
-    const [access] = await session.query<Access>(
-      ACCESS,
-      [found.exists ? name : null, own, [...former]],
-      true,
-    );
+    const values = [found.exists ? name : null, own, [...former]];
+    const [access] = await session.query<Access>(ACCESS, values, true);
     const { memberships, members } = access!;
     const grantees = access!.grantees.filter((role) => role === null || !kept.includes(role));
     const sessions = access!.sessions.filter((role) => !kept.includes(role));

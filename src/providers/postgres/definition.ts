@@ -45,10 +45,7 @@ export const postgres: ProviderDefinition<z.output<typeof parameters>> = {
   engines: ["postgres"],
   open(request, options) {
     const all = { ...options, ...request.parameters, ...serverListOf(request), classId: request.classId };
-    return createLazyProvider(
-      "postgres",
-      async () => (await import("./provider.ts")).createPostgresProvider(all),
-      ["logins", "recovery", "copier"],
-    );
+    const load = async () => (await import("./provider.ts")).createPostgresProvider(all);
+    return createLazyProvider("postgres", load, ["logins", "recovery", "copier"]);
   },
 };

@@ -257,11 +257,8 @@ export async function limitLogins(session: Session, found: CatalogEntry, connect
     logins.includes(name)
   );
   const limits = names.flatMap((name) => limitConnections(name, connectionLimit ?? -1));
-  await force(
-    session,
-    names,
-    [...limits, saveRecord(found, { ...found.record!, connectionLimit })].join("; "),
-  );
+  const save = saveRecord(found, { ...found.record!, connectionLimit });
+  await force(session, names, [...limits, save].join("; "));
 }
 
 /** Disables logins, and returns the record to store. No role is dropped. */
@@ -284,13 +281,8 @@ export async function disableLogins(
   }
   // An owner can have let others into the database. In an adopted one, they cannot be told from its clients.
   const exists = owners.length > 0 && isCreated(found.key);
-  const left = await endAccess(
-    session,
-    { ...found, exists },
-    names,
-    [],
-    existing.filter((name) => !names.includes(name)),
-  );
+  const others = existing.filter((name) => !names.includes(name));
+  const left = await endAccess(session, { ...found, exists }, names, [], others);
   const roles = await ownRoles(session, found.key);
   const strays = strayMemberships(found, record, roles)
     .filter(([role]) => existing.includes(role) || role === found.owner);
@@ -349,11 +341,9 @@ function strayMemberships(
   record: DatabaseRecord,
   roles: readonly OwnRole[],
 ): [string, string][] {
-  const expected = new Map(
-    allLogins(record.users?.length).map((
-      n,
-    ) => [usernameOf(found.row, n), groupOf(found, userAt(record, n).access)]),
-  );
+  const entryOf = (n: number) =>
+    [usernameOf(found.row, n), groupOf(found, userAt(record, n).access)] as const;
+  const expected = new Map(allLogins(record.users?.length).map(entryOf));
   for (const { name } of roles) if (name.startsWith(copyPrefix(found.key))) expected.set(name, found.owner);
   return roles.filter(({ name }) => name !== found.owner).flatMap(({ name, memberships }) =>
     memberships.filter((role) => role !== expected.get(name)).map((role): [string, string] => [role, name])

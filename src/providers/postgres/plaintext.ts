@@ -27,14 +27,12 @@ export class PlaintextCheck {
   async check({ signal }: Call): Promise<void> {
     const { clock, address: { host, port } } = this;
     if (clock.monotonic() < this.#due) return;
-    const reply = await withDeadline(
-      { clock, ms: 2_000, action: "The TLS check", signal },
-      async (signal) => {
-        const socket = connect({ host, port, signal });
-        socket.write(STARTUP);
-        return String((await socket.take(1).toArray())[0]);
-      },
-    ).catch(() => "");
+    const deadline = { clock, ms: 2_000, action: "The TLS check", signal };
+    const reply = await withDeadline(deadline, async (signal) => {
+      const socket = connect({ host, port, signal });
+      socket.write(STARTUP);
+      return String((await socket.take(1).toArray())[0]);
+    }).catch(() => "");
     // "R" is an authentication request. SQLSTATE 28000 is a refusal by pg_hba.conf.
     if (reply.startsWith("R")) this.refused = false;
     if (!reply.includes("\0C28000\0")) return;

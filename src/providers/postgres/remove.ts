@@ -114,12 +114,8 @@ export function remove(server: Server, id: DatabaseId, call: Call): Promise<void
     const found = await server.get(call, session, id);
     if (!locked && found.database.state === "Deleting") return;
     if (!locked) throw lockedByAnother();
-    await destroy(
-      session,
-      found,
-      { ...removable(found), lock: undefined },
-      await ownRoles(session, found.key),
-    );
+    const unlocked = { ...removable(found), lock: undefined };
+    await destroy(session, found, unlocked, await ownRoles(session, found.key));
   });
 }
 

@@ -229,14 +229,8 @@ export class ServerPool {
     const onAbort = () => release(false);
     signal.addEventListener("abort", onAbort, { once: true });
     const { database } = this.target;
-    const session = new Session(
-      this,
-      client,
-      call,
-      this.options.onStatement,
-      database,
-      new RegExp(STORES).test(database),
-    );
+    const inStore = new RegExp(STORES).test(database);
+    const session = new Session(this, client, call, this.options.onStatement, database, inStore);
     let clean = false;
     try {
       const result = await work(session);

@@ -105,11 +105,7 @@ export class SimulatedCloud {
       id: context.id,
       uid: context.uid,
       clientToken: call.verb === "create" ? call.body.clientToken : undefined,
-      tags: call.verb === "list"
-        ? Object.fromEntries(call.tags)
-        : "body" in call
-        ? call.body.tags
-        : undefined,
+      tags: tagsIn(call),
       effect: effectAt === undefined ? "none" : "pending",
     });
     const wanted = fault.response === undefined;
@@ -149,14 +145,8 @@ export class SimulatedCloud {
 
   #context(call: SimulatedCall, caller: string | undefined): FaultContext {
     const id = "id" in call ? call.id : undefined;
-    const tags = call.verb === "create"
-      ? call.body.tags
-      : id !== undefined
-      ? this.#model.store.get(id)?.tags
-      : call.verb === "list"
-      ? Object.fromEntries(call.tags)
-      : undefined;
-    return { verb: call.verb, id, uid: tags?.[TAG.uid], caller };
+    const tags = id === undefined ? tagsIn(call) : this.#model.store.get(id)?.tags;
+    return { verb: call.verb, id, uid: tags?.[TAG.uid] ?? undefined, caller };
   }
 
   #throttle(): Fault | undefined {
@@ -200,11 +190,8 @@ export class SimulatedCloud {
         continue;
       }
       const entry = this.#ledger.take(job.entry);
-      const applied = this.#model.apply(job.call, {
-        account: job.account,
-        caller: entry?.caller,
-        at: job.at,
-      });
+      const { call, account, at } = job;
+      const applied = this.#model.apply(call, { account, caller: entry?.caller, at });
       if (entry !== undefined) note(entry, applied, job.at);
       if (this.#results.has(job.entry)) this.#results.set(job.entry, applied.response);
     }
@@ -261,17 +248,11 @@ export class SimulatedCloud {
     const now = this.#clock.monotonic();
     const { name = "foreign", engine = "postgres", version = "14.2", sizeGb = 20, tags = {}, account } =
       fields;
-    const created = this.#model.insert(
-      { name, engine, version, sizeGb, tags: { ...tags } },
-      now,
-      account ?? this.settings.account,
-    );
+    const body = { name, engine, version, sizeGb, tags: { ...tags } };
+    const created = this.#model.insert(body, now, account ?? this.settings.account);
     const { tags: _tags, ...rest } = fields;
-    Object.assign(
-      created,
-      { state: "Available", endpoint: `${created.id}.db.example:5432`, listedFrom: now },
-      rest,
-    );
+    const endpoint = `${created.id}.db.example:5432`;
+    Object.assign(created, { state: "Available", endpoint, listedFrom: now }, rest);
     this.#model.record("create", "console", created, now, "");
     return view(created, this.settings, this.#clock.now());
   }
@@ -309,6 +290,11 @@ export class SimulatedCloud {
     this.configure(loadState(text, this.#model, this.#timeline, this.#clock));
     this.advance();
   }
+}
+
+function tagsIn(call: SimulatedCall): CallEntry["tags"] {
+  if (call.verb === "list") return Object.fromEntries(call.tags);
+  return "body" in call ? call.body.tags : undefined;
 }
 
 function note(entry: CallEntry, applied: Applied, at: number): void {

@@ -61,18 +61,8 @@ export class StateFile {
   }
 
   /** Saves periodically until `signal` aborts. Failures go to `onError` and are retried. */
-  async keep(options: {
-    readonly signal: AbortSignal;
-    readonly onError: (error: unknown) => void;
-  }): Promise<void> {
-    const { signal, onError } = options;
-    for (;;) {
-      try {
-        await sleep(this.clock, PERIOD_MS, signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        throw error;
-      }
+  async keep(signal: AbortSignal, onError: (error: unknown) => void): Promise<void> {
+    while (await sleep(this.clock, PERIOD_MS, signal).then(() => true, () => false)) {
       await this.durable().catch(onError);
     }
   }

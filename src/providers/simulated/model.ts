@@ -92,16 +92,8 @@ export class CloudModel {
           return this.#success(200, this.#find(call.id, context.account), "none", context.at);
         case "list": {
           const { account, at: now } = context;
-          const { tags, limit, pageToken } = call;
           const { settings, wall } = this.parts;
-          const body = listPage(this.store, settings, {
-            account,
-            tags,
-            limit,
-            pageToken,
-            now,
-            wall: wall(now),
-          });
+          const body = listPage(this.store, settings, { ...call, account, now, wall: wall(now) });
           return { response: { status: 200, body }, effect: "none" };
         }
         case "create":
@@ -289,14 +281,8 @@ export class CloudModel {
     record.word = undefined;
     record.updatedAt = this.parts.wall(at);
     this.#scheduleCompletion("gone", record, at, this.parts.settings.deleteMs);
-    this.record(
-      "delete",
-      "api",
-      record,
-      at,
-      snapshot === undefined ? "" : `snapshot ${snapshot}`,
-      context.caller,
-    );
+    const detail = snapshot === undefined ? "" : `snapshot ${snapshot}`;
+    this.record("delete", "api", record, at, detail, context.caller);
     return this.#success(202, record, "done", at);
   }
 
@@ -344,9 +330,8 @@ export class CloudModel {
         const fails = settings.provisionFailures > 0 && this.parts.random.next() < settings.provisionFailures;
         record.state = fails ? "Failed" : "Available";
         if (fails) break;
-        record.endpoint = `${record.id}.db.example:${
-          record.engine.toLowerCase().startsWith("my") ? 3306 : 5432
-        }`;
+        const port = record.engine.toLowerCase().startsWith("my") ? 3306 : 5432;
+        record.endpoint = `${record.id}.db.example:${port}`;
         const { id } = record;
         const { autogrowAfterMs: grow, minorUpgradeAfterMs: upgrade } = settings;
         if (grow > 0) timeline.push({ kind: "autogrow", id, at: job.at + grow });
@@ -395,18 +380,7 @@ export class CloudModel {
   ): void {
     this.revision++;
     const { id, account } = record;
-    const uid = record.tags[TAG.uid];
-    this.parts.ledger.effect({
-      at,
-      kind,
-      by,
-      id,
-      uid,
-      account,
-      caller,
-      clientToken,
-      tags: { ...record.tags },
-      detail,
-    });
+    const database = { id, account, uid: record.tags[TAG.uid], tags: { ...record.tags } };
+    this.parts.ledger.effect({ at, kind, by, ...database, caller, clientToken, detail });
   }
 }

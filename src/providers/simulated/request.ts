@@ -6,7 +6,7 @@
 import type { Context } from "hono";
 import * as z from "zod";
 import { tryParseJson } from "../../util/json.ts";
-import { type CreateBody, invalid, type ModifyBody } from "../http/protocol.ts";
+import { invalid } from "../http/protocol.ts";
 import { InvalidResponseError, readText } from "../http/response.ts";
 
 /** Maximum size of a request body in bytes. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type DatabaseView, invalid, type PageView } from "../http/protocol.ts";
+import { type CloudCall, type DatabaseView, invalid, type PageView } from "../http/protocol.ts";
 import type { Database } from "../provider.ts";
 import type { CloudSettings } from "./settings.ts";
 import type { CloudRecord } from "./types.ts";
@@ -79,11 +79,8 @@ export class Store {
 export function listPage(
   store: Store,
   settings: CloudSettings,
-  options: {
+  options: Extract<CloudCall, { verb: "list" }> & {
     readonly account: string;
-    readonly tags: readonly (readonly [string, string])[];
-    readonly limit: number | undefined;
-    readonly pageToken: string | undefined;
     readonly now: number;
     /** `now` in epoch milliseconds. */
     readonly wall: number;

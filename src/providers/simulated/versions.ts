@@ -23,16 +23,8 @@ export function nextMinor(version: string): string {
 
 /** Returns the engine name in the configured letter case, as real clouds normalize it. */
 export function reportedEngine(engine: string, settings: CloudSettings): string {
-  switch (settings.engineCase) {
-    case "as-is":
-      return engine;
-    case "lower":
-      return engine.toLowerCase();
-    case "upper":
-      return engine.toUpperCase();
-    case "title":
-      return engine.slice(0, 1).toUpperCase() + engine.slice(1).toLowerCase();
-  }
+  const [lower, upper] = [engine.toLowerCase(), engine.toUpperCase()];
+  return { "as-is": engine, lower, upper, title: upper.slice(0, 1) + lower.slice(1) }[settings.engineCase];
 }
 
 /** Appends the configured minor version if `version` has none. */

@@ -30,10 +30,7 @@ export class EndpointCheck {
     if (endpoint === undefined || knock === undefined) return;
     const { hostname, port } = new URL(`tcp://${endpoint}`);
     const address = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) };
-    this.#running ??= withDeadline(
-      { ...deadline, action: "Connecting" },
-      (signal) => knock(address, signal),
-    )
+    this.#running ??= withDeadline({ ...deadline, action: "Connecting" }, (signal) => knock(address, signal))
       .then(() => this.#state = "up", () => {
         if (this.#state === "up") this.#state = "down";
       })

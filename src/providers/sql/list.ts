@@ -47,13 +47,8 @@ export async function listPage<S extends SqlServer>(
   const required: S[] = await Promise.all(requiredServers?.map((id) => set.byIdentity(call, id)) ?? []);
   try {
     const size = limit === undefined ? PAGE : Math.min(100, Math.max(1, Math.trunc(limit)));
-    const { last, ...page } = await read(
-      await set.use(call, server),
-      call,
-      at.after,
-      size,
-      Object.entries(tags),
-    );
+    await set.use(call, server);
+    const { last, ...page } = await read(server, call, at.after, size, Object.entries(tags));
     // The read shows whether another server has taken over the address.
     for (const identity of requiredServers ?? []) await set.byIdentity(call, identity);
     if (last !== undefined) return { ...page, ...next(at.index, last) };

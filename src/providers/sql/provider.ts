@@ -66,6 +66,10 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
     (text: string, request: R, options: CallOptions) =>
       servers.perform(verb, options, (call) => onServer(operation, text, call, request));
   const modify = method("modify", engine.modify);
+  const get = (text: string, call: Call) =>
+    text.includes("/")
+      ? onServer(engine.get, text, call, undefined)
+      : findByName(servers, call, text, (id) => onServer(engine.named, id, call, undefined));
   const checkNames = (spec: api.NewSpec) => {
     if (spec.databaseName !== undefined) engine.checkName(spec.databaseName);
     for (const chosen of chosenNames(spec)) engine.checkUsername(chosen);
@@ -83,15 +87,7 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
         fields: ["databaseName", "username", "users", "rotation.overlap", "recoveryWindow", ...fields ?? []],
         settings,
       })),
-    get: (text, options) =>
-      servers.perform(
-        "get",
-        options,
-        (call) =>
-          text.includes("/")
-            ? onServer(engine.get, text, call, undefined)
-            : findByName(servers, call, text, (id) => onServer(engine.named, id, call, undefined)),
-      ),
+    get: (text, options) => servers.perform("get", options, (call) => get(text, call)),
     list: (options) =>
       servers.perform("list", options, (call) => listPage(servers, call, options, engine.page)),
     create: (request, options) => servers.perform("create", options, (call) => engine.create(request, call)),

@@ -268,6 +268,9 @@ export interface ServerSetOptions<S> extends ServerListOptions {
   readonly classify: (call: Call, error: unknown) => unknown;
 }
 
+type ServerField = "servers" | "insecureServers" | "sharedConnections";
+type AccountInfo = Pick<ProviderInfo, "account" | ServerField | "warnings" | "validate">;
+
 /** The configured servers, kept in sync with the server list. */
 export class ServerSet<S extends SqlServer> {
   #servers: readonly S[] = [];
@@ -325,12 +328,7 @@ export class ServerSet<S extends SqlServer> {
     call: Call,
     provider: string,
     checkNames?: (spec: NewSpec) => void,
-  ): Promise<
-    Pick<
-      ProviderInfo,
-      "account" | "servers" | "insecureServers" | "sharedConnections" | "warnings" | "validate"
-    >
-  > {
+  ): Promise<AccountInfo> {
     const listed = (await this.#listed()).toSorted((a, b) => a.label < b.label ? -1 : 1);
     const deadline = { clock: this.options.clock, ms: this.#patienceMs, signal: this.#closed.signal };
     await Promise.all([
@@ -505,14 +503,13 @@ export class ServerSet<S extends SqlServer> {
   #check(server: S): Promise<void> {
     const { clock, classify } = this.options;
     const { signal } = this.#closed;
-    return server.check(clock, () =>
-      withDeadline(
-        { clock, ms: this.#patienceMs, action: "The query", signal },
-        async (inner) => {
-          const { setupProblem } = await server.probe(new Call("info", inner));
-          if (setupProblem === undefined) await server.findLost(new Call("info", inner));
-        },
-      ).catch((cause) => Promise.reject(classify(new Call("info", signal), cause))));
+    const deadline = { clock, ms: this.#patienceMs, action: "The query", signal };
+    const probe = async (inner: AbortSignal) => {
+      const { setupProblem } = await server.probe(new Call("info", inner));
+      if (setupProblem === undefined) await server.findLost(new Call("info", inner));
+    };
+    const fail = (cause: unknown) => Promise.reject(classify(new Call("info", signal), cause));
+    return server.check(clock, () => withDeadline(deadline, probe).catch(fail));
   }
 }
 
