@@ -5,9 +5,8 @@
  */
 import type { ExternalDatabase } from "../api/schema.ts";
 import { patchStatus } from "../kube/patches.ts";
-import { type Cluster, ignoreNotFound } from "../kube/port.ts";
-import type { Logger } from "../telemetry/log.ts";
-import type { Clock } from "../util/clock.ts";
+import { ignoreNotFound } from "../kube/port.ts";
+import { withFields } from "../telemetry/log.ts";
 import { messageOf } from "../util/text.ts";
 import { keyOf, type OperationEnv, timestamp } from "./env.ts";
 import { withTimes } from "./status/desired_status.ts";
@@ -25,19 +24,12 @@ export function reportCrash(
 ): void {
   const { namespace, name, uid } = object.metadata;
   const message = messageOf(error);
-  env.log.log("error", "The actor that reconciles this resource crashed and will be restarted", {
-    code: "ActorCrashed",
-    namespace,
-    name,
-    uid,
-    crashes,
-    error: message,
-  });
+  const log = withFields(env.log, { namespace, name });
+  const summary = "The actor that reconciles this resource crashed and will be restarted";
+  log.log("error", summary, { code: "ActorCrashed", uid, crashes, error: message });
   writeCondition(env, object, message, signal).catch((failed: unknown) => {
-    env.log.log("warn", "Failed to report a crashed actor", {
+    log.log("warn", "Failed to report a crashed actor", {
       code: "CrashReportFailed",
-      namespace,
-      name,
       error: messageOf(failed),
     });
   });
@@ -58,11 +50,8 @@ async function writeCondition(
     observedGeneration: object.metadata.generation,
   };
   const quota = object.status?.conditions?.filter(({ type }) => type === "WithinQuota") ?? [];
-  const conditions = withTimes(
-    object.status,
-    [{ type: "Ready", ...failed }, { type: "Synced", ...failed }, ...quota],
-    timestamp(clock),
-  );
+  const own = [{ type: "Ready", ...failed }, { type: "Synced", ...failed }, ...quota];
+  const conditions = withTimes(object.status, own, timestamp(clock));
   const operations = patchStatus(object, { conditions });
   if (operations === undefined) return;
   await cluster.patchStatus(keyOf(object), operations, { signal }).catch(ignoreNotFound);

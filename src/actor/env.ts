@@ -167,11 +167,8 @@ export function toOperationError(cause: unknown): OperationError {
     return new OperationError(errorClass, cause.message, { code, retryAfterMs, cause });
   }
   if (cause instanceof KubeError) {
-    return new OperationError("kubernetes", cause.message, {
-      code: cause.kind,
-      retryAfterMs: cause.retryAfterMs,
-      cause,
-    });
+    const { kind: code, retryAfterMs } = cause;
+    return new OperationError("kubernetes", cause.message, { code, retryAfterMs, cause });
   }
   return new OperationError(cause instanceof NotSentError ? "retryable" : "bug", messageOf(cause), { cause });
 }

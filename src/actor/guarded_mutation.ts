@@ -148,11 +148,8 @@ export class Mutation {
 
   /** Repairs the resource's database. The response is cached like a read, because it may show no progress. */
   async repair(id: string, extensions?: readonly string[]): Promise<void> {
-    const { value, receivedAt } = await this.#send(
-      "update",
-      id,
-      (how) => this.run.env.client.repair(id, how, extensions),
-    );
+    const send = (how: MutationCall) => this.run.env.client.repair(id, how, extensions);
+    const { value, receivedAt } = await this.#send("update", id, send);
     storeRead(this.run, { kind: "present", database: value, sentAt: receivedAt });
   }
 
@@ -201,12 +198,8 @@ export class Mutation {
    */
   async delete(id: string, finalSnapshot?: string, isAllowed?: Check): Promise<void> {
     const { env, stores } = this.run;
-    const { receivedAt } = await this.#send(
-      "delete",
-      id,
-      (how) => env.client.delete(id, how, finalSnapshot),
-      isAllowed,
-    );
+    const send = (how: MutationCall) => env.client.delete(id, how, finalSnapshot);
+    const { receivedAt } = await this.#send("delete", id, send, isAllowed);
     stores.cache.clear(receivedAt);
     stores.backoff.acceptedDeletes++;
   }
@@ -217,14 +210,8 @@ export class Mutation {
    */
   log(kind: LogEntry["kind"], id: string | undefined, outcome: LogEntry["outcome"], code?: string): void {
     const { env, stores, ctx } = this.run;
-    stores.log.append({
-      kind,
-      id,
-      outcome,
-      code,
-      at: env.clock.monotonic(),
-      incarnation: incarnationOf(ctx.object),
-    });
+    const at = env.clock.monotonic();
+    stores.log.append({ kind, id, outcome, code, at, incarnation: incarnationOf(ctx.object) });
   }
 
   #check(): Context {
@@ -258,13 +245,9 @@ export class Mutation {
       precondition(isAllowed(this.#check()));
       sentAt = run.env.clock.monotonic();
     };
+    const prepare = () => this.verify();
     try {
-      const response = await call({
-        priority,
-        context: run.call,
-        precondition: beforeSend,
-        prepare: () => this.verify(),
-      });
+      const response = await call({ priority, context: run.call, precondition: beforeSend, prepare });
       this.log(kind, id, "accepted");
       return response;
     } catch (error) {

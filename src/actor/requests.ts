@@ -149,12 +149,9 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
 /** Finds and caches the databases that carry the resource's UID tag. */
 export async function lookUp(run: OperationRun): Promise<Lookup> {
   const { env, stores, ctx, call } = run;
-  const { value: found, sentAt } = await env.client.lookup(
-    { [TAG.uid]: ctx.object.metadata.uid },
-    priorityOf(run),
-    call,
-    { requiredServers: requiredServers(stores.context()) },
-  );
+  const tags = { [TAG.uid]: ctx.object.metadata.uid };
+  const scope = { requiredServers: requiredServers(stores.context()) };
+  const { value: found, sentAt } = await env.client.lookup(tags, priorityOf(run), call, scope);
   stores.cache.putLookup({ found, sentAt }, env.clock.monotonic());
   return { found, sentAt };
 }

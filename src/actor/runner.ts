@@ -183,13 +183,8 @@ export class ActorRunner implements Host {
     // subscribers.
     await undefined;
     if (signal.aborted) return;
-    const run = {
-      env: this.env.operationEnv(ctx.object),
-      stores: this.stores,
-      ctx,
-      report: this.report!,
-      signal,
-    };
+    const env = this.env.operationEnv(ctx.object);
+    const run = { env, stores: this.stores, ctx, report: this.report!, signal };
     const error = await runOperation(operation, run, this.env.random);
     if (signal.aborted) return;
     this.operation = undefined;

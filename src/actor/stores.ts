@@ -125,12 +125,8 @@ export class ActorStores implements Stores {
       ? state === "Available" && log.updateAttempts.length > 0
       : disruptive !== undefined;
     if (isDue && specProblem(object) === undefined) {
-      log.updateAttempts = openAttempts(
-        log.updateAttempts,
-        desiredSpec(object),
-        database,
-        rfc3339(this.env.clock.now()),
-      );
+      const time = rfc3339(this.env.clock.now());
+      log.updateAttempts = openAttempts(log.updateAttempts, desiredSpec(object), database, time);
     }
     // The provider replaces the operator's password when it takes over.
     if (database.configuration?.managedPassword) this.secret.password = undefined;

@@ -10,7 +10,6 @@ import type {
   ClassRecovery,
   ClassSpec,
 } from "../api/class_schema.ts";
-import type { ProviderField } from "../api/provider_fields.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";

@@ -142,11 +142,7 @@ export async function releaseSecrets(
     // Give up on a 403. A namespace that is being deleted may have lost the operator's RoleBinding, and
     // retrying would block the namespace's deletion forever.
     if (!(error instanceof OperationError) || error.code !== "forbidden") throw error;
-    env.log.log("warn", "Cannot clean up the connection Secret", {
-      code: "SecretCleanupFailed",
-      namespace,
-      name,
-      error: error.message,
-    });
+    const fields = { namespace, name, error: error.message };
+    env.log.log("warn", "Cannot clean up the connection Secret", { code: "SecretCleanupFailed", ...fields });
   }
 }

@@ -80,9 +80,8 @@ export async function hasWorkingSecret(
   const name = secretName(object, undefined);
   if (name === undefined || access?.logins === undefined) return false;
   const secret = await new SecretClient(env, object.metadata.namespace, signal).get(name);
-  const { password, providerId } = secret
-    ? credentialsOf(secret)
-    : { password: undefined, providerId: undefined };
+  if (secret === undefined) return false;
+  const { password, providerId } = credentialsOf(secret);
   const login = loginOf(object, undefined, password?.alternate);
   const user = access.logins.find((each) => isSameLogin(each, login))?.username;
   if (password === undefined || user === undefined || providerId !== id) return false;

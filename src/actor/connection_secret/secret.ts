@@ -194,12 +194,8 @@ export function summarizeOwn(
  */
 export function newPendingSecret(object: ExternalDatabase, credentials: Credentials): NewSecret {
   const data = encoded({ [PENDING_KEY]: credentials.password?.password });
-  return copyOf(
-    { type: PENDING_TYPE, data },
-    object,
-    pendingSecretName(object, credentials.user),
-    credentials,
-  );
+  const name = pendingSecretName(object, credentials.user);
+  return copyOf({ type: PENDING_TYPE, data }, object, name, credentials);
 }
 
 /** Builds a Secret of the resource that has the given type and data, and only the operator's metadata. */
@@ -341,21 +337,16 @@ function contents(object: ExternalDatabase, facts: ConnectionDetails, credential
     "uri": published && uriOf(facts, published.password),
     "jdbc-uri": published && jdbcUriOf(facts, published.password),
   };
-  const expanded = Object.entries(extraKeys).map((
-    [key, template],
-  ) => [key, expand(template, { ...login, ...derived })]);
+  const values = { ...login, ...derived };
+  const expanded = Object.entries(extraKeys).map(([key, template]) => [key, expand(template, values)]);
   const data = encoded({ ...Object.fromEntries(expanded), ...derived });
+  const extras = {
+    [SECRET_ANNOTATION.extras]: recordExtras({ data, labels, annotations }, extrasVersion(ref, facts)),
+  };
   return {
     data: { ...data, ...encoded(login) },
     labels: { ...labels, ...labelsOf(object.metadata.uid) },
-    annotations: defined({
-      ...annotations,
-      ...annotationsOf(credentials, object),
-      [SECRET_ANNOTATION.extras]: recordExtras(
-        { data, labels, annotations },
-        extrasVersion(ref, facts),
-      ),
-    }),
+    annotations: defined({ ...annotations, ...annotationsOf(credentials, object), ...extras }),
   };
 }
 

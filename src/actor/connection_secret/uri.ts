@@ -61,8 +61,6 @@ function query(parameters: Parameters): string {
 
 /** Escapes all RFC 3986 reserved characters, including those that `encodeURIComponent` skips. */
 function percentEncoded(part: string): string {
-  return encodeURIComponent(part).replace(
-    /[!'()*]/g,
-    (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
+  const escape = (c: string) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`;
+  return encodeURIComponent(part).replace(/[!'()*]/g, escape);
 }

@@ -145,11 +145,8 @@ export class History {
       ]);
       history.object = object;
       history.database = database;
-      this.#advance(
-        history,
-        { event, guards, from, via, to, ready: ready.reason, synced: synced.reason },
-        cause,
-      );
+      const route = { event, guards, from, via, to, ready: ready.reason, synced: synced.reason };
+      this.#advance(history, route, cause);
     });
   }
 
@@ -238,13 +235,8 @@ export class History {
     const now = this.clock.monotonic();
     // The previous step is complete now, so it can be merged with identical earlier steps.
     if (history.current?.n) history.mergeRepeats();
-    history.current = new Step(
-      route,
-      cause,
-      this.clock.now(),
-      Math.round(now - history.enteredAt),
-      generation,
-    );
+    const durationMs = Math.round(now - history.enteredAt);
+    history.current = new Step(route, cause, this.clock.now(), durationMs, generation);
     if (route.from !== route.to) history.enteredAt = now;
     if (route.from !== route.to || cause !== "") this.#append(history);
   }
@@ -281,9 +273,6 @@ export class History {
 }
 
 function retryText({ code, attempt, at, until }: Failure): string {
-  return list([
-    code && errorText(code),
-    `attempt ${attempt}`,
-    `retry in ${Math.ceil((until - at) / 1_000)} s`,
-  ]);
+  const seconds = Math.ceil((until - at) / 1_000);
+  return list([code && errorText(code), `attempt ${attempt}`, `retry in ${seconds} s`]);
 }

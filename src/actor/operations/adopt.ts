@@ -42,23 +42,18 @@ export function adopt(run: OperationRun): Promise<void> {
   const isWanted = (ctx: Context) =>
     adoptionTarget(ctx) === id && classLimit(ctx) === undefined &&
     (asksToAdopt(ctx.object, id) || recoveryTarget(ctx)?.id === id);
-  return exclusively(
-    env,
-    id,
-    object,
-    () =>
-      guardedMutation(run, { priority: "create", isWanted }, async (mutation) => {
-        const adoption = await prepareAdoption(mutation, id);
-        const { database } = adoption;
-        const returns = isRecoverable(stores.context(), database);
-        precondition(!recorded || mayReclaim(object, database) || (returns && database.lock));
-        stores.putObservation(await writeOwnerTags(mutation, adoption, returns));
-        // The Event is normally emitted when the database ID is written to the status.
-        if (!recorded) return;
-        const [reason, action] = returns ? ["Recovered", "Recover"] : ["Adopted", "Adopt"];
-        emit(env, object, { type: "Normal", reason, action, note: `${reason} database ${quote(id)}.` });
-      }),
-  );
+  const takeOver = async (mutation: Mutation) => {
+    const adoption = await prepareAdoption(mutation, id);
+    const { database } = adoption;
+    const returns = isRecoverable(stores.context(), database);
+    precondition(!recorded || mayReclaim(object, database) || (returns && database.lock));
+    stores.putObservation(await writeOwnerTags(mutation, adoption, returns));
+    // The Event is normally emitted when the database ID is written to the status.
+    if (!recorded) return;
+    const [reason, action] = returns ? ["Recovered", "Recover"] : ["Adopted", "Adopt"];
+    emit(env, object, { type: "Normal", reason, action, note: `${reason} database ${quote(id)}.` });
+  };
+  return exclusively(env, id, object, () => guardedMutation(run, { priority: "create", isWanted }, takeOver));
 }
 
 /** A lock on a database that a resource is adopting. */
@@ -172,15 +167,11 @@ export async function prepareAdoption(mutation: Mutation, id: string): Promise<A
   // Only its owner repairs a database, so waiting would not help.
   const needsRepair = problem?.kind === "Unfinished" || problem?.kind === "Exposed";
   if (state !== "Available" && state !== "Locked" && !resumesCopy && !needsRepair) {
-    throw new OperationError(
-      "busy",
-      `Database ${quote(id)} cannot be adopted while it is ${
-        hasUnknownState(database) ? quote(providerState) : state
-      }`,
-      {
-        code: state === "Failed" ? "DatabaseFailed" : undefined,
-      },
-    );
+    const shown = hasUnknownState(database) ? quote(providerState) : state;
+    const code = state === "Failed" ? "DatabaseFailed" : undefined;
+    throw new OperationError("busy", `Database ${quote(id)} cannot be adopted while it is ${shown}`, {
+      code,
+    });
   }
   return { database, namespaceUid, byGrant };
 }

@@ -11,7 +11,7 @@ import type { ProviderClient } from "../../account/client.ts";
 import type { CopyStatus } from "../../api/copy.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Jobs } from "../../kube/jobs_port.ts";
-import { ProviderError } from "../../providers/provider.ts";
+import { type CallOptions, type Copier, ProviderError } from "../../providers/provider.ts";
 import { oneLine } from "../../statechart/conditions/condition.ts";
 import { hasCopySucceeded } from "../../statechart/guards/copy.ts";
 import { isAbandoned } from "../../statechart/guards/deletion.ts";
@@ -51,13 +51,8 @@ export async function startCopy(run: OperationRun): Promise<void> {
   const { attempt: last = 0, failures } = ctx.object.status.copy;
   const attempt = Math.max(last, databaseOf(ctx).copy?.attempt ?? 0) + 1;
   requireUnchanged(run);
-  await writeCopyStatus(run, {
-    source: source.record,
-    phase: "Starting",
-    attempt,
-    failures,
-    time: timestamp(env.clock),
-  });
+  const time = timestamp(env.clock);
+  await writeCopyStatus(run, { source: source.record, phase: "Starting", attempt, failures, time });
   let started: Partial<CopyStatus>;
   try {
     started = await startJob(run, jobs, source, attempt);
@@ -90,27 +85,20 @@ async function startJob(
     password: newPassword(env.entropy),
   });
   // Outside `guardedMutation`, because waiting for one account while holding a slot of another could deadlock.
-  const { bytes, details } = await source.client.copy(
-    source.database.id,
-    (copier, options) => copier.openSource(source.database.id, loginOf(source.record.uid), options),
-    {
-      priority: "create",
-      context: contextFor(run, source.client),
-      precondition: () => {
-        requireUnchanged(run);
-        precondition(source.isAuthorized());
-      },
-    },
-  );
-  const { notices, ...program } = await guardedMutation(
-    run,
-    { priority: "create", isWanted: source.isAuthorized },
-    async (mutation) => {
-      const { id } = await mutation.readOwned();
-      const login = loginOf(object.metadata.uid);
-      return await mutation.copy(id, (copier, options) => copier.openTarget(id, login, details, options));
-    },
-  );
+  const how = {
+    priority: "create",
+    context: contextFor(run, source.client),
+    precondition: () => precondition(requireUnchanged(run) && source.isAuthorized()),
+  } as const;
+  const open = (copier: Copier, options: CallOptions) =>
+    copier.openSource(source.database.id, loginOf(source.record.uid), options);
+  const { bytes, details } = await source.client.copy(source.database.id, open, how);
+  const guard = { priority: "create", isWanted: source.isAuthorized } as const;
+  const { notices, ...program } = await guardedMutation(run, guard, async (mutation) => {
+    const { id } = await mutation.readOwned();
+    const login = loginOf(object.metadata.uid);
+    return await mutation.copy(id, (copier, options) => copier.openTarget(id, login, details, options));
+  });
   const job = {
     ...program,
     name: jobName(object, attempt),

@@ -23,7 +23,7 @@ import { supportsRecovery } from "../../statechart/view.ts";
 import { messageOf, quote } from "../../util/text.ts";
 import { readPassword } from "../connection_secret/password.ts";
 import { type OperationRun, precondition } from "../env.ts";
-import { guardedMutation, MAX_READ_AGE_MS, requireUnchanged } from "../guarded_mutation.ts";
+import { guardedMutation, MAX_READ_AGE_MS, type Mutation, requireUnchanged } from "../guarded_mutation.ts";
 import { checkAccount, lookUp } from "../requests.ts";
 import { StatusWriter } from "../status/status_writer.ts";
 import { authorizeNamespace } from "./authorize.ts";
@@ -45,41 +45,38 @@ export async function create(run: OperationRun): Promise<void> {
   const isWanted = (ctx: Context) => mayCreate(ctx) && (restore?.isAuthorized(ctx.view) ?? true);
   const options = { priority: "create", isWanted, readAt: log.provenNewAt } as const;
 
-  await reportIfSlow(
-    run,
-    (record) =>
-      guardedMutation(run, options, async (mutation) => {
-        // A restored or copied database gets the password from the Secret later, once it is available.
-        const password = takesPassword(ctx) && restore === undefined ? await readPassword(run) : undefined;
-        if (!provenNew) await checkEarlierCreates(run);
-        const request = {
-          ...createRequestOf(object, env.clusterId(), namespace.uid, supportsRecovery(ctx.view)),
-          ...restore?.request,
-        };
-        const earlier = log.sent("create");
-        const database = await mutation.create({
-          ...request,
-          ...(password && { password: password.password }),
-        }, {
-          refusal: (server) => refusalOf(stores.context().view, server),
-          record,
-          mayBeUndo: ifExistsOf(object) !== "Create" && incarnationOf(object) === 1,
-        }).catch((error: unknown) => {
-          if (log.sent("create") !== earlier) rememberAccount(run);
-          throw error;
-        });
-        // Mark the password as applied only if no earlier create can have succeeded. Otherwise, the provider
-        // may have returned that earlier database, which can have a different password.
-        if (password && resource.seenSinceNew && log.uncertainSince === -Infinity) {
-          stores.secret.accept({ id: database.id, revision: password.revision });
-        }
-        // If the resource vanished during the create, remember which provider account holds the database.
-        // Cleanup needs the account to verify that the database was deleted.
-        if (resource.removed) {
-          log.account ??= await accountOf(run, database.id, stores.cache.readAt);
-        }
-      }),
-  );
+  const send = async (mutation: Mutation, record: Placement["record"]) => {
+    // A restored or copied database gets the password from the Secret later, once it is available.
+    const password = takesPassword(ctx) && restore === undefined ? await readPassword(run) : undefined;
+    if (!provenNew) await checkEarlierCreates(run);
+    const request = {
+      ...createRequestOf(object, env.clusterId(), namespace.uid, supportsRecovery(ctx.view)),
+      ...restore?.request,
+    };
+    const earlier = log.sent("create");
+    const database = await mutation.create({
+      ...request,
+      ...(password && { password: password.password }),
+    }, {
+      refusal: (server) => refusalOf(stores.context().view, server),
+      record,
+      mayBeUndo: ifExistsOf(object) !== "Create" && incarnationOf(object) === 1,
+    }).catch((error: unknown) => {
+      if (log.sent("create") !== earlier) rememberAccount(run);
+      throw error;
+    });
+    // Mark the password as applied only if no earlier create can have succeeded. Otherwise, the provider
+    // may have returned that earlier database, which can have a different password.
+    if (password && resource.seenSinceNew && log.uncertainSince === -Infinity) {
+      stores.secret.accept({ id: database.id, revision: password.revision });
+    }
+    // If the resource vanished during the create, remember which provider account holds the database.
+    // Cleanup needs the account to verify that the database was deleted.
+    if (resource.removed) {
+      log.account ??= await accountOf(run, database.id, stores.cache.readAt);
+    }
+  };
+  await reportIfSlow(run, (record) => guardedMutation(run, options, (mutation) => send(mutation, record)));
 }
 
 /**
@@ -138,14 +135,10 @@ async function reportIfSlow(
   const timer = env.clock.setTimeout(() => {
     if (isRetry) return;
     // Only log a failed write, because the status is written again when the create finishes.
-    writing = publish().catch((error: unknown) =>
-      env.log.log("debug", "Failed to report a slow create", {
-        code: "SlowCreateReportFailed",
-        namespace,
-        name,
-        error: messageOf(error),
-      })
-    );
+    writing = publish().catch((error: unknown) => {
+      const fields = { namespace, name, error: messageOf(error) };
+      env.log.log("debug", "Failed to report a slow create", { code: "SlowCreateReportFailed", ...fields });
+    });
   }, SLOW_MS);
   try {
     await work(async (server) => {

@@ -200,12 +200,13 @@ function identityOf({ object, cache: { lookup } }: Context, database: Database):
 export async function accountOf(run: OperationRun, id: string, seenAt: number): Promise<string | undefined> {
   const { env, stores, ctx, signal } = run;
   const before = expectedAccount(ctx) ?? ctx.view.provider?.account;
-  await withDeadline({
+  const deadline = {
     clock: env.clock,
     ms: ACCOUNT_TIMEOUT_MS,
     action: "Reading the provider's account",
     signal,
-  }, (inner) => env.awaitAccountCheck(seenAt, inner)).catch((error: unknown) => {
+  };
+  await withDeadline(deadline, (inner) => env.awaitAccountCheck(seenAt, inner)).catch((error: unknown) => {
     if (!(error instanceof DeadlineError)) throw error;
   });
   const { provider, accountSince } = stores.context().view;

@@ -52,11 +52,9 @@ export function deleteDatabase(run: OperationRun): Promise<void> {
     }
     if (leftUnrecordedCreate(ctx)) logUnrecorded(run, database.id);
     const snapshot = snapshotOf(object, database);
-    await mutation.delete(
-      database.id,
-      snapshot,
-      (now) => env.crd.isEstablished && snapshotOf(now.object, database) === snapshot,
-    );
+    const isAllowed = (now: Context) =>
+      env.crd.isEstablished && snapshotOf(now.object, database) === snapshot;
+    await mutation.delete(database.id, snapshot, isAllowed);
     reportDelete(run, database.id, snapshot);
   });
 }
@@ -119,16 +117,13 @@ function unlessCrdIsDeleted(
 
 /** Deletes a database that failed before it was ever available, so that it can be replaced. */
 export function discard(run: OperationRun): Promise<void> {
-  return guardedMutation(
-    run,
-    { priority: "followUp", isWanted: (ctx) => !everAvailable(ctx) },
-    async (mutation) => {
-      const database = await mutation.readOwned();
-      precondition(database.state === "Failed");
-      await mutation.delete(database.id);
-      reportDelete(run, database.id);
-    },
-  );
+  const isWanted = (ctx: Context) => !everAvailable(ctx);
+  return guardedMutation(run, { priority: "followUp", isWanted }, async (mutation) => {
+    const database = await mutation.readOwned();
+    precondition(database.state === "Failed");
+    await mutation.delete(database.id);
+    reportDelete(run, database.id);
+  });
 }
 
 function reportDelete({ env, ctx }: OperationRun, id: string, snapshot?: string): void {

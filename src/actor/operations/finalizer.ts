@@ -112,13 +112,9 @@ function arrivedYoung({ env: { clock }, stores: { resource, receivedAt }, ctx }:
 export async function removeFinalizer(run: OperationRun): Promise<void> {
   const { env, stores, ctx, signal } = run;
   const { object } = ctx;
+  const incarnation = incarnationOf(object);
   const logOutcome = (outcome: LogEntry["outcome"]) =>
-    stores.log.append({
-      kind: "removeFinalizer",
-      outcome,
-      at: env.clock.monotonic(),
-      incarnation: incarnationOf(object),
-    });
+    stores.log.append({ kind: "removeFinalizer", outcome, at: env.clock.monotonic(), incarnation });
   if (leftUnrecordedCreate(ctx)) return logOutcome("accepted");
 
   const cause = releaseCause(ctx);
@@ -172,10 +168,8 @@ function sameSpec({ metadata }: ExternalDatabase, cause: ReleaseCause): JsonPatc
  * not retried, because the actor stops next.
  */
 async function writeFinalStatus(run: OperationRun, object: ExternalDatabase, note: string): Promise<void> {
-  const done = no(
-    "Deleting",
-    `${note} Waiting for other finalizers: ${object.metadata.finalizers?.join(", ")}`,
-  );
+  const others = object.metadata.finalizers?.join(", ");
+  const done = no("Deleting", `${note} Waiting for other finalizers: ${others}`);
   const status = statusOf({ ...run.ctx, object }, { state: "Finalized", ready: done, synced: done });
   await new StatusWriter(run).write(object, status).catch((error: unknown) =>
     run.env.log.log("debug", "Failed to write the final status after removing the finalizer", {

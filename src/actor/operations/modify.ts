@@ -31,11 +31,8 @@ export async function modify(run: OperationRun): Promise<void> {
     const { change } = permittedChange(stores.context(), driftOf(desiredSpec(object), database).change);
     precondition(!isEmpty(change));
     const { sizeGb } = change;
-    const accepted = await sendAny(
-      mutation,
-      database.id,
-      database.updates?.resizeFirst && sizeGb ? { sizeGb } : change,
-    );
+    const first = database.updates?.resizeFirst && sizeGb ? { sizeGb } : change;
+    const accepted = await sendAny(mutation, database.id, first);
     stores.log.updateAttempts = countAttempts(stores.log.updateAttempts, accepted, timestamp(env.clock));
     stores.backoff.acceptedUpdates++;
     const cause = isEdited(object) ? "the spec was edited" : "the database drifted from the spec";

@@ -85,11 +85,8 @@ export async function runOperation(
   if (signal.aborted) return error;
 
   const now = clock.monotonic();
-  metrics.reconcile(
-    error instanceof OperationError ? "error" : "success",
-    (now - startedAt) / 1_000,
-    operation,
-  );
+  const result = error instanceof OperationError ? "error" : "success";
+  metrics.reconcile(result, (now - startedAt) / 1_000, operation);
   if (!(error instanceof OperationError)) {
     backoff.clear(operation);
     return error;

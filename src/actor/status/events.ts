@@ -143,12 +143,8 @@ function emitQuotaEvent(env: OperationEnv, before: ExternalDatabase, after: Exte
   const is = condition(after, "WithinQuota");
   const within = is?.status !== "False";
   if (is === undefined || within === (condition(before, "WithinQuota")?.status !== "False")) return;
-  emit(env, after, {
-    type: within ? "Normal" : "Warning",
-    reason: is.reason,
-    action: "Observe",
-    note: is.message,
-  });
+  const type = within ? "Normal" : "Warning";
+  emit(env, after, { type, reason: is.reason, action: "Observe", note: is.message });
 }
 
 /** Condition reasons that mean normal progress and therefore cause no Warning Event. */
@@ -210,14 +206,9 @@ export function reportFinalizerRemoved(
   emit(env, object, { type: cause === "abandon" ? "Warning" : "Normal", reason, action: "Delete", note });
   const left = !isDeletion(cause);
   if (left) env.metrics.released(cause);
-  env.log.log(left ? "warn" : "info", note, {
-    code: "FinalizerRemoved",
-    namespace: object.metadata.namespace,
-    name: object.metadata.name,
-    uid: object.metadata.uid,
-    providerId: id,
-    cause,
-  });
+  const { namespace, name, uid } = object.metadata;
+  const fields = { namespace, name, uid, providerId: id, cause };
+  env.log.log(left ? "warn" : "info", note, { code: "FinalizerRemoved", ...fields });
   return note;
 }
 

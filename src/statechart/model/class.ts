@@ -80,12 +80,8 @@ const NOT_LISTED = "The API server has not returned the list of ExternalDatabase
 export function classCondition(object: ExternalDatabase, view: View): ConditionValue | undefined {
   const { name, missing, loading } = view.class;
   if (loading) {
-    return transient(
-      unknown(
-        "ClassMissing",
-        `${sentence(missing ?? NOT_LISTED)} Waiting for the class to become usable.`,
-      ),
-    );
+    const message = `${sentence(missing ?? NOT_LISTED)} Waiting for the class to become usable.`;
+    return transient(unknown("ClassMissing", message));
   }
   if (missing !== undefined) {
     const fix = isNew(object) || name === UNRESOLVED_CLASS

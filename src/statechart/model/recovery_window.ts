@@ -36,11 +36,8 @@ export function recoveryWindowOf(object: ExternalDatabase): string {
   const { min, max } = allowedWindows(object);
   const { recoveryWindow: remembered, requestedRecoveryWindow } =
     object.status?.internal?.rememberedPolicies ?? {};
-  return longest(
-    parseDuration(wanted) > parseDuration(max) ? max : wanted,
-    min,
-    requestedRecoveryWindow === requested ? remembered : undefined,
-  );
+  const capped = parseDuration(wanted) > parseDuration(max) ? max : wanted;
+  return longest(capped, min, requestedRecoveryWindow === requested ? remembered : undefined);
 }
 
 function longest(first: string, ...others: readonly (string | undefined)[]): string {

@@ -281,12 +281,8 @@ function awaitedWindow(ctx: Context): string | undefined {
 
 function awaitingUpdate(ctx: Context): ConditionValue {
   const window = awaitedWindow(ctx);
-  return no(
-    "Updating",
-    window === undefined
-      ? "The provider is updating the database."
-      : `The update is scheduled for the maintenance window (${window} UTC).`,
-  );
+  if (window === undefined) return no("Updating", "The provider is updating the database.");
+  return no("Updating", `The update is scheduled for the maintenance window (${window} UTC).`);
 }
 
 /**

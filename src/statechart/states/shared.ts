@@ -188,13 +188,9 @@ export function removingLogins(synced: StateMeta["synced"]): StateConfig {
 
 /** Returns the state that polls a database until the provider has deleted it. */
 export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
-  const polling = changing((ctx) =>
-    nextPollAt(
-      ctx,
-      lastSeenAt(ctx),
-      isDeleteIgnored(ctx) ? 2_500 * 2 ** (ctx.backoff.acceptedDeletes - 1) : undefined,
-    )
-  );
+  const backoffMs = (ctx: Context) =>
+    isDeleteIgnored(ctx) ? 2_500 * 2 ** (ctx.backoff.acceptedDeletes - 1) : undefined;
+  const polling = changing((ctx) => nextPollAt(ctx, lastSeenAt(ctx), backoffMs(ctx)));
   return operation("confirm", {
     description: "Polls until the provider has deleted the database.",
     ...polling,
@@ -251,11 +247,10 @@ export const renamed: StateConfig = {
 };
 
 function identifierChanged(ctx: Context): ConditionValue {
+  const name = quote(ctx.object.status?.identifier ?? "");
   return no(
     "Conflict",
-    `Checking whether another database took over the name ${
-      quote(ctx.object.status?.identifier ?? "")
-    } from database ${quotedId(ctx)}.`,
+    `Checking whether another database took over the name ${name} from database ${quotedId(ctx)}.`,
   );
 }
 
