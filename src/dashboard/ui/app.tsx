@@ -127,18 +127,9 @@ function ConnectionStatus(): JSX.Element {
 }
 
 function titleOf(current: Route): string {
-  switch (current.view) {
-    case "fleet":
-      return "External databases";
-    case "classes":
-      return "Classes · External databases";
-    case "chart":
-      return "Statechart · External databases";
-    case "reasons":
-      return `${current.reason ?? "Reasons"} · External databases`;
-    case "database":
-      return `${current.namespace}/${current.name} · External databases`;
-    case "notFound":
-      return "Not found · External databases";
-  }
+  const { view } = current;
+  if (view === "fleet") return "External databases";
+  if (view === "database") return `${current.namespace}/${current.name} · External databases`;
+  const names = { classes: "Classes", chart: "Statechart", reasons: "Reasons", notFound: "Not found" };
+  return `${(view === "reasons" ? current.reason : undefined) ?? names[view]} · External databases`;
 }

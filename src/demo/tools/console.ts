@@ -37,10 +37,8 @@ export async function runTool(args: readonly string[], { directory, print }: Too
     const { items } = await request<{ items: { name: string }[] }>(directory, "GET", "/admin/snapshots");
     await print(items.map((snapshot) => `${snapshot.name}\n`).join(""));
   } else if (verb === "create" && fields.length > 0) {
-    const { id } = await request<Database>(directory, "POST", "/admin/databases", {
-      name,
-      ...parseFields(fields),
-    });
+    const body = { name, ...parseFields(fields) };
+    const { id } = await request<Database>(directory, "POST", "/admin/databases", body);
     await print(`${id} created\n`);
   } else if (verb === "edit" && fields.length > 0) {
     const id = await findId();

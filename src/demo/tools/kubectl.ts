@@ -49,9 +49,8 @@ export async function runTool(args: readonly string[], environment: ToolEnvironm
   if (command === undefined) throw new Error(USAGE);
   const api = await DemoClient.connect(environment.directory);
   const crds = await api.request<{ items: KubeObject[] }>("GET", pathOf(CRDS));
-  await new Kubectl(api, [...BUILT_IN, ...crds.items.map(customResource)], values, environment)[command](
-    operands,
-  );
+  const resources = [...BUILT_IN, ...crds.items.map(customResource)];
+  await new Kubectl(api, resources, values, environment)[command](operands);
 }
 
 function parseFlags(args: readonly string[]) {
@@ -79,10 +78,9 @@ class Kubectl {
     const result = await this.api.request<KubeObject & { items?: KubeObject[] }>("GET", path);
     if (output === "yaml") return await print(stringify(result));
     if (output === "json") return await print(`${JSON.stringify(result, null, 4)}\n`);
+    const objects = result.items ?? [result];
     if (output === "name") {
-      return await print(
-        (result.items ?? [result]).map(({ metadata }) => `${type}/${metadata.name}\n`).join(""),
-      );
+      return await print(objects.map(({ metadata }) => `${type}/${metadata.name}\n`).join(""));
     }
     if (output.startsWith("jsonpath=")) {
       return await print(renderJsonPath(result, output.slice("jsonpath=".length)));
@@ -93,10 +91,8 @@ class Kubectl {
   }
 
   async describe(operands: string[]): Promise<void> {
-    const { metadata, spec, status } = await this.api.request<KubeObject>(
-      "GET",
-      this.#selectOne(operands).path,
-    );
+    const { path } = this.#selectOne(operands);
+    const { metadata, spec, status } = await this.api.request<KubeObject>("GET", path);
     const eventsPath = `/api/v1/events?fieldSelector=involvedObject.uid=${metadata.uid}`;
     const events = (await this.api.request<{ items: KubeObject[] }>("GET", eventsPath)).items
       .sort((a, b) => String(a.eventTime).localeCompare(String(b.eventTime)))
@@ -124,10 +120,8 @@ class Kubectl {
       if (typeof manifest.kind !== "string" || typeof manifest.metadata?.name !== "string") {
         throw new Error(`Every manifest in ${file} needs apiVersion, kind and metadata.name`);
       }
-      const { path, type, name } = this.#selectOne(
-        [manifest.kind, manifest.metadata.name],
-        manifest.metadata.namespace,
-      );
+      const { kind, metadata } = manifest;
+      const { path, type, name } = this.#selectOne([kind, metadata.name], metadata.namespace);
       const before = await this.#find(path);
       const after = await this.#sendPatch(path, manifest, "apply-patch+yaml");
       const change = before?.metadata.resourceVersion === after.metadata.resourceVersion
@@ -214,10 +208,8 @@ class Kubectl {
 
   /** Implements `label` and `annotate`: `KEY=VALUE` sets a key, and `KEY-` removes it. */
   async #editMetadata(operands: string[], field: string, verb: string): Promise<void> {
-    const { edits = [], target = [] } = Object.groupBy(
-      operands,
-      (operand) => /=|-$/.test(operand) ? "edits" : "target",
-    );
+    const kindOf = (operand: string) => /=|-$/.test(operand) ? "edits" : "target";
+    const { edits = [], target = [] } = Object.groupBy(operands, kindOf);
     const entries = edits.map((edit) =>
       edit.includes("=") ? edit.split(/=(.*)/s, 2) : [edit.slice(0, -1), null]
     );
@@ -242,10 +234,13 @@ class Kubectl {
     const { flags, environment: { print, signal } } = this;
     let previous: Set<string> | undefined;
     while (!signal?.aborted) {
-      const accept = "application/json;as=Table;v=v1;g=meta.k8s.io";
-      const { columnDefinitions: columns, rows } = await this.api.request<Table>("GET", path, undefined, {
-        accept,
-      });
+      const headers = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
+      const { columnDefinitions: columns, rows } = await this.api.request<Table>(
+        "GET",
+        path,
+        undefined,
+        headers,
+      );
       if (rows.length === 0 && !flags.watch) {
         return await print(
           `No resources found${path.includes("/namespaces/") ? ` in ${flags.namespace} namespace.` : ""}\n`,

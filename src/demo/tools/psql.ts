@@ -15,10 +15,8 @@ export async function runTool(args: readonly string[], { directory, print }: Too
   const [name, sql = "SELECT version()"] = args;
   if (name === undefined) throw new Error('Usage: deno task demo psql NAME ["SQL"]');
   const api = await DemoClient.connect(directory);
-  const { status } = await api.request<ExternalDatabase>(
-    "GET",
-    `/apis/${API_VERSION}/namespaces/default/${PLURAL}/${name}`,
-  );
+  const path = `/apis/${API_VERSION}/namespaces/default/${PLURAL}/${name}`;
+  const { status } = await api.request<ExternalDatabase>("GET", path);
   if (status?.binding === undefined) {
     throw new Error(
       `"${name}" has no connection Secret. The database must be Ready, and must not be simulated.`,

@@ -48,10 +48,9 @@ export function apiRoutes(view: FleetView, clock: Clock): Hono {
     ["/api/orphans", "/api/recoverable", "/api/retained", "/api/databases/*"],
     async (c, next) => {
       if (view.summary().phase !== "standby") return await next();
-      return c.text(
-        "This replica is on standby and has no data. Connect to the leader, which /readyz names.\n",
-        503,
-      );
+      const message =
+        "This replica is on standby and has no data. Connect to the leader, which /readyz names.\n";
+      return c.text(message, 503);
     },
   );
 

@@ -28,12 +28,9 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
   const findHistory = (uid: string) => history.of(uid)?.toJSON();
   return {
     rows: () => fleetRows(operator, clock),
-    find(namespace, name) {
-      for (const { object: { metadata } } of operator.supervisor.runners) {
-        if (metadata.name === name && metadata.namespace === namespace) return metadata.uid;
-      }
-      return undefined;
-    },
+    find: (namespace, name) =>
+      operator.supervisor.runners.map(({ object }) => object.metadata)
+        .find((each) => each.name === name && each.namespace === namespace)?.uid,
     detail(uid): DatabaseDetail | undefined {
       const found = operator.supervisor.runner(uid);
       if (found === undefined) return undefined;

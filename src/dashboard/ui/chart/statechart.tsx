@@ -135,9 +135,6 @@ function Counter(
 }
 
 function countIn({ states, configurations }: FleetSummary, path: string): number {
-  return states[path] ??
-    Object.entries(configurations).reduce(
-      (sum, [state, total]) => isWithin(state, path) ? sum + total : sum,
-      0,
-    );
+  const inside = Object.entries(configurations).filter(([state]) => isWithin(state, path));
+  return states[path] ?? inside.reduce((sum, [, total]) => sum + total, 0);
 }

@@ -57,11 +57,7 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
                     {reachable ? "Reachable" : "Unreachable"}
                   </span>
                   <p class="muted">
-                    {displayText(
-                      [version, databases !== undefined && plural(databases, "database"), message].filter(
-                        Boolean,
-                      ).join(" · "),
-                    )}
+                    {joined(version, databases !== undefined && plural(databases, "database"), message)}
                   </p>
                 </li>
               )}
@@ -83,6 +79,10 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
       </div>
     </article>
   );
+}
+
+function joined(...parts: (string | false | undefined)[]): string {
+  return displayText(parts.filter(Boolean).join(" · "));
 }
 
 /** Lists kept databases, starting with the next to be purged. */
