@@ -159,11 +159,9 @@ export class Purger {
     const unseenMs = Math.min(-lock.remainingSeconds * 1_000, clock.monotonic() - purge.seenDueAt);
     if (intact && unseenMs > OVERDUE_MS + periodMs()) {
       const { value } = await client.postponePurge(id, POSTPONE_SECONDS, how);
-      const note =
-        `The purge of database ${
-          quote(id)
-        } was due at ${lock.purgeAt}. It is postponed to ${value.lock?.purgeAt}, ` +
-        "in case the server was restored to get the database back. To recover it, apply its resource again.";
+      const note = `The purge of database ${quote(id)} was due at ${lock.purgeAt}. It is postponed to ` +
+        `${value.lock?.purgeAt}, in case the server was restored to get the database back. To recover ` +
+        "it, apply its resource again.";
       log.log("warn", note, { code: "PurgePostponed", providerId: id });
       return void warn("PurgePostponed", note);
     }
@@ -210,9 +208,8 @@ export class Purger {
     const user = [...listed, ...this.#o.resources()].find((object) => dependsOn(object, database));
     if (user !== undefined) {
       throw new Error(
-        `Resource ${
-          keyText(user.metadata)
-        } records it or is waiting because of it. See that resource's conditions.`,
+        `Resource ${keyText(user.metadata)} records it or is waiting because of it. See that resource's ` +
+          "conditions.",
       );
     }
   }

@@ -44,9 +44,8 @@ async function writeCondition(
   const failed = {
     status: "Unknown" as const,
     reason: "ActorFailed",
-    message: `The operator hit an internal error (${
-      message.slice(0, 400)
-    }) and will retry. If this lasts, tell an administrator.`,
+    message: `The operator hit an internal error (${message.slice(0, 400)}) and will retry. If this lasts, ` +
+      "tell an administrator.",
     observedGeneration: object.metadata.generation,
   };
   const quota = object.status?.conditions?.filter(({ type }) => type === "WithinQuota") ?? [];

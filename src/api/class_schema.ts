@@ -169,9 +169,8 @@ export function classSpecSchemaFor(providers: readonly ProviderSummary[]) {
       message: "provider is immutable; create a new class to use a different provider",
     }).describe("Provider that hosts the databases. Immutable."),
     credentialsSecretRef: classSpecSchema.shape.credentialsSecretRef.describe(
-      `Secret that holds the provider credentials. Changes take effect without a restart. Its keys depend on the provider. ${
-        keys.join(" ")
-      }`,
+      "Secret that holds the provider credentials. Changes take effect without a restart. Its keys depend " +
+        `on the provider. ${keys.join(" ")}`,
     ),
   });
   return withRules(schema, ...providers.flatMap(providerRules));

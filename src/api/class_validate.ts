@@ -121,9 +121,8 @@ function clamp(draft: Draft, clamped: string[]): Pick<ClassCheck, "pollMs" | "pr
   const pollMs = Math.min(Math.max(requested, min), max);
   if (pollMs !== requested) {
     clamped.push(
-      `spec.defaults.pollInterval ${JSON.stringify(given)} is out of range, using ${
-        pollMs === min ? "10s" : "24h"
-      }`,
+      `spec.defaults.pollInterval ${JSON.stringify(given)} is out of range, using ` +
+        `${pollMs === min ? "10s" : "24h"}`,
     );
   }
   return { pollMs };

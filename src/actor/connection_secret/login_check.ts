@@ -48,9 +48,8 @@ export async function checkLogin(run: SecretRun): Promise<boolean> {
     type: "Warning",
     reason: "LoginRefused",
     action: "Bind",
-    note: `The server refused the credentials in Secret "${
-      publishedSecret(ctx)?.name
-    }" (${refusal}). Setting the password again.`,
+    note: `The server refused the credentials in Secret "${publishedSecret(ctx)?.name}" (${refusal}). ` +
+      "Setting the password again.",
   });
   return false;
 }

@@ -181,10 +181,8 @@ function emitPasswordRotated(
       reason: "PasswordReset",
       action: "Bind",
       note:
-        `Connection Secret ${
-          quote(before.name)
-        } was deleted or lost its password, so the operator set a new one. ` +
-        "The previous password no longer works. Restart the applications that use the Secret.",
+        `Connection Secret ${quote(before.name)} was deleted or lost its password, so the operator set a ` +
+        "new one. The previous password no longer works. Restart the applications that use the Secret.",
     });
   }
   emit(env, object, {

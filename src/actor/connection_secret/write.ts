@@ -356,10 +356,7 @@ function immutable(ctx: Context, secret: StoredSecret): OperationError {
   if (!isOwn(ctx.object, secret)) return conflict(ctx, secret);
   return new OperationError(
     "taken",
-    `Secret ${
-      quote(secret.metadata.name)
-    } needs an update but is immutable. Delete it to get a new Secret and password, or choose another name in ${
-      secretField(ctx.object, ctx.secret.user)
-    }.name`,
+    `Secret ${quote(secret.metadata.name)} needs an update but is immutable. Delete it to get a new Secret ` +
+      `and password, or choose another name in ${secretField(ctx.object, ctx.secret.user)}.name`,
   );
 }

@@ -156,9 +156,8 @@ export async function prepareAdoption(mutation: Mutation, id: string): Promise<A
   ) {
     throw new OperationError(
       "taken",
-      `Database ${
-        quote(id)
-      } was retired by a blue/green switchover. Set spec.providerId to the database that replaced it. To adopt the retired database anyway, rename it first.`,
+      `Database ${quote(id)} was retired by a blue/green switchover. Set spec.providerId to the database ` +
+        "that replaced it. To adopt the retired database anyway, rename it first.",
     );
   }
   const { state, providerState, problem } = database;
@@ -227,9 +226,8 @@ export async function writeOwnerTags(
         reason: "LoginsKeepAccess",
         action: "Adopt",
         note: `The former tenant of database ${quote(id)} may know the passwords of logins that keep their ` +
-          `access: ${
-            otherLogins.map(quote).join(", ")
-          }. Ask an administrator to reset them and end their sessions.`,
+          `access: ${otherLogins.map(quote).join(", ")}. Ask an administrator to reset them and end their ` +
+          "sessions.",
       });
     }
   } else mutation.log("adopt", id, "accepted");
@@ -239,10 +237,8 @@ export async function writeOwnerTags(
 function stillInUse(object: ExternalDatabase, { id, tags }: Database): OperationError {
   return notReturned(
     object,
-    `Database ${quote(id)} has a client session, so cluster ${
-      quote(tags[TAG.cluster] ?? "")
-    } may still use it. ` +
-      "If that cluster is gone for good, stop the clients or restore the connection Secret.",
+    `Database ${quote(id)} has a client session, so cluster ${quote(tags[TAG.cluster] ?? "")} may still ` +
+      "use it. If that cluster is gone for good, stop the clients or restore the connection Secret.",
   );
 }
 

@@ -36,9 +36,8 @@ export async function authorizeNamespace(
   const { name, allowed } = env.view(uid).class;
   if (matchesSelector(allowed?.namespaceSelector ?? {}, found.labels)) return found;
   throw notAllowed(
-    `Class ${quote(name)} does not allow namespace ${
-      quote(namespace)
-    }. Use another class, or ask an administrator for access.`,
+    `Class ${quote(name)} does not allow namespace ${quote(namespace)}. Use another class, or ask an ` +
+      "administrator for access.",
   );
 }
 

@@ -66,10 +66,8 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
   if (isRecorded && (earlier.uid !== uid || earlier.providerId !== providerId)) {
     throw notAllowed(
-      `The copy began with database ${
-        quote(earlier.providerId)
-      } of ${earlier.name}, which is no longer the source. ` +
-        "To copy the current source, delete this resource and apply it again.",
+      `The copy began with database ${quote(earlier.providerId)} of ${earlier.name}, which is no longer ` +
+        "the source. To copy the current source, delete this resource and apply it again.",
     );
   }
   if (account?.client.name !== env.client.name || account.id !== view.provider?.account) {

@@ -96,9 +96,8 @@ async function checkEarlierCreates(run: OperationRun): Promise<void> {
   if (isAccountConfirmed(ctx.view, account, sentAt) || isOtherAccount(ctx.view, account)) return;
   throw new OperationError(
     "retryable",
-    `Cannot check whether an earlier request already created the database. Waiting for the provider to confirm that the operator's credentials belong to account ${
-      quote(account ?? "")
-    }`,
+    "Cannot check whether an earlier request already created the database. Waiting for the provider to " +
+      `confirm that the operator's credentials belong to account ${quote(account ?? "")}`,
   );
 }
 

@@ -160,9 +160,8 @@ async function verifySuccessor(run: OperationRun, id: string): Promise<Present> 
   await lookUp(run);
   throw new OperationError(
     "retryable",
-    `Cannot confirm yet that database ${
-      quote(id)
-    } replaced this resource's database in a blue/green switchover`,
+    `Cannot confirm yet that database ${quote(id)} replaced this resource's database in a blue/green ` +
+      "switchover",
   );
 }
 

@@ -76,11 +76,9 @@ export function lock(run: OperationRun): Promise<void> {
       type: "Warning",
       reason: "LoginsKeepAccess",
       action: "Delete",
-      note: `Database ${
-        quote(database.id)
-      } is locked, but logins that the operator did not create keep their access: ${
-        others.map(quote).join(", ")
-      }. The purge waits while one of them can write or has a session.`,
+      note: `Database ${quote(database.id)} is locked, but logins that the operator did not create keep ` +
+        `their access: ${others.map(quote).join(", ")}. The purge waits while one of them can write or has ` +
+        "a session.",
     });
   });
 }

@@ -58,9 +58,8 @@ export async function prepareCopy(run: OperationRun, namespace: NamespaceInfo): 
   // Where sizeGb is only a quota, the copy does not inherit the source's.
   requireFit(run, subject, { ...source.database, ...(usedBytes !== undefined && { sizeGb: 0 }) });
   if (usedBytes !== undefined && usedBytes > run.ctx.object.spec.sizeGb * GIB) {
-    const message = `${subject} uses ${
-      formatQuantity(usedBytes)
-    }, more than spec.sizeGb. Increase spec.sizeGb.`;
+    const message = `${subject} uses ${formatQuantity(usedBytes)}, more than spec.sizeGb. Increase ` +
+      "spec.sizeGb.";
     throw notAllowed(message);
   }
   return source;
@@ -106,9 +105,7 @@ function requireFit({ env, ctx: { object } }: OperationRun, subject: string, ori
 function refused(name: string): OperationError {
   return new OperationError(
     "taken",
-    `Snapshot ${
-      quote(name)
-    } does not exist, or access to it is not authorized. Check spec.restoreFrom.snapshot, ` +
-      "or ask an administrator to grant access in the class's spec.adoption",
+    `Snapshot ${quote(name)} does not exist, or access to it is not authorized. Check ` +
+      "spec.restoreFrom.snapshot, or ask an administrator to grant access in the class's spec.adoption",
   );
 }

@@ -103,9 +103,8 @@ export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, af
   const copies =
     after.status?.observed?.related?.filter((id) => !before.status?.observed?.related?.includes(id)) ?? [];
   if (copies.length > 0) {
-    const note = `Other databases carry this resource's tags: ${
-      quoteAll(copies)
-    }. They may be replicas or restored snapshots. The operator does not modify or delete them.`;
+    const note = `Other databases carry this resource's tags: ${quoteAll(copies)}. They may be replicas or ` +
+      "restored snapshots. The operator does not modify or delete them.";
     emit(env, after, { type: "Normal", reason: "CopyFound", action: "Observe", note });
   }
   const was = condition(before, "Synced");

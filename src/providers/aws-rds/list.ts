@@ -88,9 +88,8 @@ function readItem(
   } catch (error) {
     if (!(error instanceof InvalidResponseError)) throw error;
     const { DBInstanceIdentifier: identifier = "", DbiResourceId: id } = instance;
-    const message = `the RDS description of instance "${
-      printable(identifier, 63)
-    }" is not valid (${error.message})`;
+    const message = `the RDS description of instance "${printable(identifier, 63)}" is not valid ` +
+      `(${error.message})`;
     return id === undefined ? { message } : { id, message };
   }
 }

@@ -26,9 +26,8 @@ export async function remove(
 ): Promise<void> {
   if (snapshot !== undefined && !isName(snapshot)) {
     throw rejected(
-      `Invalid snapshot name "${
-        printable(snapshot, 255)
-      }". Start with a letter and use only letters, digits and single hyphens`,
+      `Invalid snapshot name "${printable(snapshot, 255)}". Start with a letter and use only letters, ` +
+        "digits and single hyphens",
       "InvalidSnapshotName",
     );
   }
@@ -87,9 +86,8 @@ async function send(
   const deleted = DBInstance?.DbiResourceId;
   if (deleted !== undefined && deleted !== instance.DbiResourceId) {
     throw new InvalidResponseError(
-      `the identifier ${identifier} moved to another instance, "${
-        printable(deleted, 60)
-      }", which RDS is now deleting`,
+      `the identifier ${identifier} moved to another instance, "${printable(deleted, 60)}", which RDS is ` +
+        "now deleting",
     );
   }
 }

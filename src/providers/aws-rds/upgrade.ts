@@ -72,9 +72,8 @@ async function upgradeTarget(
   if (target !== undefined) return target;
   const newest = new Map(targets.map((version) => [majorOf(Engine, version), version]));
   throw rejected(
-    `RDS offers no upgrade from ${Engine} ${EngineVersion} to ${wanted}. Set spec.version to one of: ${
-      [EngineVersion, ...newest.values()].join(", ")
-    }`,
+    `RDS offers no upgrade from ${Engine} ${EngineVersion} to ${wanted}. Set spec.version to one of: ` +
+      `${[EngineVersion, ...newest.values()].join(", ")}`,
     "NoUpgradeTarget",
   );
 }

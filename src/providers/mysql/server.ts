@@ -381,11 +381,9 @@ export class Server extends SqlServer<ServerInfo> {
 
 /** Returns the problem of a database that the operator created but has no record of. */
 export function lostRecord(name: string): Problem {
-  const message =
-    `Database ${
-      printable(name)
-    } exists, but the operator's record of it is missing from ${SCHEMA}.records. ` +
-    "Ask an administrator to restore that row from a backup, or to set the class parameter rebuildRecords.";
+  const message = `Database ${printable(name)} exists, but the operator's record of it is missing from ` +
+    `${SCHEMA}.records. Ask an administrator to restore that row from a backup, or to set the class ` +
+    "parameter rebuildRecords.";
   return { kind: "Conflict", message };
 }
 

@@ -32,10 +32,8 @@ async function requireTrusted(session: Session, found: CatalogEntry, names: read
   if (statements.length === 0) return;
   throw new NeedsSuperuser(
     "rejected",
-    `Database ${
-      printable(found.name)
-    } on ${found.record?.address} needs extensions that the server lacks or does not ` +
-      `mark as trusted. ${askToRun(statements.join("; "), "as a superuser, in that database")}`,
+    `Database ${printable(found.name)} on ${found.record?.address} needs extensions that the server lacks ` +
+      `or does not mark as trusted. ${askToRun(statements.join("; "), "as a superuser, in that database")}`,
     { code: "InvalidParameter" },
   );
 }

@@ -46,9 +46,8 @@ export class Call {
   send(): void {
     this.signal.throwIfAborted();
     if (this.isLate()) {
-      const what = `The request timed out ${
-        this.#sent ? "between statements" : "before sending a statement"
-      }`;
+      const what = "The request timed out " +
+        `${this.#sent ? "between statements" : "before sending a statement"}`;
       throw new ProviderError(this.#sent ? "unknown" : "retryable", what, { code: "Timeout" });
     }
     if (this.#sent) return;

@@ -63,9 +63,8 @@ export function checkChosenName(provider: string, name: string, problem: string 
   if (why !== undefined) {
     throw new ProviderError(
       "rejected",
-      `spec.databaseName "${
-        printable(name, 63)
-      }" is not valid for the ${provider} provider: ${why}. ${OTHER_NAME}`,
+      `spec.databaseName "${printable(name, 63)}" is not valid for the ${provider} provider: ${why}. ` +
+        `${OTHER_NAME}`,
       { code: "InvalidParameter" },
     );
   }

@@ -37,9 +37,8 @@ export const UNREAD = unknown(
 export function secretNameTooLong({ object, secret }: Context): ConditionValue {
   return no(
     "InvalidSpec",
-    `The default connection Secret name is longer than 253 characters. Set ${
-      secretField(object, secret.user)
-    }.name.`,
+    "The default connection Secret name is longer than 253 characters. Set " +
+      `${secretField(object, secret.user)}.name.`,
   );
 }
 

@@ -93,9 +93,8 @@ export function classCondition(object: ExternalDatabase, view: View): ConditionV
   if (wanted === undefined || wanted === name) return undefined;
   return no(
     "Conflict",
-    `Cannot change the class to ${quote(wanted)} because provisioning started in class ${
-      quote(name)
-    }. Revert spec.className, or create another resource in the new class.`,
+    `Cannot change the class to ${quote(wanted)} because provisioning started in class ${quote(name)}. ` +
+      "Revert spec.className, or create another resource in the new class.",
   );
 }
 
@@ -136,9 +135,8 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
   const fix = keeps
     ? `Remove the ${ANNOTATION.abandon} annotation and spec.managementPolicy`
     : "Change spec.deletionPolicy";
-  return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. It allows ${
-    only(deletionPolicies)
-  }. ${fix}.`;
+  return `Class ${quote(name)} does not allow deletion policy ${quote(String(policy))}. It allows ` +
+    `${only(deletionPolicies)}. ${fix}.`;
 }
 
 const LIMIT_ADVICE = "Edit the spec, or ask an administrator to change the class.";

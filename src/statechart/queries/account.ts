@@ -50,10 +50,8 @@ export function isCreatedElsewhere({ log: { unrecorded, uncertainSince }, view }
 export function accountConflict(view: View, account = ""): ConditionValue {
   return no(
     "Conflict",
-    `The provider credentials are for account ${
-      quote(view.provider?.account ?? "")
-    }, but this resource uses account ${
-      quote(account)
-    }. Ask an administrator to restore the credentials for the resource's account.`,
+    `The provider credentials are for account ${quote(view.provider?.account ?? "")}, but this resource ` +
+      `uses account ${quote(account)}. Ask an administrator to restore the credentials for the resource's ` +
+      "account.",
   );
 }

@@ -65,8 +65,7 @@ export function isTokenError(entry: LogEntry | undefined): boolean {
 export function unprovenOwnership(databases: readonly Database[]): ConditionValue {
   return no(
     "Duplicate",
-    `Cannot determine which database this resource owns. These have its tags, but may be copies such as replicas: ${
-      quoteAll(databases.map((d) => d.id))
-    }. Set spec.providerId to select one.`,
+    "Cannot determine which database this resource owns. These have its tags, but may be copies such as " +
+      `replicas: ${quoteAll(databases.map((d) => d.id))}. Set spec.providerId to select one.`,
   );
 }

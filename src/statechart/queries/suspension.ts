@@ -175,16 +175,14 @@ function unknownPolicy({ object }: Context): ConditionValue | undefined {
   if (!isManagementKnown(object)) {
     return no(
       "InvalidSpec",
-      `Deletion is blocked because spec.managementPolicy ${
-        quote(String(specOf(object).managementPolicy))
-      } is not supported. Set it to Full or ObserveOnly.`,
+      `Deletion is blocked because spec.managementPolicy ${quote(String(specOf(object).managementPolicy))} ` +
+        "is not supported. Set it to Full or ObserveOnly.",
     );
   }
   if (deletion === "Delete" || deletion === "Retain" || deletion === "Snapshot") return undefined;
   return no(
     "InvalidSpec",
-    `Deletion is blocked because spec.deletionPolicy ${
-      quote(String(deletion))
-    } is not supported. Set it to Delete, Retain or Snapshot.`,
+    `Deletion is blocked because spec.deletionPolicy ${quote(String(deletion))} is not supported. Set it ` +
+      "to Delete, Retain or Snapshot.",
   );
 }

@@ -66,9 +66,8 @@ export const copying: StateConfig = {
     startingJob: operation("startCopy", {
       description:
         "Checks access to the source again, empties the new database, creates two temporary logins and starts the Job.",
-      timing: `After a failure, waits ${
-        formatDuration(COPY_RETRY_MS)
-      }, and three times as long after each further one.`,
+      timing: `After a failure, waits ${formatDuration(COPY_RETRY_MS)}, and three times as long after each ` +
+        "further one.",
       dueAt: (ctx) => {
         const { failures = 0 } = ctx.object.status?.copy ?? {};
         const endedAt = fromWallTime(ctx, attemptTime(ctx.object));
@@ -80,9 +79,8 @@ export const copying: StateConfig = {
     }),
     awaitingJob: operation("watchCopy", {
       description: "Polls the Job and the size of the new database until the Job succeeds, fails or is lost.",
-      timing: `The Job has ${formatDuration(COPY_PENDING_MS)} to start and ${
-        formatDuration(COPY_DEADLINE_MS)
-      } to finish.`,
+      timing: `The Job has ${formatDuration(COPY_PENDING_MS)} to start and ` +
+        `${formatDuration(COPY_DEADLINE_MS)} to finish.`,
       dueAt: (ctx) => {
         const elapsedMs = ctx.cache.readAt - fromWallTime(ctx, attemptTime(ctx.object));
         return ctx.cache.readAt + clamp(elapsedMs / 30, JOB_CHECK_MS.min, JOB_CHECK_MS.max);

@@ -117,9 +117,8 @@ export const Deleting: StateConfig = {
     awaitingStableState: operation("confirm", {
       description: "Polls until provisioning or an update finishes, so that the database can be deleted.",
       ...changing(),
-      timing: `${SLOWING} Waits at most ${
-        formatDuration(UNKNOWN_STATE_TIMEOUT_MS)
-      } in an unrecognized state.`,
+      timing: `${SLOWING} Waits at most ${formatDuration(UNKNOWN_STATE_TIMEOUT_MS)} in an unrecognized ` +
+        "state.",
       synced: busy,
     }),
     blocked: waiting({

@@ -98,9 +98,8 @@ const spec: StateConfig = {
       ...IDLE,
       description:
         "Reports drift that cannot be fixed: a downgrade, an engine change, a class limit or an update with no effect. After a rollback, reads the provider's events once.",
-      timing: `After ${MAX_UPDATE_ATTEMPTS} updates with no effect, waits ${
-        formatDuration(UPDATE_RETRY_MS)
-      } before the next.`,
+      timing: `After ${MAX_UPDATE_ATTEMPTS} updates with no effect, waits ` +
+        `${formatDuration(UPDATE_RETRY_MS)} before the next.`,
       dueAt: (ctx) => unexplainedAttempts(ctx).length > 0 ? -Infinity : nextIdleReadAt(ctx),
       wakeAt: (ctx) =>
         Math.min(
@@ -149,9 +148,8 @@ const missing: StateConfig = {
     clearingId: operation("clearId", {
       description:
         "The database is gone and onMissing is Recreate. Clears its ID, so that a replacement is created.",
-      timing: `If a replacement disappears too, this step is delayed by ${
-        formatDuration(RECREATION_WAIT.baseMs)
-      } to ${formatDuration(RECREATION_WAIT.capMs)}.`,
+      timing: "If a replacement disappears too, this step is delayed by " +
+        `${formatDuration(RECREATION_WAIT.baseMs)} to ${formatDuration(RECREATION_WAIT.capMs)}.`,
       synced: notFound,
     }),
   },
@@ -314,9 +312,8 @@ function driftReported(ctx: Context): ConditionValue {
     : "set spec.driftPolicy to Repair";
   return no(
     "DriftReported",
-    `The database differs from the spec: ${
-      differences(ctx)
-    }. Edit the spec to match the database, or ${fix} to update the database.`,
+    `The database differs from the spec: ${differences(ctx)}. Edit the spec to match the database, or ` +
+      `${fix} to update the database.`,
   );
 }
 
@@ -334,9 +331,8 @@ function unrepairable(ctx: Context): ConditionValue {
     return no(
       "DriftNotRepairable",
       `The provider accepted but did not apply ${describeChange(change, databaseOf(ctx))}. ` +
-        `${
-          truncateText(failed.failure, 300)
-        } To retry, edit the spec or set the ${ANNOTATION.reconcile} annotation.`,
+        `${truncateText(failed.failure, 300)} To retry, edit the spec or set the ${ANNOTATION.reconcile} ` +
+        "annotation.",
     );
   }
   return classLimit(ctx) ??
@@ -358,14 +354,12 @@ function lossAdvice(ctx: Context): string {
     return "The operator never recreates a database named in spec.providerId. Ask an administrator to restore it from a backup.";
   }
   if (policiesOf(object).missing === "Report") {
-    return `Ask an administrator to restore it from a backup, or set spec.onMissing to Recreate for ${
-      newDatabaseText(object)
-    }.`;
+    return "Ask an administrator to restore it from a backup, or set spec.onMissing to Recreate for " +
+      `${newDatabaseText(object)}.`;
   }
   if (recreationWaitMs(ctx) === 0) {
-    return `If it is still missing after the grace period, the operator creates ${
-      newDatabaseText(object)
-    }, unless you set spec.onMissing to Report.`;
+    return "If it is still missing after the grace period, the operator creates " +
+      `${newDatabaseText(object)}, unless you set spec.onMissing to Report.`;
   }
   const losses = recentRecreateCount(object.status, view.wallNow);
   return `Recreation is delayed because the database keeps disappearing (recent recreations: ${losses}). ` +
@@ -379,21 +373,18 @@ function copyFound(ctx: Context): ConditionValue {
     const holder = belongsToOther(ctx, namesake) ? "another database" : `database ${quote(namesake.id)}`;
     return no(
       "ExternalMissing",
-      `Database ${
-        quotedId(ctx)
-      } is missing. The operator does not recreate it, because ${holder} now has the name ${
-        quote(namesake.identifier ?? "")
-      }. To adopt that database, set spec.providerId to its ID, and ask an administrator to allow the adoption in the class's spec.adoption. If it is unrelated, rename it.`,
+      `Database ${quotedId(ctx)} is missing. The operator does not recreate it, because ${holder} now has ` +
+        `the name ${quote(namesake.identifier ?? "")}. To adopt that database, set spec.providerId to its ` +
+        "ID, and ask an administrator to allow the adoption in the class's spec.adoption. If it is " +
+        "unrelated, rename it.",
     );
   }
   const copies = blockingDatabases(ctx).map((d) => d.id).filter((id) => id !== ctx.object.status?.providerId);
   return no(
     "ExternalMissing",
-    `Database ${quotedId(ctx)} is missing. ` +
-      `The operator does not recreate it, because possible copies have this resource's tags: ${
-        quoteAll(copies)
-      }. ` +
-      "To adopt one, set spec.providerId to its ID. An administrator must allow the adoption of a copy in the class's spec.adoption.",
+    `Database ${quotedId(ctx)} is missing. The operator does not recreate it, because possible copies have ` +
+      `this resource's tags: ${quoteAll(copies)}. To adopt one, set spec.providerId to its ID. An ` +
+      "administrator must allow the adoption of a copy in the class's spec.adoption.",
   );
 }
 

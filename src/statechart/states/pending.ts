@@ -127,16 +127,14 @@ export const Pending: StateConfig = {
       dueAt: (ctx) =>
         ctx.cache.lookedUpAt +
         (ctx.cache.lookedUpAt < consistentAt(ctx) ? LOOKUP_MIN_MS : NAME_TAKEN_LOOKUP_MS),
-      timing: `After the consistency window, checks every ${
-        formatDuration(NAME_TAKEN_LOOKUP_MS)
-      } and repeats the create after ${formatDuration(NAME_TAKEN_RETRY_MS)}.`,
+      timing: `After the consistency window, checks every ${formatDuration(NAME_TAKEN_LOOKUP_MS)} and ` +
+        `repeats the create after ${formatDuration(NAME_TAKEN_RETRY_MS)}.`,
       synced: (ctx) => ({
         ...no(
           "CreateFailed",
-          `The provider rejected the create request as a duplicate (${
-            quote(duplicateCreate(ctx)?.code ?? "exists")
-          }), ` +
-            "but no database is tagged with this resource's UID. Waiting for the database to appear.",
+          "The provider rejected the create request as a duplicate " +
+            `(${quote(duplicateCreate(ctx)?.code ?? "exists")}), but no database is tagged with this ` +
+            "resource's UID. Waiting for the database to appear.",
         ),
         retrying: ctx.cache.lookedUpAt < consistentAt(ctx),
       }),

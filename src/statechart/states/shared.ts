@@ -143,10 +143,8 @@ export const unlocking: StateConfig = operation("recover", {
 export function lockedCondition({ id, lock }: Database, advice: string): ConditionValue {
   return no(
     "Conflict",
-    `Database ${
-      quote(id)
-    } was deleted through a resource and is locked. Its purge is due at ${lock?.purgeAt}, ` +
-      `but waits while this resource records the database. ${advice}`,
+    `Database ${quote(id)} was deleted through a resource and is locked. Its purge is due at ` +
+      `${lock?.purgeAt}, but waits while this resource records the database. ${advice}`,
   );
 }
 
@@ -194,9 +192,8 @@ export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
   return operation("confirm", {
     description: "Polls until the provider has deleted the database.",
     ...polling,
-    timing: `${SLOWING} Repeats an ignored delete after ${formatDuration(REPEAT_DELETE.baseMs)} to ${
-      formatDuration(REPEAT_DELETE.capMs)
-    }.`,
+    timing: `${SLOWING} Repeats an ignored delete after ${formatDuration(REPEAT_DELETE.baseMs)} to ` +
+      `${formatDuration(REPEAT_DELETE.capMs)}.`,
     // The first read does not wait, because some providers finish the deletion before they respond.
     dueAt: (ctx) =>
       ctx.cache.observation === undefined && !ctx.view.prefersPoll ? -Infinity : polling.dueAt!(ctx),
@@ -204,9 +201,8 @@ export function awaitingDeletion(synced: StateMeta["synced"]): StateConfig {
       ctx.backoff.acceptedDeletes >= MAX_SILENT_DELETES && presentDatabase(ctx)?.state !== "Deleting"
         ? no(
           "DeleteFailed",
-          `The provider accepted several requests to delete database ${
-            quotedId(ctx)
-          }, but it still exists. Ask an administrator to check it at the provider.`,
+          `The provider accepted several requests to delete database ${quotedId(ctx)}, but it still ` +
+            "exists. Ask an administrator to check it at the provider.",
         )
         : synced(ctx),
   });
