@@ -104,7 +104,7 @@ export class ProviderAccount {
   readonly limiter: Readonly<RateLimiter>;
   readonly client: ProviderClient;
   readonly identity: Readonly<AccountIdentity>;
-  readonly breaker: Readonly<CircuitBreaker>;
+  readonly breaker: CircuitBreaker;
   readonly poller: Readonly<Poller>;
   readonly orphans: OrphanDetector;
   readonly purger: Purger;

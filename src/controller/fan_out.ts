@@ -58,7 +58,7 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
 }
 
 /** Reports present and missing databases to the circuit breaker. */
-function count(list: ListResult, runners: readonly ActorRunner[], breaker: Readonly<CircuitBreaker>): void {
+function count(list: ListResult, runners: readonly ActorRunner[], breaker: CircuitBreaker): void {
   const absent: string[] = [];
   for (const { object, finished } of runners) {
     const id = object.status?.providerId;

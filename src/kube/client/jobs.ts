@@ -58,21 +58,15 @@ export function createJobs(transport: Transport, namespace: string, pod: PodSett
       if (state !== undefined) return state;
       // Only an Event tells why a quota or an admission controller refused the pod.
       const fieldSelector = `involvedObject.uid=${uidOf(job)},reason=FailedCreate`;
-      const refusals = { namespace, fieldSelector, limit: 16 };
-      const events = await call(
-        "list",
-        "Reading the Events of",
-        (via) => core.listNamespacedEvent(refusals, via),
-      );
+      const list = (via: Via) => core.listNamespacedEvent({ namespace, fieldSelector, limit: 16 }, via);
+      const events = await call("list", "Reading the Events of", list);
       return { phase: "Pending", message: events.items.at(-1)?.message };
     },
     async delete(name, options) {
       // By default, Kubernetes orphans the dependents of a Job.
-      const request = { namespace, name, body: { propagationPolicy: "Background" } };
-      const call = sender(name, options);
-      await call("delete", "Deleting", (via) => batch.deleteNamespacedJob(request, via)).catch(
-        ignoreNotFound,
-      );
+      const body = { propagationPolicy: "Background" };
+      const work = (via: Via) => batch.deleteNamespacedJob({ namespace, name, body }, via);
+      await sender(name, options)("delete", "Deleting", work).catch(ignoreNotFound);
     },
   };
 }

@@ -7,7 +7,7 @@ import { CoreV1Api } from "@kubernetes/client-node";
 import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
 import type { ObjectKey } from "../../api/schema.ts";
 import { source, toMetadata } from "./source.ts";
-import { apiConfiguration, JSON_PATCH, send } from "./request.ts";
+import { apiConfiguration, JSON_PATCH, send, type Via } from "./request.ts";
 import type { Secrets, StoredSecret } from "../secrets_port.ts";
 import type { Call, Transport } from "../transport/transport.ts";
 
@@ -42,23 +42,14 @@ export function createSecrets(transport: Transport): Secrets {
       const call = callOf("create", "Creating", metadata, signal);
       const body = { apiVersion: "v1", kind: "Secret", metadata, type, data };
       const request = { namespace: metadata.namespace, body, fieldManager: OPERATOR_NAME };
-      const created = await send(
-        transport,
-        call,
-        (via) => core.createNamespacedSecret(request as never, via),
-      );
-      return toSecret(created, call);
+      const work = (via: Via) => core.createNamespacedSecret(request as never, via);
+      return toSecret(await send(transport, call, work), call);
     },
     async patch({ namespace, name }, operations, { signal }) {
       const call = callOf("patch", "Patching", { namespace, name }, signal);
       const request = { namespace, name, body: operations, fieldManager: OPERATOR_NAME };
-      const patched = await send(
-        transport,
-        call,
-        (via) => core.patchNamespacedSecret(request, via),
-        JSON_PATCH,
-      );
-      return toSecret(patched, call);
+      const work = (via: Via) => core.patchNamespacedSecret(request, via);
+      return toSecret(await send(transport, call, work, JSON_PATCH), call);
     },
     async delete({ namespace, name }, uid, { signal }) {
       const call = callOf("delete", "Deleting", { namespace, name }, signal);

@@ -316,7 +316,7 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
     await world.waitFor(() => gets() > before, 10_000, 1);
     world.cluster.vanish("default", "orders");
     await world.run(60_000);
-    assertEquals(operator.supervisor.has(uid), false);
+    assertEquals(operator.supervisor.runner(uid), undefined);
     // Open and then close the circuit breaker, by reporting four other databases as missing and then as
     // found.
     for (const other of ["a", "b", "c", "d"]) absences.recordMissing(other);
