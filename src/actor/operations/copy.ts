@@ -88,7 +88,10 @@ async function startJob(
   const how = {
     priority: "create",
     context: contextFor(run, source.client),
-    precondition: () => precondition(requireUnchanged(run) && source.isAuthorized()),
+    precondition: () => {
+      requireUnchanged(run);
+      precondition(source.isAuthorized());
+    },
   } as const;
   const open = (copier: Copier, options: CallOptions) =>
     copier.openSource(source.database.id, loginOf(source.record.uid), options);
