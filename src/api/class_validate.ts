@@ -122,7 +122,7 @@ function clamp(draft: Draft, clamped: string[]): Pick<ClassCheck, "pollMs" | "pr
   if (pollMs !== requested) {
     clamped.push(
       `spec.defaults.pollInterval ${JSON.stringify(given)} is out of range, using ` +
-        `${pollMs === min ? "10s" : "24h"}`,
+        (pollMs === min ? "10s" : "24h"),
     );
   }
   return { pollMs };

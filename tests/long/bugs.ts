@@ -130,7 +130,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "an adopted database is deleted by default": {
     file: "src/statechart/model/policies.ts",
-    edit: ['adopted ? "Retain"', 'adopted ? "Delete"'],
+    edit: ['id) ? "Retain"', 'id) ? "Delete"'],
     test: ["tests/scenarios/access/adoption_test.ts", "adopting a retained database"],
   },
   "a copy counts as the original": {
@@ -140,7 +140,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "repointing does not retain the previous database": {
     file: "src/actor/operations/repoint.ts",
-    edit: ["await setRetained(mutation, await readPrevious(mutation), true, true);", ""],
+    edit: ["await setRetained(mutation, await readPrevious(mutation), window === undefined, true);", ""],
     test: ["tests/scenarios/access/ownership_test.ts", "repointing marks"],
   },
   "adoption needs no grant": {

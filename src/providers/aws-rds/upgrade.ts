@@ -73,7 +73,7 @@ async function upgradeTarget(
   const newest = new Map(targets.map((version) => [majorOf(Engine, version), version]));
   throw rejected(
     `RDS offers no upgrade from ${Engine} ${EngineVersion} to ${wanted}. Set spec.version to one of: ` +
-      `${[EngineVersion, ...newest.values()].join(", ")}`,
+      [EngineVersion, ...newest.values()].join(", "),
     "NoUpgradeTarget",
   );
 }

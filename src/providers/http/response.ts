@@ -229,5 +229,5 @@ export function withDefaults(reported: ReportedInfo): ProviderInfo {
 function firstIssue(error: z.ZodError): string {
   const issue = error.issues[0];
   return `${issue?.path.map(String).join(".") || "body"}: ` +
-    `${printable(issue?.message ?? "is not valid", 120)}`;
+    printable(issue?.message ?? "is not valid", 120);
 }

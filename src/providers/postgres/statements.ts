@@ -62,7 +62,7 @@ export function markLogin(name: string, key: string, n: number): string {
 export function retireRole(name: string, generated: string): string {
   const role = `ROLE ${identifier(name)}`;
   return `${disableLogin(name)}; COMMENT ON ${role} IS NULL; ALTER ${role} RENAME TO ` +
-    `${identifier(generated)}`;
+    identifier(generated);
 }
 
 /** Lets `visitor` log in with the privileges of `roles` until the given time. It may exist already. */

@@ -109,7 +109,7 @@ export function storeProblem(row: SetupRow): string | undefined {
     const fix = row.store_succession ?? `ALTER DATABASE ${store} OWNER TO ${identifier(row.operator)}`;
     return `${reserved}, but role "${printable(owner!)}" owns it. If it is another operator's, set the ` +
       "class parameter recordDatabase. Otherwise, this class's role needs it and its contents. " +
-      `${askToRun(fix)}`;
+      askToRun(fix);
   }
   return guest ? `${reserved}, but tenants can connect to it. ${revoke(store!, guest)}` : undefined;
 }

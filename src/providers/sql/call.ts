@@ -47,7 +47,7 @@ export class Call {
     this.signal.throwIfAborted();
     if (this.isLate()) {
       const what = "The request timed out " +
-        `${this.#sent ? "between statements" : "before sending a statement"}`;
+        (this.#sent ? "between statements" : "before sending a statement");
       throw new ProviderError(this.#sent ? "unknown" : "retryable", what, { code: "Timeout" });
     }
     if (this.#sent) return;

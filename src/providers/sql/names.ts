@@ -64,7 +64,7 @@ export function checkChosenName(provider: string, name: string, problem: string 
     throw new ProviderError(
       "rejected",
       `spec.databaseName "${printable(name, 63)}" is not valid for the ${provider} provider: ${why}. ` +
-        `${OTHER_NAME}`,
+        OTHER_NAME,
       { code: "InvalidParameter" },
     );
   }
