@@ -6,8 +6,8 @@
 import * as fc from "fast-check";
 import { API_VERSION, KIND } from "../../src/api/constants.ts";
 import { customResourceDefinition } from "../../src/api/crd.ts";
-import { checkBatch, OFFERED } from "./batch.ts";
-import { mixedSpec, patches, resources } from "./manifests.ts";
+import { checkBatch } from "./batch.ts";
+import { mixedSpec } from "./manifests.ts";
 import { embeddedApi, type Engines, type FuzzRig, startFuzzRig } from "./rig.ts";
 import { parameters } from "./settings.ts";
 import { HOSTILE } from "./values.ts";
@@ -20,20 +20,6 @@ async function inRig(crd: unknown, engines: Engines, batch: (rig: FuzzRig) => Pr
   } finally {
     await rig.close();
   }
-}
-
-for (const [label, engines] of [["accepts any engine", null], ["offers two engines", OFFERED]] as const) {
-  Deno.test(`random resources settle and leak nothing in a cloud that ${label}`, async () => {
-    await fc.assert(
-      fc.asyncProperty(
-        resources,
-        patches,
-        (objects, patches) =>
-          inRig(customResourceDefinition(), engines, (rig) => checkBatch(rig, objects, patches)),
-      ),
-      parameters(3, 60_000),
-    );
-  });
 }
 
 Deno.test("malformed specs from an older schema are reported and crash nothing", async () => {

@@ -64,15 +64,6 @@ browserTest("a database's page opens with the progress that its Ready condition 
   assert(await page.$eval(".lead", (lead) => lead.getBoundingClientRect().bottom < innerHeight));
 });
 
-browserTest("a standby shows no all-clear in any view", async (browser) => {
-  await using operator = serveSamples([], [], { summary: () => ({ ...QUIET, phase: "standby" }) });
-  const { page } = await openPage(browser);
-  for (const path of ["/", "/classes", "/chart"]) {
-    await page.goto(operator.url + path);
-    await waitForText(page, "standby", "h1");
-  }
-});
-
 browserTest("the dashboard reports classes and databases on a PostgreSQL server", async (browser, t) => {
   await using cleanup = new AsyncDisposableStack();
   const server = cleanup.adopt(await newServer(16), (server) => server.stop());

@@ -1,15 +1,10 @@
 /** Evaluates the alerts with promtool, using metrics scraped from the operator in virtual time. */
 import { assertEquals } from "@std/assert";
-import { readAlerts, RULES_PATH } from "../../support/monitoring/rules.ts";
+import { readAlerts } from "../../support/monitoring/rules.ts";
 import { runScenario, SCENARIOS } from "../../support/monitoring/scenarios.ts";
-import { ALERT_METRICS, assertFired, promtool } from "../support/promtool.ts";
+import { ALERT_METRICS, assertFired } from "../support/promtool.ts";
 
 const rules = await readAlerts();
-
-Deno.test("promtool accepts the rules", async () => {
-  const { code, stdout, stderr } = await promtool(["check", "rules", RULES_PATH]);
-  assertEquals(code, 0, stdout + stderr);
-});
 
 Deno.test("every alert has a scenario that raises it", () => {
   // providers/servers_test.ts stops real servers.

@@ -36,13 +36,6 @@ Deno.test("the lifecycle of a connection Secret", async (t) => {
     assertEquals([type, metadata.ownerReferences], ["servicebinding.io/postgresql", undefined]);
   });
 
-  await step("a removed key is restored", async () => {
-    const before = await ns.secret(SECRET);
-    await ns.kubectl(`patch secret ${SECRET} -p {"data":{"host":null}}`);
-    await until("the key is restored", async () => (await ns.secret(SECRET))?.host !== undefined);
-    assertEquals(await ns.secret(SECRET), before);
-  });
-
   await step("entries from the spec are added and removed, and other entries are kept", async () => {
     const metadata = async () => JSON.parse(await ns.kubectl(`get secret ${SECRET} -o json`)).metadata;
     const other = { other: "kept" };

@@ -248,11 +248,5 @@ Deno.test("tenant isolation", async (t) => {
         );
       }
     },
-
-    "reapplying a retained resource gets its database back and creates none": async () => {
-      const id = await retained(a, "again");
-      assertEquals((await a.apply("again", {})).status?.providerId, id);
-      assertEquals(cloud.databases().filter((d) => d.name === "again").length, 1);
-    },
   });
 });

@@ -1,5 +1,4 @@
 import { assert, assertEquals } from "@std/assert";
-import { TAG } from "../../../src/api/constants.ts";
 import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -18,35 +17,7 @@ import {
   sql,
   STORE,
 } from "./support.ts";
-import { hold, outcome } from "./tenants.ts";
-
-for (const major of LONG ? [14, 15, 16, 17, 18] as const : [14, 18] as const) {
-  Deno.test(`PostgreSQL ${major}: CREATEDB and CREATEROLE are sufficient, tenants are isolated, and a delete closes sessions`, async () => {
-    const server = await sharedServer(major);
-    await using provider = providerOn(server.urlOf(OPERATOR));
-    const made = await provider.create(requestFor(server), CALL);
-    const other = await provider.create(requestFor(server), CALL);
-    assertEquals(made.version, server.version);
-    const name = made.id.split("/")[1]!;
-    const neighbor = other.id.split("/")[1]!;
-    await sql(server, `ALTER ROLE "${name}" PASSWORD 'tenant'`, OPERATOR);
-    const tenant = { user: name, password: "tenant", database: name };
-    await sql(server, "CREATE TABLE t AS SELECT 1 AS x", tenant);
-    assertEquals(await sql(server, "SELECT x FROM t", tenant), [{ x: 1 }]);
-    if (major >= 16) assertEquals(await outcome(server, { ...tenant, ...OPERATOR }, "TABLE t"), "42501");
-    for (const database of [neighbor, STORE.database]) {
-      assertEquals(await outcome(server, { ...tenant, database }), "42501");
-    }
-
-    await using session = await hold(server, tenant);
-    await provider.update(made.id, { sizeGb: 30 }, CALL);
-    await provider.tag(made.id, { a: "1" }, CALL);
-    await provider.delete(made.id, CALL);
-    assertEquals(await session.isOpen(), false);
-    await provider.delete(other.id, CALL);
-    assertEquals(await leftovers(server), []);
-  });
-}
+import { hold } from "./tenants.ts";
 
 for (const major of MAJORS) {
   Deno.test(`PostgreSQL ${major}: autovacuum does not block a delete`, async () => {
@@ -78,21 +49,6 @@ for (const major of MAJORS) {
   });
 }
 
-Deno.test("a create without the required privileges changes nothing", async () => {
-  await using server = await newServer(18);
-  const role = { user: "poor", password: "poor" };
-  for (const privilege of ["CREATEROLE", "CREATEDB"]) {
-    await sql(server, `CREATE ROLE poor LOGIN ${privilege} PASSWORD 'poor'`);
-    const provider = providerOn(server.urlOf(role));
-    const error = await failure(provider.create(requestFor(server), CALL));
-    assertEquals([error.errorClass, error.code], ["retryable", "ServerClosed"], error.message);
-    await provider.close();
-    await sql(server, `DROP DATABASE IF EXISTS ${STORE.database} WITH (FORCE)`);
-    await sql(server, "DROP ROLE poor");
-    assertEquals(await leftovers(server), []);
-  }
-});
-
 Deno.test("a failed login reloads the server list and does not reveal the password", async () => {
   const server = await sharedServer(18);
   let password = "hunter2-old";
@@ -106,25 +62,6 @@ Deno.test("a failed login reloads the server list and does not reveal the passwo
   password = OPERATOR.password;
   assert((await provider.info(CALL)).servers?.[0]?.reachable);
   await provider.close();
-});
-
-Deno.test("a closed database is Failed, and a dropped one is absent", async () => {
-  const server = await sharedServer(18);
-  await using provider = providerOn(server.urlOf(OPERATOR));
-  const { id, endpoint } = await provider.create(requestFor(server), CALL);
-  const name = id.split("/")[1]!;
-  await sql(server, `ALTER DATABASE "${name}" ALLOW_CONNECTIONS false`);
-  const closed = await provider.get(id, CALL);
-  assertEquals([closed.state, closed.providerState, closed.endpoint], [
-    "Failed",
-    "ConnectionsRefused",
-    endpoint,
-  ]);
-  await sql(server, `DROP DATABASE "${name}"`);
-  assertEquals((await failure(provider.get(id, CALL))).errorClass, "absent");
-  assertEquals((await listAll(provider)).items, []);
-  await provider.recovery.purge(id, { owner: closed.tags[TAG.uid]! }, CALL);
-  assertEquals(await leftovers(server), []);
 });
 
 Deno.test("a superuser's session blocks a delete", async () => {

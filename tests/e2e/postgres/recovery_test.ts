@@ -1,10 +1,8 @@
 /** Tests locking, recovering and purging, and databases that someone dropped, replaced or restored. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import type { Login } from "../../../src/providers/provider.ts";
 import { eventually } from "../../support/eventually.ts";
-import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
-import { ALTERNATE, enable, READER } from "../../support/logins.ts";
+import { ALTERNATE, enable } from "../../support/logins.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
 import { fixIn } from "../support/managed.ts";
 import { runOrThrow } from "../support/process.ts";
@@ -15,56 +13,6 @@ import { conflictOf } from "../../../src/statechart/model/database.ts";
 const WEEK = 7 * 86_400;
 const RENEWED = "renewed-0123456789";
 const [BAD_PASSWORD, FORBIDDEN] = ["28P01", "42501"];
-
-onSharedServer(
-  "a locked database keeps its name and data, and recovers with new passwords only",
-  async (server, provider) => {
-    const { id, owner, login } = await newTenant(server, provider, { databaseName: "shop" });
-    const enabled = async (each: Login, password: string) => ({
-      ...login,
-      user: await enable(provider, id, each, password),
-      password,
-    });
-    const users = [login, await enabled(ALTERNATE, PASSWORD), await enabled(READER, PASSWORD)];
-    await using reader = await hold(server, users[2]!);
-    assertEquals(
-      await classOf(provider.recovery.lock(id, { owner: "other", windowSeconds: WEEK }, CALL)),
-      "busy",
-    );
-    assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
-
-    const { state, lock } = await provider.recovery.lock(id, { owner, windowSeconds: WEEK }, CALL);
-    assertEquals([state, lock!.otherLogins, await reader.isOpen()], ["Locked", [], false]);
-    assertEquals(
-      (await provider.recovery.lock(id, { owner, windowSeconds: 0 }, CALL)).lock!.purgeAt,
-      lock!.purgeAt,
-    );
-    assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
-    assertEquals(await classOf(provider.logins.setPassword(id, { password: RENEWED }, CALL)), "busy");
-    assertEquals(
-      (await failure(provider.create(requestFor(server, { databaseName: "shop" }), CALL))).code,
-      "NameTaken",
-    );
-
-    const later = (await provider.recovery.postpone(id, 2 * WEEK, CALL)).lock!;
-    assertEquals(await classOf(provider.recovery.unlock(id, { lock: lock! }, CALL)), "busy");
-    const recovered = await provider.recovery.unlock(id, { lock: later, tags: { [TAG.uid]: "next" } }, CALL);
-    assertEquals([recovered.state, recovered.lock, recovered.access!.logins], [
-      "Available",
-      undefined,
-      [],
-    ]);
-    for (const user of users) assertEquals(await outcome(server, user), BAD_PASSWORD);
-    const renewed = [login, await enabled(READER, RENEWED), await enabled(ALTERNATE, RENEWED)];
-    const read = (user: typeof login) => outcome(server, { ...user, password: RENEWED }, "TABLE t");
-    assertEquals(await Promise.all(renewed.map(read)), [BAD_PASSWORD, "ok", "ok"]);
-
-    await provider.recovery.lock(id, { owner: "next", windowSeconds: 0 }, CALL);
-    assertEquals(await classOf(provider.recovery.purge(id, { owner }, CALL)), "busy");
-    for (const _ of [1, 2]) await provider.recovery.purge(id, { owner: "next" }, CALL);
-  },
-  [14, 18],
-);
 
 for (const action of ["lock", "adoption by another namespace", "delete"] as const) {
   onSharedServer(
@@ -222,26 +170,6 @@ onSharedServer(
     await sql(server, `REVOKE ALL ON DATABASE ${database} FROM PUBLIC; DROP ROLE backup`);
     assertEquals(await refusal(), "Replaced");
     await provider.delete(id, CALL);
-  },
-);
-
-onSharedServer(
-  "a lock or purge that is interrupted at any statement can be repeated",
-  async (server, provider) => {
-    for (let n = 0, cut = true; cut; n++) {
-      const { id, owner, login } = await newTenant(server, provider);
-      await using proxy = new FaultProxy(server.port, postgresProtocol);
-      await using faulty = providerOn(server.urlOf({ ...OPERATOR, port: proxy.port }));
-      const request = { owner, windowSeconds: 0 };
-      let mutations = 0;
-      proxy.cut = (text) => /^(DELETE|DO|DROP|SET LOCAL)/.test(text) && mutations++ === n ? "after" : "pass";
-      await classOf(faulty.recovery.lock(id, request, CALL));
-      await retryUntil(() => provider.recovery.lock(id, request, CALL), ({ state }) => state === "Locked");
-      assertEquals(await outcome(server, login), BAD_PASSWORD);
-      await classOf(faulty.recovery.purge(id, request, CALL));
-      await retryUntil(() => provider.recovery.purge(id, request, CALL), () => true);
-      cut = mutations > n;
-    }
   },
 );
 

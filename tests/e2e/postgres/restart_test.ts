@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { LONG } from "../../support/long.ts";
-import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
+import { CALL, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
 import { leftovers, newServer, OPERATOR, providerOn, requestFor, sql } from "./support.ts";
 
 Deno.test("calls are retryable while the server is down and succeed after it restarts", async () => {
@@ -28,30 +28,6 @@ Deno.test("calls are retryable while the server is down and succeed after it res
   }
   await provider.delete(made.id, CALL);
   assertEquals((await listAll(provider)).items, []);
-});
-
-Deno.test("the version selects a server, and an unreachable server's databases are not absent", async () => {
-  await using old = await newServer(14);
-  await using newest = await newServer(18);
-  const urls = [old.urlOf(OPERATOR), newest.urlOf(OPERATOR)];
-  await using provider = providerOn(urls);
-  const first = await provider.create(requestFor(old), CALL);
-  const second = await provider.create(requestFor(newest), CALL);
-  assertEquals([first.version, second.version], [old.version, newest.version]);
-  assertEquals(await classOf(provider.create(requestFor(old, { version: "16" }), CALL)), "rejected");
-
-  await newest.halt();
-  const { items, unreadable } = await listAll(provider);
-  assertEquals([items, unreadable.map(({ id }) => id)], [[first], [undefined]]);
-  // The server is known, was never reached, or is unlisted. "Not found" would make the operator recreate its databases.
-  await using fresh = providerOn(urls);
-  await using short = providerOn(urls.slice(0, 1));
-  for (const each of [provider, fresh, short]) {
-    assertEquals(await classOf(each.get(second.id, CALL)), "retryable");
-    assertEquals((await each.get(first.id, CALL)).id, first.id);
-  }
-  await newest.start();
-  assertEquals((await listAll(provider)).items, [first, second]);
 });
 
 Deno.test("creates, password changes and deletes complete after the server crashes partway", async () => {

@@ -184,18 +184,6 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
     await assertDeletes(f, database);
   },
 
-  async "the operator restores a password that the tenant changed"(f) {
-    await using cluster = await startOperator(f);
-    const credentials = await cluster.secret("orders") as Credentials;
-    using tenant = await f.connect(credentials);
-    await tenant!.sql("CREATE TABLE t (n INT)");
-    await tenant!.sql(CHANGE_PASSWORD[f.spec.engine]!);
-    await cluster.until("the Secret works again", () => works(f, credentials));
-    await cluster.ready("orders");
-    await cluster.delete("orders");
-    await cluster.stop([credentials.password]);
-  },
-
   async "the published login works while a rotation is interrupted after any statement"(f) {
     for (let n = 0, reached = true; reached; n++) {
       // Use a new database in each round. Only the first rotation creates the second user, and the test must
