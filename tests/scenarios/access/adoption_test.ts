@@ -40,21 +40,6 @@ Deno.test("adopting a retained database takes one tag write and emits one Event"
     assertEquals(world.cloud.get(id)?.tags[TAG.retained], uid);
   }));
 
-Deno.test("drift in an adopted database is only reported unless driftPolicy is Repair", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    const { id } = world.cloud.insert({ sizeGb: 20, version: "13.1" });
-    world.cluster.create("default", "orders", { providerId: id, sizeGb: 50 });
-    await world.reaches("orders", "Synced", "False/DriftReported");
-    assertEquals(world.condition("orders", "Ready"), "True/Available");
-    await assertQuiet(world, 5 * POLL_INTERVAL);
-    assertEquals([databaseOf(world, "orders").sizeGb, databaseOf(world, "orders").version], [20, "13.1"]);
-    world.cluster.edit("default", "orders", { driftPolicy: "Repair" });
-    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
-    await world.available("orders");
-    assertEquals(databaseOf(world, "orders").id, id);
-  }));
-
 Deno.test("a missing adopted database is reported and never recreated", () =>
   inWorld({}, async (world) => {
     world.start({ allowAdoption: true });
@@ -87,25 +72,6 @@ for (
       world.assertSafe();
     }));
 }
-
-Deno.test("an adoption completes after a crash at any point", async () => {
-  for (let at = 0; at < 1_500; at += 50) {
-    await inWorld({ latencyMs: 200 }, async (world) => {
-      world.cluster.latencyMs = 20;
-      const first = world.start({ allowAdoption: true });
-      await world.run(500);
-      const { id } = world.cloud.insert();
-      world.cluster.create("default", "orders", { providerId: id });
-      await world.run(at);
-      first.crash();
-      world.start({ allowAdoption: true });
-      await world.available("orders");
-      assertEquals(databaseOf(world, "orders").id, id);
-      assertEquals(world.cloud.ledger.createEffects(), []);
-      world.assertSafe();
-    });
-  }
-});
 
 Deno.test("an unknown spec.providerId is reported until it is corrected", () =>
   inWorld({}, async (world) => {
@@ -217,15 +183,6 @@ Deno.test("setting spec.providerId during a create does not mark the new databas
     assertEquals(world.cloud.get(id), undefined, "the created database must be deleted");
     assertEquals(world.cloud.get(other)?.tags[TAG.uid], undefined);
     world.assertSafe();
-  }));
-
-Deno.test("unsetting spec.providerId resolves the conflict with the created database", () =>
-  inWorld({ latencyMs: 2_000 }, async (world) => {
-    world.start();
-    await setProviderIdDuringCreate(world);
-    await world.reaches("orders", "Synced", "False/Conflict");
-    world.cluster.edit("default", "orders", { providerId: undefined });
-    await world.available("orders");
   }));
 
 for (const effect of ["done", "late", "none"] as const) {

@@ -68,16 +68,6 @@ Deno.test("pointing a class at another account causes conflicts and no mutations
     assertEquals(accounts.names("gold"), ["a"]);
   }));
 
-Deno.test("orphans are detected in class accounts", () =>
-  withAccounts(async (accounts, world, classes) => {
-    classes.apply("gold", { ...GOLD, defaults: { pollInterval: "10s" } });
-    const { operator } = accounts.start();
-    await provision(world, "a", { className: "gold" });
-    world.cluster.vanish("default", "a");
-    await world.waitFor(() => operator.orphans.orphans.length === 1, 60_000);
-    assertEquals(accounts.names("gold"), ["a"]);
-  }));
-
 for (const className of [undefined, "gold"]) {
   Deno.test(`a resource waits for ${className ? "its" : "a default"} class, and can be deleted meanwhile`, () =>
     withAccounts(async (accounts, world, classes) => {

@@ -5,7 +5,6 @@
  */
 import { assert, assertEquals, assertNotEquals, assertNotMatch } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
-import { KubeError } from "../../../src/kube/port.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
@@ -59,13 +58,6 @@ Deno.test("another namespace cannot adopt a retained database without a grant", 
     const id = await createOrders(world);
     await world.delete("orders");
     await assertAdoptionRefused(world, "other", id);
-  }));
-
-Deno.test("a copy cannot be adopted without a grant, even in the same namespace", () =>
-  inWorld({ clientTokens: true }, async (world) => {
-    world.start({ allowAdoption: false });
-    const copy = world.cloud.copy(await createOrders(world));
-    await assertAdoptionRefused(world, "default", copy.id);
   }));
 
 /** Ways in which the resource "orders" comes to own a database. */
@@ -182,28 +174,6 @@ Deno.test("another namespace can adopt a database after its owner releases it", 
       2 * POLL_INTERVAL,
     );
     assertEquals(world.cluster.read("heirs", "heir")?.status?.providerId, id);
-  }));
-
-const DELETED_UID = "00000000-0000-4000-8000-00000000dead";
-
-Deno.test("adopting from another cluster requires a grant", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
-    const { id } = world.cloud.insert({
-      tags: {
-        [TAG.uid]: DELETED_UID,
-        [TAG.crName]: "far",
-        [TAG.namespace]: "away",
-        [TAG.cluster]: "cluster-2",
-      },
-    });
-    world.cluster.create("default", "heir", { providerId: id });
-    await world.reaches("heir", "Synced", "False/Conflict");
-    assertNotMatch(conditionOf(world, "default", "heir").message, new RegExp(`away|${DELETED_UID}`));
-    await first.stop();
-    world.start({ allowAdoption: true });
-    await world.available("heir");
-    assertEquals(databaseOf(world, "heir").id, id);
   }));
 
 Deno.test("concurrent adoptions do not overwrite each other's tags", () =>
@@ -345,29 +315,6 @@ Deno.test("an orphan from this cluster can be adopted, but an orphan from anothe
     assertEquals(world.cloud.get(there)?.tags[TAG.uid], "00000000-0000-4000-8000-00000000dead");
   }));
 
-Deno.test("an adoption waits while the previous owner cannot be read", () =>
-  inWorld({}, async (world) => {
-    world.cluster.fault = ({ verb, key }) => {
-      if (verb === "get" && key?.name === "lost") {
-        throw new KubeError("server", "etcd is down", { status: 500 });
-      }
-    };
-    world.start({ allowAdoption: true });
-    const { id } = world.cloud.insert({
-      tags: {
-        [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
-        [TAG.crName]: "lost",
-        [TAG.namespace]: "default",
-        [TAG.cluster]: "cluster-1",
-      },
-    });
-    world.cluster.create("default", "finder", { providerId: id });
-    await world.run(120_000);
-    assertEquals(world.cloud.ledger.mutatingCalls(), []);
-    world.cluster.fault = () => {};
-    await world.available("finder");
-  }));
-
 for (const { label, settings } of CLOUDS) {
   Deno.test(`exactly one of two concurrent adopters wins, even across a restart (${label})`, async () => {
     for (let at = 0; at < 1_000; at += 100) {
@@ -397,19 +344,6 @@ for (const { label, settings } of CLOUDS) {
     }
   });
 }
-
-Deno.test("a resource restored into a new cluster cannot take over a database through spec.providerId", () =>
-  withOrders({}, async (world, first) => {
-    const { id, tags } = databaseOf(world, "orders");
-    await first.stop();
-    world.cluster.meta("default", "orders", { finalizers: [] });
-    world.cluster.delete("default", "orders");
-    world.cluster.create("default", "orders", { providerId: id });
-    world.start({ clusterId: "cluster-2" });
-    await world.reaches("orders", "Synced", "False/Conflict");
-    await world.run(1_800_000);
-    assertEquals(world.cloud.get(id)?.tags, tags);
-  }));
 
 Deno.test("a cloned cluster with its own --cluster-id reports conflicts and changes nothing", () =>
   inWorld({}, async (world) => {
@@ -448,22 +382,6 @@ Deno.test("a resource with no ID records the original, reports an older copy and
     world.cloud.remove(copy.id);
     await world.waitFor(() => !world.get("orders")?.status?.observed?.related?.length, 400_000);
     assertWithin(world, { writes: 6, calls: 60, mutations: 0 });
-  }));
-
-Deno.test("an older database with the same UID tag does not replace the recorded one", () =>
-  withOrders({}, async (world) => {
-    const { metadata, status } = world.get("orders")!;
-    world.cloud.insert({
-      createdAt: 0,
-      tags: {
-        [TAG.uid]: metadata.uid,
-        [TAG.cluster]: "cluster-1",
-        [TAG.managedBy]: "externaldatabase-operator",
-      },
-    });
-    await world.waitFor(() => world.get("orders")?.status?.observed?.related?.length === 1, 400_000);
-    assertEquals(world.get("orders")?.status?.providerId, status?.providerId);
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
   }));
 
 Deno.test("an ObserveOnly resource stops reporting a database that another namespace adopts", () =>

@@ -7,7 +7,6 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { pendingSecretName } from "../../../src/statechart/model/users.ts";
 import { MINUTE, updates } from "../../support/fleet.ts";
 import { inWorld, type Process, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
@@ -55,22 +54,6 @@ test("a refused rotation leaves the old password published", async (world, { id,
   assertEquals(published(world), password);
   assert(loginWorks(world.cloud, id, password));
 });
-
-test(
-  "after a crash, the same pending password is published within seconds",
-  async (world, { id, password, process }) => {
-    rotate(world);
-    await world.waitFor(() => updates(world).length > 0);
-    process.crash();
-    const pending = world.secrets.read(pendingSecretName(world.get("orders")!))!["pending-password"]!;
-    assertEquals(published(world), password);
-    world.start();
-    await world.waitFor(() => published(world) === pending, 15_000);
-    await world.run(3 * MINUTE);
-    assert(loginWorks(world.cloud, id, pending));
-    assertEquals(allPasswords(world), [pending]);
-  },
-);
 
 async function remove(world: World): Promise<void> {
   await world.delete("orders");

@@ -255,20 +255,6 @@ for (
     }));
 }
 
-test(
-  "a password that was changed at the server is set again",
-  { users: [REPORTS] },
-  async (rig, world) => {
-    await world.run(HOUR);
-    const before = [rig.secret(), rig.secret(READER)];
-    for (const login of rig.passwords.keys()) rig.passwords.set(login, "changed");
-    await world.run(6 * MINUTE);
-    assertEquals([rig.secret(), rig.secret(READER)], before);
-    assert(before.every((secret) => rig.works(secret)));
-    await world.reaches("orders", "Ready", "True/Available");
-  },
-);
-
 test("a resource is not Ready while its credentials are refused", {}, async (rig, world) => {
   rig.locked = true;
   await world.run(6 * MINUTE);

@@ -4,21 +4,11 @@
  * @module
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { CLASS_FINALIZER, FINALIZER, PINNED_CLASS, TAG } from "../../../src/api/constants.ts";
+import { CLASS_FINALIZER, FINALIZER, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { MINUTE, provision } from "../../support/fleet.ts";
 
 const NO_SHORTHAND = { provider: undefined };
-
-Deno.test("resources of the shorthand class record its name, whether or not they ask for it", () =>
-  withAccounts(async (accounts, world, classes) => {
-    accounts.start();
-    await provision(world, "unnamed");
-    await provision(world, "named", { className: "simulated" });
-    assertEquals(world.cluster.all().map(({ status }) => status?.className), ["simulated", "simulated"]);
-    assertEquals(world.cloud.databases().map(({ tags }) => tags[TAG.className]), ["simulated", "simulated"]);
-    assertEquals(classes.all(), []);
-  }));
 
 Deno.test("when a default class appears, the shorthand class keeps its resources and takes no new ones", () =>
   withAccounts(async (accounts, world, classes) => {

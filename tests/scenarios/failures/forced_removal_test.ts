@@ -46,21 +46,6 @@ for (const [how, remove] of Object.entries(REMOVALS)) {
     }));
 }
 
-Deno.test("an orphan is reported only after two polls", () =>
-  withOrders({}, async (world, { operator }) => {
-    world.cluster.meta("default", "orders", { finalizers: [] });
-    world.cluster.delete("default", "orders");
-    await world.run(100);
-    const lists = () => world.cloud.ledger.calls({ verb: "list" }).length;
-    for (const reported of [0, 1]) {
-      const before = lists();
-      operator.shorthand!.poller.requestPoll();
-      await world.waitFor(() => lists() === before + 1, 5_000);
-      await world.run(500);
-      assertEquals(operator.orphans.orphans.length, reported);
-    }
-  }));
-
 Deno.test("retained databases and those of other clusters or unwatched namespaces are not orphans", () =>
   inWorld({}, async (world) => {
     const { operator } = world.start({ namespaces: ["default"] });

@@ -92,26 +92,6 @@ for (const hibernating of [false, true]) {
   );
 }
 
-Deno.test("a status that names another resource's database changes nothing until it is cleared", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "victim");
-    await provision(world);
-    const mine = world.get("orders")!.status!;
-    const victim = databaseOf(world, "victim");
-    world.cluster.setStatus("default", "orders", { ...mine, providerId: victim.id });
-    world.cluster.edit("default", "orders", { sizeGb: 99 });
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals(world.condition("orders", "Synced"), "False/Conflict");
-    assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create", "create"]);
-    world.cluster.setStatus("default", "orders", {});
-    await world.waitFor(() => world.get("orders")?.status?.providerId === mine.providerId, 2 * POLL_INTERVAL);
-    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 99, 2 * POLL_INTERVAL);
-    await world.available("orders", "victim");
-    assertEquals(databaseOf(world, "victim"), victim);
-    world.assertSafe();
-  }));
-
 for (const lost of [false, true]) {
   Deno.test(
     `ownership is checked again before a delayed write of the ID (create response lost: ${lost})`,

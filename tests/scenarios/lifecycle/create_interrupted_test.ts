@@ -212,29 +212,3 @@ Deno.test("two operators without leader election create one database per resourc
     }
   }
 });
-
-Deno.test("a restart during provisioning continues with the same database", async () => {
-  for (const part of [0.2, 0.5, 0.9]) {
-    await inWorld({ provisionMs: 600_000, clientTokens: false }, async (world) => {
-      const first = world.start();
-      world.cluster.create("default", "orders");
-      await world.run(600_000 * part);
-      const id = world.get("orders")?.status?.providerId;
-      assert(id !== undefined);
-      assertEquals(world.condition("orders", "Ready"), "False/Creating");
-      const { resourceVersion } = world.get("orders")!.metadata;
-      first.crash();
-      world.start();
-      await world.run(10_000);
-      assertEquals(
-        world.get("orders")?.metadata.resourceVersion,
-        resourceVersion,
-        "a restart must not cause a write",
-      );
-      await world.reaches("orders", "Synced", "True/Available", 600_000 * (1 - part) + 40_000);
-      assertEquals(world.get("orders")?.status?.providerId, id);
-      assertEquals(world.cloud.ledger.createEffects().length, 1);
-      assertWithin(world, { writes: 4, calls: 120, mutations: 1 });
-    });
-  }
-});

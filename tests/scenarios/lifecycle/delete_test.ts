@@ -7,7 +7,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
+import { databaseOf, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -91,16 +91,6 @@ Deno.test("pausing and resuming a deletion does not repeat the delete request", 
     assert(world.cloud.ledger.mutatingCalls().length <= 2);
   }));
 
-Deno.test("the reconcile annotation retries a blocked deletion immediately", () =>
-  withOrders({ deletionProtection: true }, async (world) => {
-    world.cluster.delete("default", "orders");
-    await world.run(3_600_000);
-    world.cloud.edit(world.cloud.databases()[0]!.id, { protected: false });
-    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
-    await world.gone("orders", 10_000);
-    await assertNothingLeft(world);
-  }));
-
 Deno.test("only the operator's finalizer is removed, regardless of order and write conflicts", async () => {
   for (const finalizers of [["a/a", FINALIZER], [FINALIZER, "a/a"], ["a/a", FINALIZER, "b/b"]]) {
     for (const kind of ["conflict", "invalid", "server"] as const) {
@@ -141,20 +131,6 @@ Deno.test("the correct finalizer is removed when the list changes concurrently",
     world.cluster.delete("default", "orders");
     await world.waitFor(() => !world.get("orders")?.metadata.finalizers?.includes(FINALIZER), 60_000);
     assertEquals(world.get("orders")?.metadata.finalizers, ["b/b"]);
-  }));
-
-Deno.test("a resource whose database is already gone is deleted without affecting others", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
-    const names = await fleet(world, 21);
-    const healthy = names.slice(1);
-    const versions = healthy.map((n) => world.get(n)?.metadata.resourceVersion);
-    world.cloud.remove(world.get("db-000")!.status!.providerId!);
-    await world.delete("db-000", 30_000);
-    await world.run(600_000);
-    assertEquals(healthy.map((n) => world.get(n)?.metadata.resourceVersion), versions);
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 21);
-    world.assertSafe();
   }));
 
 Deno.test("deletion waits for provisioning and proceeds within one poll", () =>

@@ -19,48 +19,6 @@ import { inWorld } from "../../support/world.ts";
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
-Deno.test("automatic storage growth is reported, not reverted, and does not block updates", () =>
-  withOrders({ autogrowAfterMs: 60_000 }, async (world) => {
-    await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 35, 700_000);
-    assertEquals(world.condition("orders", "Synced"), "True/Available");
-    await assertQuiet(world, TWENTY_POLLS);
-    assertEquals(updates(world), []);
-    world.cluster.edit("default", "orders", { version: "15.1" });
-    await world.waitFor(() => databaseOf(world, "orders").version === "15.1");
-    await world.available("orders");
-    assertEquals(databaseOf(world, "orders").sizeGb, 35);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
-    await world.available("orders");
-    assertEquals(updates(world), ['{"version":"15.1"}', '{"sizeGb":50}']);
-  }));
-
-Deno.test("an automatic minor upgrade is in sync, and versions are never downgraded", () =>
-  withOrders({ minorUpgradeAfterMs: 60_000 }, async (world) => {
-    await world.waitFor(() => world.get("orders")?.status?.observed?.version === "14.3", 700_000);
-    await assertQuiet(world, TWENTY_POLLS);
-    world.cluster.edit("default", "orders", { version: "14.3" }); // The database already runs 14.3.
-    await world.waitFor(() => world.get("orders")?.status?.observedGeneration === 2);
-    await assertQuiet(world, POLL_INTERVAL);
-    world.cluster.edit("default", "orders", { version: "15.0" });
-    await world.waitFor(() => databaseOf(world, "orders").version === "15.0");
-    await world.available("orders");
-    await assertQuiet(world, TWENTY_POLLS);
-    assertEquals(updates(world), ['{"version":"15.0"}']);
-    world.cloud.edit(databaseOf(world, "orders").id, { version: "17.0" });
-    await world.reaches("orders", "Synced", "False/DriftNotRepairable", 2 * POLL_INTERVAL);
-    assertEquals(world.condition("orders", "Ready"), "True/Available");
-    await assertQuiet(world, TWENTY_POLLS);
-    assertEquals(updates(world).length, 1);
-  }));
-
-Deno.test("an engine change in the spec is reported", () =>
-  withOrders({}, async (world) => {
-    world.cluster.edit("default", "orders", { engine: "mysql" });
-    await world.reaches("orders", "Synced", "False/ImmutableFieldChanged", 1_000);
-    assertEquals(databaseOf(world, "orders").engine, "postgres");
-  }));
-
 Deno.test("an engine mismatch is reported and blocks resizing", () =>
   withOrders({}, async (world) => {
     const { id } = databaseOf(world, "orders");

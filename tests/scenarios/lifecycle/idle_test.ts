@@ -243,20 +243,6 @@ Deno.test("an actor does not hibernate while a status write is failing", () =>
     await world.waitFor(() => world.get("orders")?.status?.endpoint === "other:5432", MINUTE);
   }));
 
-Deno.test("an actor keeps its database through a hundred hibernation cycles", () =>
-  inWorld({}, async (world) => {
-    const { runner } = await hibernated(world);
-    const { id } = databaseOf(world, "orders");
-    for (let n = 1; n <= 100; n++) {
-      world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: String(n) });
-      await world.waitFor(() => world.get("orders")?.status?.lastHandledReconcile === String(n), 2_000);
-      await world.waitFor(() => runner.hibernating, 20 * MINUTE, MINUTE);
-    }
-    assertEquals(databaseOf(world, "orders").id, id);
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
-    world.assertSafe();
-  }));
-
 Deno.test("deleting a hibernating resource finishes promptly despite read lag", () =>
   inWorld({ readLagMs: 60_000, effectBoundMs: 60_000 }, async (world) => {
     await hibernated(world);

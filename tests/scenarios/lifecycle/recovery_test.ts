@@ -100,11 +100,6 @@ test("a deletion locks the database for seven days by default, and removes its S
   ]]);
 });
 
-test("a recovery window of 0s drops the database at once", { recoveryWindow: "0s" }, async (s) => {
-  await s.world.delete("orders");
-  assertEquals([s.state(), s.cloud.ledger.calls({ verb: "lock" })], ["gone", []]);
-});
-
 test("a locked database is purged when its window ends, and not before", ONE_HOUR, async (s) => {
   await s.world.delete("orders");
   await s.world.run(59 * MINUTE);

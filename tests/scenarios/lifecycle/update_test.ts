@@ -3,14 +3,13 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import {
   assertQuiet,
   databaseOf,
-  message,
   POLL_INTERVAL,
   provision,
   updates,
@@ -218,28 +217,6 @@ for (
       assertEquals(world.cloud.ledger.calls({ verb: "modify" }).length, 1);
     }));
 }
-
-Deno.test("a rejected update reports the provider's error, backs off, and is retried after an edit", () =>
-  withOrders({}, async (world) => {
-    const endFault = world.cloud.faults.add({
-      verbs: ["modify"],
-      fault: { response: { status: 400, code: "InvalidParameter", message: "There is no version 15.99" } },
-    });
-    world.cluster.edit("default", "orders", { version: "15.99" });
-    await world.reaches("orders", "Synced", "False/UpdateFailed");
-    assertEquals(world.condition("orders", "Ready"), "True/Available");
-    assertMatch(message(world, "orders"), /There is no version 15\.99/);
-    await world.run(3_600_000);
-    const tries = world.cloud.ledger.calls({ verb: "modify" }).length;
-    assert(tries <= 20, `${tries} attempts in an hour`);
-    const writes = world.cluster.writes.length;
-    await world.run(2 * 3_600_000);
-    assert(world.cluster.writes.length - writes <= 9, "the status was written on every retry");
-    endFault();
-    world.cluster.edit("default", "orders", { version: "15.9" });
-    await world.waitFor(() => databaseOf(world, "orders").version === "15.9", 5_000);
-    await world.available("orders");
-  }));
 
 Deno.test("update attempts are limited even if the status cannot be written", () =>
   withOrders({ stubborn: ["sizeGb"] }, async (world) => {

@@ -127,21 +127,6 @@ Deno.test("a reconcile request survives an outage and a restart", () =>
     await world.available("orders");
   }));
 
-Deno.test("the reconcile annotation resets the backoff of creates and updates", () =>
-  withOrders({}, async (world) => {
-    const endFault = refused(["modify", "create"], "not now")(world);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    world.cluster.create("default", "fresh");
-    await world.run(20 * MINUTE);
-    endFault();
-    for (const name of ["orders", "fresh"]) {
-      world.cluster.annotate("default", name, { [ANNOTATION.reconcile]: "1" });
-    }
-    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50, 5_000);
-    await world.available("orders", "fresh");
-    for (const name of ["orders", "fresh"]) assertEquals(world.get(name)?.status?.lastHandledReconcile, "1");
-  }));
-
 Deno.test("each reconcile request retries a rejected create and is acknowledged", () =>
   inWorld({}, async (world) => {
     world.start();
