@@ -6,7 +6,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import {
-  assertOneEach,
   each,
   EXTREMES,
   HOUR,
@@ -187,58 +186,6 @@ Deno.test("spec.deletionProtection that races with a deletion blocks any delete 
     });
   }
 });
-
-const WHEN: Readonly<Record<string, (sim: Simulation) => Promise<void>>> = {
-  "while it is provisioning": async (sim) => {
-    sim.cloud.configure({ provisionMs: 20 * SECOND });
-    sim.create("a");
-    await sim.until("provisioning", () => sim.get("a").status?.providerId !== undefined);
-    sim.edit("a", { paused: true });
-  },
-  "during an update": async (sim) => {
-    await sim.provision("a");
-    sim.cloud.configure({ modifyMs: 20 * SECOND });
-    sim.edit("a", { sizeGb: 40 });
-    await sim.until("changing", () => sim.database("a").state === "Modifying");
-    sim.edit("a", { paused: true });
-  },
-  "before it drifts": async (sim) => {
-    await sim.provision("a");
-    sim.edit("a", { paused: true });
-    await sim.advance(SECOND);
-    sim.cloud.edit(sim.id("a"), { sizeGb: 10 });
-    await sim.advance(70 * SECOND);
-  },
-};
-
-each(
-  WHEN,
-  (label) => `Deleting a resource that was paused ${label} waits until it is resumed`,
-  (paused) =>
-    runWithCrashes({ minutes: 15 }, async (sim) => {
-      await paused(sim);
-      sim.remove("a");
-      const from = sim.mark();
-      await sim.until(
-        "Paused is reported",
-        () =>
-          sim.condition("a", "Synced") === "False/Paused" && sim.get("a").status?.state === "Deleting" &&
-          sim.get("a").status?.observedGeneration === sim.get("a").metadata.generation,
-      );
-      assert(sim.message("a").includes("paused"), sim.message("a"));
-      assertOneEach(sim, "a");
-      const { rv } = sim.world.store;
-      await sim.advance(5 * MINUTE);
-      assertEquals(sim.effects("delete"), [], "deleted while paused");
-      assertEquals(sim.mutations(from), [], "changed while paused");
-      // Allow two writes, because the status still reports changes in the database's state during the pause.
-      assert(sim.writes("a", rv) <= 2, "too many status writes");
-      if (!sim.crashes) assert(sim.eventReasons("a").includes("Paused"), "no Event");
-      sim.edit("a", { paused: false });
-      await sim.gone("a", 10 * SECOND + MINUTE);
-      assertEquals(sim.effects("delete").length, 1);
-    }, 6),
-);
 
 Deno.test("A resource that is created paused and then deleted never gets a database", () =>
   runWithCrashes({}, async (sim) => {

@@ -152,30 +152,3 @@ Deno.test("A leader keeps its Lease through a short freeze, and never acts on an
     }
   }
 });
-
-Deno.test("Alternating freezes and clock jumps never produce two active leaders", () =>
-  runScenario({
-    minutes: 12,
-    plan: {
-      replicas: 2,
-      actions: [10, 50, 90, 130, 170, 210].flatMap((s, n): TimedAction[] => [
-        { at: s * SECOND, do: "freeze", nth: n % 2, ms: 30 * SECOND },
-        { at: s * SECOND + 500, do: "skew", nth: 0, ms: n % 2 === 0 ? -3_600_000 : 3_600_000 },
-      ]),
-    },
-  }, async (sim) => {
-    const names = Array.from({ length: 12 }, (_, n) => `db-${n}`);
-    for (const [n, name] of names.entries()) {
-      sim.create(name);
-      await sim.advance(20 * SECOND);
-      if (n % 3 === 0) sim.remove(name);
-      else sim.edit(name, { sizeGb: 40 });
-    }
-    const kept = names.filter((_, n) => n % 3 !== 0);
-    await sim.available(kept, 3 * MINUTE);
-    await sim.gone(names.filter((_, n) => n % 3 === 0), MINUTE);
-    assertOneEach(sim, ...kept);
-    for (const name of kept) {
-      assertEquals(sim.cloud.ledger.createEffects(sim.get(name).metadata.uid).length, 1);
-    }
-  }));

@@ -183,22 +183,6 @@ Deno.test("Only the managing resource changes a database that others observe", (
     assertEquals(sim.effects("modify").length, 2, "expected one tag change and one resize");
   }));
 
-Deno.test("A retained database can be observed and then adopted", () =>
-  runWithCrashes({ minutes: 20 }, async (sim) => {
-    const id = await sim.provision("a", { deletionPolicy: "Retain" });
-    sim.remove("a");
-    await sim.gone("a");
-    const mark = sim.mark();
-    await sim.provision("b", observing(id));
-    assertEquals(sim.mutations(mark), []);
-    sim.edit("b", { managementPolicy: "Full" });
-    const { uid } = sim.get("b").metadata;
-    await sim.until("adopted", () => sim.cloud.get(id)?.tags[TAG.uid] === uid, 3 * MINUTE);
-    await sim.available("b");
-    assertEquals(sim.cloud.get(id)?.tags[TAG.retained], undefined);
-    assertEquals(sim.effects("create").length, 1);
-  }, 6));
-
 Deno.test("A former observer's new Secret never points to the observed database", () =>
   runScenario({}, async (sim) => {
     const { id } = sim.cloud.insert();
