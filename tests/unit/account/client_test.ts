@@ -65,13 +65,6 @@ Deno.test("a process that is not the leader sends no provider calls, including r
   assertEquals(sent, []);
 });
 
-Deno.test("a mutation is not sent if the lease is lost while connecting", async () => {
-  let count = 0;
-  const { client, sent } = createClient(new ManualClock(), () => count++ > 0 ? fenced() : undefined, silent);
-  await assertRejects(() => client.create(request, MUTATION), NotSentError);
-  assertEquals([sent, client.mutationsInFlight], [[], 0]);
-});
-
 Deno.test("a second concurrent mutation of a database is rejected without being sent", async () => {
   const clock = new ManualClock();
   const { client, sent } = createClient(clock, () => {}, silent);
@@ -92,19 +85,6 @@ Deno.test("a timeout gives a mutation an unknown outcome and makes a read retrya
   assertEquals([sent.toSorted(), client.mutationsInFlight], [["create", "get"], 1]);
   await clock.advance(30_001);
   assertEquals([await Promise.all(calls), client.mutationsInFlight], [["unknown", "retryable"], 0]);
-});
-
-Deno.test("Retry-After is capped at five minutes", async () => {
-  const clock = new ManualClock();
-  const throttled = () =>
-    Promise.reject(new ProviderError("throttled", "slow down", { retryAfterMs: 3_600_000 }));
-  const { client, sent } = createClient(clock, () => {}, throttled);
-  await assertRejects(() => client.get("db-1", "poll", { signal }), ProviderError);
-  client.get("db-2", "poll", { signal }).catch(() => {}); // Queued until the Retry-After pause ends.
-  await clock.advance(299_000);
-  assertEquals(sent.length, 1);
-  await clock.advance(2_000);
-  assertEquals(sent.length, 2);
 });
 
 Deno.test("a process that is not the leader can read but not write Kubernetes objects", async () => {

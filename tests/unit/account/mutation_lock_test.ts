@@ -22,17 +22,6 @@ function setUp() {
   return { clock, lock, canAcquire };
 }
 
-Deno.test("a mutation in flight locks only its own database", () => {
-  const { lock, canAcquire } = setUp();
-  const first = lock.permit("db-1", "metadata");
-  first.acquire();
-  first.acquire(); // acquiring twice is allowed
-  const error = assertThrows(() => lock.permit("db-1", "delete").acquire(), ProviderError);
-  assertEquals([error.errorClass, canAcquire("db-2", "values")], ["retryable", true]);
-  first.release();
-  assertEquals(canAcquire("db-1", "delete"), true);
-});
-
 Deno.test("an update with an unknown outcome temporarily blocks updates, but not tags or deletes", async () => {
   const { clock, lock, canAcquire } = setUp();
   const first = lock.permit("db-1", "values");

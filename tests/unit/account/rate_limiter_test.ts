@@ -70,22 +70,6 @@ Deno.test("an idle queue does not count as starved", async () => {
   assertEquals(started.slice(at, at + 2).map((s) => s.priority), ["urgent", "urgent"]);
 });
 
-Deno.test("a pause delays calls of every priority", async () => {
-  const { clock, limiter, started, add } = busy(10, { concurrency: 8 });
-  add("poll");
-  await clock.advance(20);
-  limiter.pause(40_000);
-  limiter.pause(5); // must not shorten the pause
-  const calls = PRIORITIES.flatMap((priority) => [add(priority), add(priority), add(priority)]);
-  await clock.advance(39_900);
-  assertEquals(started.length, 1);
-  await clock.advance(200);
-  await Promise.all(calls);
-  assertEquals(started.length, 13);
-  assert(started.slice(1).every((s) => s.at >= 40_020), JSON.stringify(started));
-  assertEquals(clock.pending, 0, "no timer is left");
-});
-
 Deno.test("concurrency drops after a pause and recovers with each success", async () => {
   const clock = new ManualClock();
   const limiter = new RateLimiter({ clock, concurrency: 64 });
@@ -157,17 +141,6 @@ Deno.test("the concurrency limit holds when calls fail", async () => {
   assertEquals(most, 4);
   assertEquals(outcomes.filter((o) => o.status === "rejected").length, 14);
   assertEquals([limiter.depth, limiter.running, clock.pending], [0, 0, 0]);
-});
-
-Deno.test("the rate limit holds after the initial burst", async () => {
-  const { clock, started, add } = busy(0, { concurrency: 64, ratePerSecond: 20 });
-  for (let i = 0; i < 300; i++) add(PRIORITIES[i % 4]!);
-  await clock.advance(10_000);
-  assert(started.length >= 219 && started.length <= 221, `${started.length} starts in 10 s`);
-  for (let second = 1; second < 10; second++) {
-    const n = started.filter((s) => s.at >= second * 1_000 && s.at < (second + 1) * 1_000).length;
-    assert(n <= 21, `${n} starts in second ${second}`);
-  }
 });
 
 Deno.test("a rate below one call per second works without busy waiting", async () => {

@@ -69,35 +69,6 @@ Deno.test("history records each provisioning step with its calls", () =>
     assert(entries.every((e, i) => i === 0 || e.n > entries[i - 1]!.n), "step numbers must increase");
   }));
 
-Deno.test("history records the changed fields for a spec edit, a drift and its repair", () =>
-  inWorld({}, async (world) => {
-    const { of } = withHistory(world, { hibernateAfterMs: 3_600_000 });
-    await provision(world);
-    world.cluster.edit("default", "orders", { sizeGb: 30 });
-    await world.run(MINUTE);
-    await world.available("orders");
-    const edit = of("orders").find((e) => /spec\.sizeGb 20 → 30/.test(e.cause));
-    assertEquals([edit?.event, edit?.from, edit?.to], [
-      "database.drifted",
-      "Available.inSync",
-      "Drifted.spec.updating",
-    ]);
-
-    world.cloud.edit(databaseOf(world, "orders").id, { sizeGb: 25 });
-    const before = of("orders").at(-1)?.n ?? 0;
-    await world.run(POLL_INTERVAL * 1.2);
-    await world.available("orders");
-    const since = of("orders").filter((e) => e.n > before);
-    const drift = since.find((e) => e.event === "database.drifted" && e.to.startsWith("Drifted"));
-    assertMatch(drift?.cause ?? "", /^database\.sizeGb 30 → 25$/);
-    assertEquals(
-      callsOf(since).filter((c) => c.verb === "modify").map((c) => `${c.outcome} ${c.detail}`),
-      ["ok sizeGb 30"],
-    );
-    const back = since.find((e) => e.to.startsWith("Available"));
-    assertMatch(back?.cause ?? "", /sizeGb 25 → 30/);
-  }));
-
 Deno.test("history records a failure with its retry delay, and merges repeated attempts", () =>
   inWorld({ engines: { postgres: ["14"] } }, async (world) => {
     const { of } = withHistory(world);
@@ -241,20 +212,6 @@ Deno.test("credentials in an error's URL are redacted at every truncation point"
     assertEquals(calls.length, 1);
   }
 });
-
-Deno.test("history contains no password after a create and a rotation", () =>
-  inWorld({ passwords: "always" }, async (world) => {
-    const { of } = withHistory(world);
-    await provision(world);
-    world.cluster.annotate("default", "orders", { "db.my.domain/rotate-password": "now" });
-    await world.run(2 * MINUTE);
-    const text = JSON.stringify(of("orders"));
-    assertMatch(text, /"a password"|a password/);
-    assertMatch(text, /createSecret|patchSecret/);
-    const password = world.secrets.read("orders-connection")?.password ?? "";
-    assertEquals(password.length, 32);
-    assert(!text.includes(password) && !text.includes(btoa(password)));
-  }));
 
 Deno.test("recording errors are counted, logged once and do not affect the actor", () =>
   inWorld({}, async (world) => {

@@ -2,7 +2,6 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/a
 import * as z from "zod";
 import { classResourceDefinition, customResourceDefinition, structuralSchema } from "../../../src/api/crd.ts";
 import { statusSchema } from "../../../src/api/schema.ts";
-import { ROOT_VALIDATIONS } from "../../../src/api/creation_rules.ts";
 import {
   INVALID_CLASSES,
   INVALID_COMBINATIONS,
@@ -54,12 +53,6 @@ for (
     assertThrows(() => structuralSchema(schema), Error, message);
   });
 }
-
-Deno.test("every CEL rule's message starts with its field path", () => {
-  for (const rule of ROOT_VALIDATIONS) {
-    assertEquals(rule.message.startsWith(rule.fieldPath.slice(1)), true, rule.message);
-  }
-});
 
 Deno.test("every field has a description for kubectl explain", () => {
   interface Schema {

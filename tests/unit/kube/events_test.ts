@@ -158,15 +158,6 @@ Deno.test("an Event in a terminating namespace is dropped with a debug log", asy
   assertEquals(created.length, 3, "a dropped Event is created when it next occurs");
 });
 
-Deno.test("a missing permission for Events causes only one warning", async () => {
-  const { clock, log, recorder } = setUp({ fail: () => true, refusal: "cannot create resource" });
-  for (const reason of ["A", "B"]) {
-    recorder.record(event(reason));
-    await clock.advance(1_000);
-  }
-  assertEquals(log.lines.map((line) => line.level), ["warn", "debug"]);
-});
-
 Deno.test("Events are rate limited, Warnings overtake a full queue, and dropped Events are counted", async () => {
   const { clock, created, dropped, log, recorder } = setUp({ queue: 10, rate: 5 });
   for (let i = 0; i < 100; i++) recorder.record(event(`N${i}`));

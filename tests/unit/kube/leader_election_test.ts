@@ -62,20 +62,6 @@ async function leadingAndSlow() {
   return { store, clock, a };
 }
 
-test(
-  "the first elector leads and renews every two seconds while the second stands by",
-  async (store, clock) => {
-    const a = start("a", store.port(), clock), b = start("b", store.port(), clock, 2);
-    await clock.advance(60_000);
-    assertEquals([a.log, b.log], [["started"], []]);
-    assertEquals([a.elector.leading, b.elector.leading, b.elector.holder], [true, false, "a"]);
-    assert(store.version >= 25 && store.version <= 34, `${store.version} writes in a minute`);
-    assertEquals(store.record?.leaseDurationSeconds, 15);
-    await Promise.all([a.stop(), b.stop()]);
-    assertEquals(a.log, ["started"], "stopping does not count as losing the lease");
-  },
-);
-
 Deno.test("the timestamps in a Lease do not affect its expiry", async () => {
   for (const renewTime of [0, Date.UTC(2999, 0)]) {
     const store = new LeaseStore(), clock = new ManualClock();

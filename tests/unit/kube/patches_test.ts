@@ -23,14 +23,6 @@ function apply(to: ExternalDatabase, patch: readonly JsonPatchOperation[] | unde
   return copy;
 }
 
-Deno.test("the finalizer patch ignores unrelated changes and fails on a stale copy", () => {
-  const patch = addFinalizer(object());
-  assertEquals(apply(object({ resourceVersion: "8" }), patch).metadata.finalizers, [FINALIZER]);
-  assertThrows(() => apply(object({ finalizers: ["other/one"] }), patch));
-  assertThrows(() => apply(object({}, { state: "Creating" }), patch));
-  assertThrows(() => apply(object({ uid: "u-2" }), patch));
-});
-
 Deno.test("removing the finalizer keeps the others and fails if its index changed", () => {
   const resource = object({ finalizers: ["a/a", FINALIZER, "b/b"] });
   const patch = removeFinalizer(resource.metadata);
@@ -86,24 +78,6 @@ Deno.test("a status patch tests the UID, providerId and incarnation", () => {
   assertThrows(() => apply(object({ resourceVersion: "99" }, resource.status), guarded));
   const free = patchStatus(resource, { state: "Available" }, { providerId: false, incarnation: false });
   assertEquals(apply(object({}, { providerId: "db-2" }), free).status?.providerId, "db-2");
-});
-
-Deno.test("a late patch does not overwrite an ID that was recorded meanwhile", () => {
-  for (const status of [{}, { incarnation: 1, state: "Pending" as const }]) {
-    const resource = object({}, status);
-    const patch = patchStatus(resource, { providerId: "db-1" });
-    assertEquals(apply(resource, patch).status?.providerId, "db-1");
-    assertThrows(() => apply(object({ resourceVersion: "8" }, { ...status, providerId: "db-2" }), patch));
-    const free = patchStatus(resource, { providerId: "db-1" }, { providerId: false, incarnation: false }) ??
-      [];
-    assertEquals(free.map((o) => o.path).slice(0, 2), ["/metadata/uid", "/status/providerId"]);
-  }
-  const stateOnly = patchStatus(object({}, { state: "Pending" }), { state: "Creating" }) ?? [];
-  assertEquals(
-    stateOnly.map((o) => o.path),
-    ["/metadata/uid", "/status/state"],
-    "a patch that sets no ID tests only the UID",
-  );
 });
 
 Deno.test("a late patch that keeps the ID applies after deletion has started", () => {

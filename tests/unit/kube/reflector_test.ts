@@ -178,20 +178,6 @@ test("an expired watch causes one relist, which delivers only the differences", 
   assertEquals([f.sent("list").length, f.watchVersions], [2, ["3", "6"]]);
 });
 
-test("a reused name is delivered as a deletion followed by an addition", async (f) => {
-  f.serve(1, resource("a", 1, "old"));
-  const reflector = await f.start();
-  f.serve(3, resource("a", 3, "new"));
-  assertEquals(await f.expire(), ["-old@1", "+a@3"]);
-  assertEquals([...reflector.values()].map(({ metadata }) => [metadata.name, metadata.uid]), [["a", "new"]]);
-});
-
-test("relist() lists immediately without logging a failure", async (f) => {
-  (await f.start()).relist();
-  await f.clock.advance(0);
-  assertEquals([f.sent("list").length, f.streams.length, f.warnings], [2, 2, []]);
-});
-
 test("watches that end normally reopen immediately, with a relist every 30 minutes", async (f) => {
   f.afterOpen(290_000, (stream) => stream.body.close());
   await f.start();

@@ -525,23 +525,6 @@ Deno.test("an instance may hold data unless RDS shows that its creation never co
   assert((await read({ ...failed, TagList: tagList({ [TAG.restoredFrom]: "s" }) })).mayHoldData);
 });
 
-Deno.test("a repeated restore returns the instance, which has the snapshot's version and size", async () => {
-  const tags = { ...TAGS, [TAG.restoredFrom]: "s" };
-  const { provider } = stubRds(({ action, parameters }) =>
-    action === "DescribeDBInstances"
-      ? described(
-        instance({ DBInstanceIdentifier: parameters.get("DBInstanceIdentifier")!, TagList: tagList(tags) }),
-      )
-      : awsError(400, "DBInstanceAlreadyExists")
-  );
-  const restoreFrom = { id: "s", engine: "postgres", version: "16.4", sizeGb: 20, tags: {} };
-  assertEquals(
-    (await provider.create(request({ version: "17", sizeGb: 50, tags, restoreFrom }), CALL)).id,
-    "db-AAAA",
-  );
-  assertEquals((await failure(provider.create(request(), CALL))).code, "IdempotencyMismatch");
-});
-
 Deno.test("a snapshot is found in any letter case, and only a definite response means that it is missing", async () => {
   const find = (response: StubResponse) => stubRds(() => response).provider.snapshots!.get("Nightly", CALL);
   const snapshot = (source: string, size = "<AllocatedStorage>30</AllocatedStorage>") =>

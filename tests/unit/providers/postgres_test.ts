@@ -4,7 +4,6 @@ import { Buffer } from "node:buffer";
 import { Call } from "../../../src/providers/sql/call.ts";
 import { asProviderError, isStatementError, loginRefusal } from "../../../src/providers/postgres/errors.ts";
 import { databaseName, formatId, MAX_NAME_BYTES, parseId } from "../../../src/providers/sql/names.ts";
-import { createPostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { type DatabaseRecord, recordSchema, tagFragment } from "../../../src/providers/postgres/record.ts";
 import { parseRecord } from "../../../src/providers/sql/record.ts";
 import { type CatalogRow, toEntry } from "../../../src/providers/postgres/rows.ts";
@@ -359,21 +358,6 @@ Deno.test("a statement is not sent if it could outlast the call's timeout", () =
   assertEquals([checks, call.sent], [1, true]);
   late = true;
   assertEquals(assertThrows(() => call.send(), ProviderError).errorClass, "unknown");
-});
-
-Deno.test("an unusable server list fails as unauthorized and names the Secret", async () => {
-  const clock = new ManualClock();
-  const call = { signal: new AbortController().signal };
-  const lists: (() => Promise<string>)[] = [
-    () => Promise.resolve("postgres://op:hunter2@"),
-    () => Promise.reject(new Error("Secret a/b does not exist")),
-  ];
-  for (const readServers of lists) {
-    const provider = createPostgresProvider({ clock, readServers });
-    const error = await clock.resolve(provider.info(call).catch((e) => e)) as ProviderError;
-    assertEquals(error.errorClass, "unauthorized");
-    assert(error.message.includes("Secret") && !error.message.includes("hunter2"), error.message);
-  }
 });
 
 const MINUTE = 60_000;

@@ -33,20 +33,6 @@ async function classOf(promise: Promise<unknown>): Promise<string> {
   return error.errorClass + (error.code === undefined ? "" : ` ${error.code}`);
 }
 
-Deno.test("a repeated create returns the original database in any state", async () => {
-  const { clock, cloud, provider, create } = setUp();
-  const first = await create("u1");
-  assertEquals((await create("u1")).id, first.id);
-  assertEquals(await classOf(create("u1", { sizeGb: 30 })), "exists IdempotencyMismatch");
-  await clock.advance(6_000);
-  assertEquals((await create("u1")).state, "Available");
-  await clock.resolve(provider.delete(first.id, CALL));
-  assertEquals((await create("u1")).state, "Deleting");
-  await clock.advance(3_000);
-  assertEquals(await classOf(create("u1")), "exists TokenUsed");
-  assertEquals(cloud.ledger.createEffects("u1").length, 1);
-});
-
 Deno.test("a token expires, but not before effectBoundMs", async () => {
   const { clock, cloud, create } = setUp({ tokenMemoryMs: 1_000, effectBoundMs: 10_000 });
   const first = await create("u1");

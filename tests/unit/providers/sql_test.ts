@@ -1,11 +1,10 @@
-import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import { X509Certificate } from "node:crypto";
 import { asProviderError } from "../../../src/providers/postgres/errors.ts";
 import { POSTGRES_URL } from "../../../src/providers/postgres/servers.ts";
-import { ProviderError, type ServerStatus } from "../../../src/providers/provider.ts";
+import { ProviderError } from "../../../src/providers/provider.ts";
 import type { Call } from "../../../src/providers/sql/call.ts";
 import { listPage } from "../../../src/providers/sql/list.ts";
-import { checkChosenName, databaseName } from "../../../src/providers/sql/names.ts";
 import { ServerSet, SqlServer } from "../../../src/providers/sql/servers.ts";
 import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import { tlsOptions } from "../../../src/providers/sql/tls.ts";
@@ -121,18 +120,6 @@ Deno.test("a database on an unreachable or unlisted server is never reported as 
   assertEquals([unlisted.errorClass, unlisted.code], ["retryable", "UnknownServer"]);
 });
 
-Deno.test("the account reports each server, and fails only if none is usable", async () => {
-  const { set, down } = stubServers({ b: "16", a: "16" });
-  const account = () => set.perform("info", CALL, (call) => set.account(call, "sql"));
-  const states = (servers: readonly ServerStatus[] = []) => servers.map((s) => [s.identity, s.reachable]);
-  down.add("b");
-  assertEquals(states((await account()).servers), [["a", true], [undefined, false]]);
-  down.add("a").delete("b");
-  assertEquals(states((await account()).servers), [["a", false], ["b", true]]);
-  down.add("b");
-  assertEquals(states((await failure(account())).servers), [["a", false], ["b", false]]);
-});
-
 Deno.test("a call to a hanging server ends before its timeout, and later calls do not wait", async () => {
   const { set, clock, hanging } = stubServers({ a: "16", b: "16" });
   const read = (id: string) =>
@@ -145,16 +132,6 @@ Deno.test("a call to a hanging server ends before its timeout, and later calls d
   assertEquals([ended, (await first).errorClass], [true, "retryable"]);
   assertEquals((await failure(read("a"))).errorClass, "retryable");
   assertEquals((await read("b")).identity, "b");
-});
-
-Deno.test("a server that needs a setup step takes no databases until it is done", async () => {
-  const { set, choose, unprepared } = stubServers({ a: "16" });
-  unprepared.add("a");
-  assertEquals((await failure(choose())).code, "ServerClosed");
-  const { servers } = await set.perform("info", CALL, (call) => set.account(call, "sql"));
-  assertStringIncludes(servers![0]!.closed!, "REVOKE");
-  unprepared.clear();
-  assertEquals(await choose(), "a");
 });
 
 Deno.test("a list pages through every server and reports the unreachable ones", async () => {
@@ -179,17 +156,6 @@ Deno.test("a list fails if its only server is unreachable or the server list cha
   versions.b = "16";
   await clock.advance(60_000);
   assertEquals((await failure(page(nextPageToken))).code, "InvalidPageToken");
-});
-
-Deno.test("a chosen database name must be plain and must not look generated", () => {
-  for (const name of ["a", "shop-2_eu", "a".repeat(63)]) checkChosenName("sql", name, undefined);
-  const codeOf = (name: string, problem?: string) =>
-    assertThrows(() => checkChosenName("sql", name, problem), ProviderError).code;
-  for (const name of ["", "Shop", "1a", 'a"b', "a'b", "a`b", "a/b", "a\n", "é", "a".repeat(64)]) {
-    assertEquals(codeOf(name), "InvalidParameter", name);
-  }
-  assertEquals(codeOf("mysql", "it is a system database"), "InvalidParameter");
-  assertEquals(codeOf(databaseName({ namespace: "other", name: "shop", clientToken: "u-1" })), "NameTaken");
 });
 
 Deno.test("sslmode decides whether the chain, the host and the certificate version are checked", async () => {

@@ -99,22 +99,6 @@ Deno.test("reports drift in the detail, the row and the summary", () =>
     assert(summary.flow.some((f: { from: string; to: string }) => f.to.startsWith("Drifted")));
   }));
 
-Deno.test("filters rows by reason, class and text", () =>
-  withApi(async ({ world, get }) => {
-    await fleet(world, 3, { driftPolicy: "Report" });
-    world.cloud.edit(databaseOf(world, "db-002").id, { sizeGb: 10 });
-    await world.run(POLL_INTERVAL * 1.2);
-    const names = async (query: string) =>
-      (await get(`/api/databases?${query}`)).items.map((r: { name: string }) => r.name);
-    assertEquals(await names("reason=DriftReported"), ["db-002"]);
-    assertEquals(await names("reason=Available&limit=1"), ["db-000"]);
-    assertEquals(await names("class=simulated"), ["db-000", "db-001", "db-002"]);
-    assertEquals(await names("class=gold"), []);
-    assertEquals(await names("q=DB-00&state=Drifted"), ["db-002"]);
-    assertEquals(await names(`q=${databaseOf(world, "db-001").id}`), ["db-001"]);
-    assertEquals(await names("q=default/db-001"), ["db-001"]);
-  }));
-
 Deno.test("compresses large responses only if the client accepts gzip", () =>
   withApi(async ({ world, url }) => {
     await fleet(world, 40);

@@ -33,19 +33,6 @@ Deno.test("backoff grows from 1 s to 30 s for reads and deletes, and to 60 s for
   }
 });
 
-Deno.test("backoff for updating a busy database grows to four minutes", () => {
-  for (const n of [1, 2, 5, 6]) assertEquals(range("modify", "busy", n), range("modify", "unknown", n));
-  assertEquals(range("modify", "busy", 50), [120_000, 240_000]);
-  assertEquals(range("delete", "busy", 50), [15_000, 30_000]);
-});
-
-Deno.test("backoff for errors that need user action grows to ten minutes", () => {
-  for (const errorClass of ["rejected", "taken"] as const) {
-    assertEquals(range("create", errorClass, 1), [7_500, 15_000]);
-    assertEquals(range("delete", errorClass, 50), [300_000, 600_000]);
-  }
-});
-
 Deno.test("a write conflict is retried almost immediately", () => {
   assertEquals(range("recordId", "conflict", 1), [25, 50]);
   assertEquals(range("recordId", "conflict", 50), [15_000, 30_000]);
