@@ -187,9 +187,7 @@ Deno.test("resolving a Secret conflict emits a Normal Event", () =>
   }));
 
 Deno.test("if two resources request the same Secret, the second reports its owner and waits", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await provision(world, "orders", { connectionSecretRef: { name: "login" } });
+  withOrders({ spec: { connectionSecretRef: { name: "login" } } }, async (world) => {
     const before = world.secrets.read("login");
     world.cluster.create("default", "bills", { connectionSecretRef: { name: "login" } });
     await world.reaches("bills", "Ready", "False/SecretConflict");

@@ -223,8 +223,7 @@ Deno.test("an adoption waits while another resource's tag write can still take e
   }));
 
 Deno.test("a tenant cannot delete a retained database through a less restrictive class", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     classes.apply("production", { ...GOLD, allowed: { deletionPolicies: ["Retain"] } });
     classes.apply("development", GOLD);
     accounts.start();

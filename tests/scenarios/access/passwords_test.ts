@@ -7,7 +7,7 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { MINUTE, updates } from "../../support/fleet.ts";
+import { MINUTE, provision, updates } from "../../support/fleet.ts";
 import { inWorld, type Process, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 
@@ -18,8 +18,7 @@ interface Original {
 }
 
 async function create(world: World, name: string, spec: Partial<ExternalDatabaseSpec>): Promise<string> {
-  world.cluster.create("default", name, spec);
-  await world.available(name);
+  await provision(world, name, spec);
   return world.get(name)!.status!.providerId!;
 }
 

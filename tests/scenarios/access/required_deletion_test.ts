@@ -47,8 +47,7 @@ const WAYS_TO_KEEP: Record<string, (world: World, other: string) => unknown> = {
 for (const [way, keep] of Object.entries(WAYS_TO_KEEP)) {
   for (const delayMs of [0, MINUTE]) {
     Deno.test(`${way} during a create blocks a deletion ${delayMs / 1_000} s later`, () =>
-      withAccounts(async (accounts) => {
-        const { world } = accounts;
+      withAccounts(async (accounts, world) => {
         const other = start(accounts);
         await startCreate(accounts);
         keep(world, other);
@@ -61,8 +60,7 @@ for (const [way, keep] of Object.entries(WAYS_TO_KEEP)) {
   }
 
   Deno.test(`${way} does not block the deletion of a resource whose create failed`, () =>
-    withAccounts(async (accounts) => {
-      const { world } = accounts;
+    withAccounts(async (accounts, world) => {
       const other = start(accounts);
       await world.run(5_000);
       accounts.cloud("gold").configure({ failBefore: 1 });
@@ -77,8 +75,7 @@ for (const [way, keep] of Object.entries(WAYS_TO_KEEP)) {
 }
 
 Deno.test("a resource cannot be repointed away from a database that must not be retained", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     const other = start(accounts);
     await provision(world, "orders", { ...SPEC, deletionPolicy: "Delete" });
     world.cluster.edit("default", "orders", { providerId: other });
@@ -89,8 +86,7 @@ Deno.test("a resource cannot be repointed away from a database that must not be 
   }));
 
 Deno.test("an adopted database is neither retained nor deleted by default if the class forbids Retain", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     await provision(world, "orders", { ...SPEC, providerId: start(accounts), deletionPolicy: "Delete" });
     world.cluster.edit("default", "orders", { deletionPolicy: undefined });
     world.cluster.delete("default", "orders");
@@ -104,8 +100,7 @@ Deno.test("an adopted database is neither retained nor deleted by default if the
   }));
 
 Deno.test("the finalizer is restored on an ObserveOnly resource that still owns its database", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     start(accounts);
     await provision(world, "orders", SPEC);
     const providerId = world.get("orders")?.status?.providerId;
@@ -116,8 +111,7 @@ Deno.test("the finalizer is restored on an ObserveOnly resource that still owns 
   }));
 
 Deno.test("observing another database after a lost create response leaves no database behind", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     const providerId = start(accounts);
     accounts.cloud("gold").faults.loseResponse("create");
     await startCreate(accounts);
@@ -130,8 +124,7 @@ Deno.test("observing another database after a lost create response leaves no dat
   }));
 
 Deno.test("returning to ObserveOnly while an adoption is in flight leaves no database behind", () =>
-  withAccounts(async (accounts) => {
-    const { world } = accounts;
+  withAccounts(async (accounts, world) => {
     const cloud = accounts.cloud("gold");
     const spec = { ...SPEC, providerId: start(accounts), deletionPolicy: "Delete" } as const;
     world.cluster.create("default", "orders", { ...spec, managementPolicy: "ObserveOnly" });

@@ -39,8 +39,7 @@ function test(
   limits: Partial<ClassSpec> = {},
 ): void {
   Deno.test(name, () =>
-    withAccounts(async (accounts) => {
-      const { world, classes } = accounts;
+    withAccounts(async (accounts, world, classes) => {
       const cloud = accounts.cloud("gold");
       cloud.configure({ recovery: true });
       const editClass = async (spec: Partial<ClassSpec>) => {
@@ -709,8 +708,7 @@ test("a rotation interval below the class's minimum is reported, and the minimum
 });
 
 Deno.test("a class reports a recovery window that its provider does not support", () =>
-  withAccounts(async (accounts) => {
-    const { world, classes } = accounts;
+  withAccounts(async (accounts, world, classes) => {
     accounts.cloud("silver").configure({ recovery: true });
     classes.apply("default", { ...GOLD, defaults: ONE_HOUR });
     classes.apply("minimum", { ...GOLD, allowed: { recoveryWindow: { min: "1h" } } });

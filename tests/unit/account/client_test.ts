@@ -13,7 +13,7 @@ import {
 } from "../../../src/providers/provider.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 import { database } from "./support.ts";
-import { inWorld } from "../../support/world.ts";
+import { withOrders } from "../../support/fleet.ts";
 import { createProvider } from "../../../src/providers/index.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { OperationRun } from "../../../src/actor/env.ts";
@@ -107,10 +107,7 @@ Deno.test("a process that is not the leader can read but not write Kubernetes ob
 });
 
 Deno.test("a stopping operator sends no new provider calls", () =>
-  inWorld({}, async (world) => {
-    const process = world.start();
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  withOrders({}, async (_world, process) => {
     const ended = process.stop();
     await settle(); // Let the process handle the signal.
     const { client } = process.operator.shorthand!;

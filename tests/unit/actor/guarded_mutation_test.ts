@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { databaseOf, fleet, MINUTE, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, MINUTE, provision, withOrders } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 /**
@@ -44,9 +44,7 @@ Deno.test("a queued delete is not sent to a database that changed owner", () =>
   }));
 
 Deno.test("a delete that waits for the rate limit is canceled if the CRD is deleted meanwhile", () =>
-  inWorld({}, async (world) => {
-    world.start({ ratePerSecond: 0.2 });
-    await provision(world);
+  withOrders({ operator: { ratePerSecond: 0.2 } }, async (world) => {
     await world.run(MINUTE);
     const since = world.cloud.ledger.mark();
     world.cluster.delete("default", "orders");

@@ -100,8 +100,7 @@ Deno.test("a relist removes the actor of a finalized resource whose delete event
     await provision(world);
     // Drop the delete event, as can happen after a cluster restore.
     Object.assign(supervisor, { onGone: () => {} });
-    world.cluster.delete("default", "orders");
-    await world.gone("orders");
+    await world.delete("orders");
     await world.run(10_000);
     assertEquals([supervisor.size, reflector.size], [1, 0]);
     reflector.relist();

@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { fleetView } from "../../../../src/dashboard/server/operator/view.ts";
 import { History } from "../../../../src/actor/history/history.ts";
-import { databaseOf, fleet, POLL_INTERVAL } from "../../../support/fleet.ts";
+import { databaseOf, fleet, POLL_INTERVAL, withOrders } from "../../../support/fleet.ts";
 import { rawGet, withOperatorServer } from "../../../support/operator_server.ts";
 import { inWorld, type World } from "../../../support/world.ts";
 import { databaseRow, fleetRows, keptRows } from "../../../../src/dashboard/server/operator/rows.ts";
@@ -169,10 +169,7 @@ Deno.test("lists recoverable and retained databases", () =>
   }));
 
 Deno.test("a replacement stays visible in the metrics and the fleet until it is acknowledged", async () => {
-  await inWorld({}, async (world) => {
-    const first = world.start();
-    world.cluster.create("default", "orders");
-    await world.available("orders");
+  await withOrders({}, async (world, first) => {
     const providerId = world.get("orders")!.status!.providerId!;
     world.cloud.remove(providerId);
     await world.run(3 * 3_600_000);

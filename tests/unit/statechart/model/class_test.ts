@@ -72,8 +72,6 @@ Deno.test("a blocked resource is still new unless provisioning started", () => {
   ) assertEquals(isNew(object), false);
 });
 
-const missing = { missing: "not found" };
-
 Deno.test("limits match versions by component and engines case-insensitively", () => {
   const violation = (spec: NonNullable<ResourceOverrides["spec"]>, allowed: ClassView["allowed"]) =>
     notAllowed(buildResource({ spec }), { class: { name: "gold", allowed } });
