@@ -8,19 +8,9 @@ import { API_VERSION, KIND } from "../../src/api/constants.ts";
 import { customResourceDefinition } from "../../src/api/crd.ts";
 import { checkBatch } from "./batch.ts";
 import { mixedSpec } from "./manifests.ts";
-import { embeddedApi, type Engines, type FuzzRig, startFuzzRig } from "./rig.ts";
+import { embeddedApi, startFuzzRig } from "./rig.ts";
 import { parameters } from "./settings.ts";
 import { HOSTILE } from "./values.ts";
-
-/** Runs each batch in a fresh environment, so that fast-check can shrink failures. */
-async function inRig(crd: unknown, engines: Engines, batch: (rig: FuzzRig) => Promise<void>): Promise<void> {
-  const rig = startFuzzRig(await embeddedApi(crd), engines);
-  try {
-    await batch(rig);
-  } finally {
-    await rig.close();
-  }
-}
 
 Deno.test("malformed specs from an older schema are reported and crash nothing", async () => {
   const loose = structuredClone(customResourceDefinition()) as {
@@ -47,7 +37,9 @@ Deno.test("malformed specs from an older schema are reported and crash nothing",
         metadata: { name: `loose-${i}` },
         spec,
       }));
-      await inRig(loose, null, (rig) => checkBatch(rig, objects, []));
+      // Each batch gets a fresh environment, so that fast-check can shrink failures.
+      const rig = startFuzzRig(await embeddedApi(loose), null);
+      await checkBatch(rig, objects, []).finally(() => rig.close());
     }),
     parameters(4, 60_000),
   );

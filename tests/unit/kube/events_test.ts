@@ -15,9 +15,7 @@ function event(reason: string, note = "n", uid = "u-1", name = "a"): EventRecord
   return { regarding: resource(name, 1, uid), type: "Normal", reason, action: "Test", note };
 }
 
-function setUp(
-  options: { fail?: () => boolean; refusal?: string; hang?: boolean; queue?: number; rate?: number } = {},
-) {
+function setUp(options: { fail?: () => boolean; hang?: boolean; queue?: number; rate?: number } = {}) {
   const clock = new ManualClock(), log = recordingLogger();
   const created: { event: StoredEvent; meta: EventMeta; at: number }[] = [];
   const counted: { name: string; count: number }[] = [];
@@ -26,9 +24,7 @@ function setUp(
   let aborted = 0;
   const request = (signal: AbortSignal) => {
     if (options.fail?.()) {
-      return Promise.reject(
-        new KubeError("forbidden", options.refusal ?? "the namespace is being terminated"),
-      );
+      return Promise.reject(new KubeError("forbidden", "the namespace is being terminated"));
     }
     if (!options.hang) return Promise.resolve();
     return new Promise<void>((_, reject) =>

@@ -17,7 +17,6 @@ import { selfSigned } from "../../support/self_signed.ts";
 function stubServers(versions: Record<string, string>, identities: Record<string, string> = {}) {
   const clock = new ManualClock();
   const down = new Set<string>();
-  const unprepared = new Set<string>();
   const hanging = new Set<string>();
   class Stub extends SqlServer {
     async probe(call: Call) {
@@ -28,7 +27,7 @@ function stubServers(versions: Record<string, string>, identities: Record<string
         identity: identities[host] ?? host,
         versionName: versions[host]!,
         release: { engine: "postgres", version: versions[host]! },
-        setupProblem: unprepared.has(host) ? "Run REVOKE" : undefined,
+        setupProblem: undefined,
       });
     }
     close = () => Promise.resolve();
@@ -56,7 +55,7 @@ function stubServers(versions: Record<string, string>, identities: Record<string
           return { items: [`${server.address.host}:${after}` as never], last: after ? undefined : "x.1/%\n" };
         }),
     );
-  return { clock, down, hanging, unprepared, set, choose, page };
+  return { clock, down, hanging, set, choose, page };
 }
 
 const REQUESTS = Array.from({ length: 20 }, (_, n) => createRequest({ clientToken: `uid-${n}` }));
