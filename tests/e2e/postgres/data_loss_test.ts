@@ -1,6 +1,7 @@
 /** Runs the operator as a process while resources are deleted and databases are dropped, replaced or restored. */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { TestCluster } from "../providers/cluster.ts";
+import { runOrThrow } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
 import { leftovers, newServer, OPERATOR, sql, STORE } from "./support.ts";
 import { outcome } from "./tenants.ts";
@@ -43,6 +44,30 @@ Deno.test("the operator on PostgreSQL neither loses data nor replaces it with an
       assertEquals(await outcome(server, login), "28P01");
     },
 
+    async "a deleted database is purged after its recovery window"() {
+      const { login } = await create("purged", { recoveryWindow: "1s" });
+      await cluster.delete("purged");
+      await cluster.until("the purge", async () => !await remains(login.user));
+      assert(!(await leftovers(server)).includes("database purged"));
+    },
+
+    async "a database with another owner is reported, and its deletion waits for the repair"() {
+      const { login } = await create("taken", { recoveryWindow: "0s" });
+      await sql(server, "CREATE ROLE dba; ALTER DATABASE taken OWNER TO dba");
+      await cluster.reports("taken", "Conflict", '"dba"');
+      assertEquals(await loginOf("taken"), login);
+      await cluster.delete("taken", { wait: false });
+      const { conditions = [] } = await cluster.reports(
+        "taken",
+        "Conflict",
+        "To remove the resource",
+      );
+      assertEquals(await sql(server, "TABLE t", { database: "taken" }), [{ n: 1 }]);
+      await sql(server, /run: (.*;)/.exec(conditions.map(({ message }) => message).join("\n"))![1]!);
+      await cluster.gone("taken");
+      assert(!await remains(login.user));
+    },
+
     async "a database that its tenant dropped is reported as missing, and leaves nothing behind"() {
       const { login } = await create("dropped", { deletionPolicy: "Retain" });
       await sql(server, "DROP DATABASE dropped", { ...login, database: "postgres" });
@@ -62,6 +87,15 @@ Deno.test("the operator on PostgreSQL neither loses data nor replaces it with an
       assertEquals([await loginOf("forgotten"), await outcome(server, login, "TABLE t")], [login, "ok"]);
     },
 
+    async "a database that an administrator created again for its role is closed to other tenants"() {
+      const { login } = await create("rebuilt");
+      await sql(server, "DROP DATABASE rebuilt WITH (FORCE)");
+      await sql(server, `CREATE DATABASE rebuilt OWNER ${login.user}`);
+      const open = "SELECT 1 WHERE has_database_privilege('public', 'rebuilt', 'CONNECT')";
+      await cluster.until("the REVOKE", async () => (await sql(server, open)).length === 0);
+      await cluster.ready("rebuilt");
+    },
+
     async "a retained database that returns follows its spec"() {
       await create("kept", { deletionPolicy: "Retain" });
       await cluster.delete("kept");
@@ -71,4 +105,23 @@ Deno.test("the operator on PostgreSQL neither loses data nor replaces it with an
       await hasData("kept");
     },
   });
+
+  await t.step(
+    "a database is missing after a restore of an older backup, and healthy after the right one",
+    async () => {
+      const whileDown = async (script: string) => {
+        await server.halt();
+        await runOrThrow("sh", ["-ec", script], { cwd: server.dir });
+        await server.start();
+      };
+      await whileDown("cp -a data older");
+      const { id } = await create("recent");
+      await whileDown("mv data newer; mv older data");
+      await cluster.reports("recent", "ExternalMissing");
+      assert(!(await leftovers(server)).includes("database recent"));
+      await whileDown("rm -r data; mv newer data");
+      assertEquals((await cluster.ready("recent")).providerId, id);
+      await hasData("recent");
+    },
+  );
 });
