@@ -83,9 +83,17 @@ export async function writersOf(
   prefix: string,
   own: readonly string[],
 ): Promise<Writer[]> {
+  // An administrator can use a chosen name with another host.
+  const isOwn = ({ user, host }: Grant) => own.includes(user) && host === "%";
   return (await knownGrants(session, engine, name))
-    .filter((grant) => grant.writes && !own.includes(grant.user) && !covers(grant, exampleName(prefix)))
+    .filter((grant) => grant.writes && !isOwn(grant) && !covers(grant, exampleName(prefix)))
     .map(({ user, object, grantee }) => ({ login: user, fix: `REVOKE ALL ON ${object} FROM ${grantee}` }));
+}
+
+/** Returns whether a user that the operator created is known to be able to write to a database. */
+export async function hasTenant(session: Session, name: string): Promise<boolean> {
+  const grants = await withTenancy(session, await userGrants(session, name) ?? []);
+  return grants.some(({ writes, isTenant }) => writes && isTenant);
 }
 
 /** Returns whether the operator can see other users' grants. */

@@ -48,7 +48,7 @@ import {
 } from "../sql/requests.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
-import { openGrant, revokeFromTenants, writersOf } from "./grants.ts";
+import { hasTenant, openGrant, revokeFromTenants, writersOf } from "./grants.ts";
 import {
   type DatabaseRecord,
   isCreated,
@@ -314,6 +314,10 @@ export class Lifecycle {
 
   /** Returns the entry's database, which has failed if its create was interrupted and it now has content. */
   async #inspect(entry: Entry): Promise<Database> {
+    // Without its record, only the grants tell a database with a chosen name from a handmade one.
+    if (entry.record === undefined && await hasTenant(this.session, this.id.name)) {
+      return { ...entry.database, handmade: undefined };
+    }
     const { problem, ...database } = entry.database;
     if (problem?.kind !== "Unfinished" || !await this.#hasForeignData(entry)) return entry.database;
     return { ...database, state: "Failed", providerState: "DatabaseNotEmpty", mayHoldData: true };
@@ -440,7 +444,9 @@ export class Lifecycle {
     await this.#users.reserve(user);
     const text =
       `has code that runs as another user, whose privileges applications could gain, such as ${object}. ` +
-      `Ask an administrator to recreate its views, routines, triggers and events with DEFINER = ${user}`;
+      `Ask an administrator to recreate its views, routines, triggers and events with DEFINER = ${
+        literal(user)
+      }`;
     throw this.#error("rejected", "UnsafeLogin", text);
   }
 

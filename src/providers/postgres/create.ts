@@ -27,6 +27,7 @@ import {
 import { installExtensions, NeedsSuperuser } from "./extensions.ts";
 import { checkChosenName, type DatabaseId, databaseName, nameTaken } from "../sql/names.ts";
 import { checkSize, requestDigest } from "../sql/requests.ts";
+import { requireUnused } from "./login.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { freeName } from "./remove.ts";
 import { type CatalogEntry, NAME_IN_USE } from "./rows.ts";
@@ -93,6 +94,7 @@ export async function create(
     const record = { ...first, verifier: verifier ?? first.verifier };
     const owner = found?.owner ?? request.username ?? key;
     if (found === undefined) {
+      if (named !== undefined) await requireUnused(session, named);
       const role = createRole(owner, server.info!.version.major, verifier);
       const mark = named === undefined ? [] : [markLogin(owner, key, 0)];
       const save = saveRecord({ key, name, owner }, record);

@@ -30,10 +30,15 @@ async function requireTrusted(session: Session, found: CatalogEntry, names: read
       `CREATE EXTENSION ${/^[a-z_]\w*$/.test(name) ? name : identifier(printable(name))} CASCADE`
     );
   if (statements.length === 0) return;
+  // An extension's script can call functions that the tenant has planted, unless it could never log in.
+  const risk = found.record?.unchecked
+    ? ""
+    : "Installing them can run the tenant's code as a superuser, so the administrator must trust the tenant. ";
+  const fix = askToRun(statements.join("; "), "as a superuser, in that database");
   throw new NeedsSuperuser(
     "rejected",
     `Database ${printable(found.name)} on ${found.record?.address} needs extensions that the server lacks ` +
-      `or does not mark as trusted. ${askToRun(statements.join("; "), "as a superuser, in that database")}`,
+      `or does not mark as trusted. ${risk}${fix}`,
     { code: "InvalidParameter" },
   );
 }

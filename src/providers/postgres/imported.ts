@@ -10,6 +10,7 @@ import { ProviderError } from "../provider.ts";
 import { askToRun } from "../sql/servers.ts";
 import { ignoreTenantError, sqlState } from "./errors.ts";
 import { readExtensions } from "./extensions.ts";
+import { IS_TENANT } from "./role_names.ts";
 import { type CatalogEntry, isCreated } from "./rows.ts";
 import type { Session } from "./session.ts";
 import { literal, RECORDS } from "./statements.ts";
@@ -72,21 +73,23 @@ export async function explainRefusal(session: Session, found: CatalogEntry, caus
 
 /**
  * Selects how many objects role $1 cannot use, and a statement that gives it the first. Parts of an extension do not
- * count, nor does the sequence of a table that is counted.
+ * count, nor does the sequence of a table that is counted. Neither do tenants' objects: any tenant that can connect
+ * can plant a view or routine, which the statement would give the privileges of role $1.
  */
 const UNUSABLE = `WITH denied AS (
-  SELECT tableoid, oid, format('SCHEMA %I', nspname) AS object FROM pg_namespace
+  SELECT tableoid, oid, nspowner AS owner, format('SCHEMA %I', nspname) AS object FROM pg_namespace
     WHERE nspname !~ '^pg_' AND NOT has_schema_privilege($1, oid, 'USAGE')
-  UNION ALL SELECT tableoid, oid, format('TABLE %s', oid::regclass) FROM pg_class
+  UNION ALL SELECT tableoid, oid, relowner, format('TABLE %s', oid::regclass) FROM pg_class
     WHERE oid >= 16384 AND relpersistence <> 't' AND CASE
       WHEN relkind = 'S' THEN NOT has_sequence_privilege($1, oid, 'USAGE, UPDATE')
       WHEN relkind IN ('v', 'm', 'f') THEN NOT has_table_privilege($1, oid, 'SELECT')
       WHEN relkind IN ('r', 'p') THEN false = ANY(SELECT has_table_privilege($1, oid, p)
         FROM unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) p) END
-  UNION ALL SELECT tableoid, oid, format('ROUTINE %s', oid::regprocedure) FROM pg_proc
+  UNION ALL SELECT tableoid, oid, proowner, format('ROUTINE %s', oid::regprocedure) FROM pg_proc
     WHERE oid >= 16384 AND NOT has_function_privilege($1, oid, 'EXECUTE'))
 SELECT count(*) OVER ()::int AS count, format('ALTER %s OWNER TO %I', object, $1) AS fix FROM denied d
-WHERE NOT EXISTS (SELECT 1 FROM pg_depend WHERE classid = d.tableoid AND objid = d.oid
+WHERE NOT ${IS_TENANT("d.owner")}
+  AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE classid = d.tableoid AND objid = d.oid
   AND (deptype = 'e' OR deptype IN ('a', 'i') AND (refclassid, refobjid) IN (SELECT e.tableoid, e.oid FROM denied e)))
 ORDER BY object LIMIT 1`;
 

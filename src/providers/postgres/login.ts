@@ -36,7 +36,7 @@ import { HAS_DEPENDENTS, ifNameTaken, sqlState } from "./errors.ts";
 import { requireConfined } from "./imported.ts";
 import type { DatabaseRecord } from "./record.ts";
 import { excessOf, grantExisting, grantLater, ownersRoutine, reassign, revokeLater } from "./rights.ts";
-import { CHOSEN, IS_CREATED } from "./role_names.ts";
+import { CHOSEN, GENERATED, IS_CREATED } from "./role_names.ts";
 import { type CatalogEntry, type CatalogRow, generatedName, isCreated, usernameOf } from "./rows.ts";
 import type { Session } from "./session.ts";
 import {
@@ -50,6 +50,7 @@ import {
   grantRole,
   limitConnections,
   markLogin,
+  RECORDS,
   rejoin,
   retireRole,
   revokeRole,
@@ -213,6 +214,13 @@ export async function roleExists(session: Session, name: string): Promise<boolea
   return (await session.query("SELECT 1 FROM pg_roles WHERE rolname = $1", [name])).length > 0;
 }
 
+/** Throws if a role has the name, or if an adopted database's record expects it of the owner, which may be gone. */
+export async function requireUnused(session: Session, chosen: ChosenName): Promise<void> {
+  const holders = `SELECT 1 FROM pg_roles WHERE rolname = $1::text
+    UNION ALL SELECT 1 FROM ${RECORDS} WHERE owner = $1::text AND key !~ '${GENERATED}'`;
+  if ((await session.query(holders, [chosen.username])).length > 0) throw usernameTaken(chosen);
+}
+
 /** Checks a new name, and takes it from a removed user of this database that has it. Returns the updated entry. */
 async function releaseName(
   session: Session,
@@ -225,7 +233,7 @@ async function releaseName(
   const holder = allLogins(SLOTS).find((n) => found.row.usernames?.[n] === username);
   if (holder === undefined) {
     checkUsername(chosen, parameters);
-    if (await roleExists(session, username)) throw usernameTaken(chosen);
+    await requireUnused(session, chosen);
     return found;
   }
   requireRemoved(record, holder, chosen);

@@ -85,12 +85,14 @@ export const setupSql = (
 /**
  * Returns the query for the tenants' databases that lack a record with readable tags. A clone, which has no grant
  * for the operator, does not count. Neither does a database of another role, if there is another store.
+ * A record from a backup can name an owner whose chosen name has been reused, so the role's mark must match too.
  */
 export const lostSql = (inStore: boolean, { recordDatabase = STORE }: StoreOptions) =>
   `WITH records AS NOT MATERIALIZED (SELECT * FROM ${inStore ? RECORDS : NO_RECORDS} r),
 unrecorded AS MATERIALIZED (SELECT datname::text AS name, coalesce(chosen.key, pg_get_userbyid(datdba)::text) AS role, datdba, datacl
   FROM pg_database LEFT JOIN ${CHOSEN} chosen ON username = pg_get_userbyid(datdba) WHERE NOT EXISTS (SELECT FROM records
-    WHERE owner = pg_get_userbyid(datdba)::text AND record LIKE '{%"tags":{%}'))
+    WHERE owner = pg_get_userbyid(datdba)::text AND record LIKE '{%"tags":{%}'
+      AND (chosen.key IS NULL OR records.key IN (chosen.key, datname::text))))
 SELECT name, role, NOT EXISTS (SELECT FROM records) AS "all" FROM unrecorded
 WHERE ${IS_TENANT("datdba")}
   AND (name = role OR EXISTS (SELECT FROM aclexplode(datacl) JOIN pg_roles g ON g.oid = grantee WHERE rolcreatedb OR rolsuper))

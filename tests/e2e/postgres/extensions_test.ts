@@ -48,7 +48,8 @@ Deno.test("hostile and untrusted extensions change nothing, even if the operator
   const made = await provider.create(requestFor(server, { password }), CALL);
   for (const name of [...HOSTILE, "file_fdw", "dblink"]) {
     const extensions = ["citext", name];
-    assertEquals((await failure(provider.update(made.id, { extensions }, CALL))).code, "InvalidParameter");
+    const { code, message } = await failure(provider.update(made.id, { extensions }, CALL));
+    assertEquals([code, message.includes("trust the tenant")], ["InvalidParameter", true]);
     const waiting = await provider.create(requestFor(server, { extensions }), CALL);
     assertEquals([waiting.problem?.kind, waiting.configuration?.extensions], ["Blocked", []]);
     await provider.delete(waiting.id, CALL);

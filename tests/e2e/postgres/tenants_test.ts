@@ -251,3 +251,20 @@ Deno.test("replicas create the operator's database together, and refuse one that
   const lost = await retryUntil(() => provider.get(made[0]!.id, CALL), () => true);
   assert(lost?.problem?.kind === "Conflict" && !(TAG.uid in lost.tags));
 });
+
+onSharedServer("an import does not advise taking over what a tenant planted", async (server, provider) => {
+  const thief = await newTenant(server, provider, { username: "db_thief" });
+  await sql(server, `CREATE ROLE legacy ADMIN "${OPERATOR.user}"`);
+  await sql(server, "CREATE DATABASE legacy OWNER legacy");
+  // By default, every role can connect and create temporary objects.
+  await using _planted = await hold(
+    server,
+    { ...thief.login, database: "legacy" },
+    `CREATE FUNCTION pg_temp.f() RETURNS name SECURITY DEFINER RETURN current_user;
+    REVOKE ALL ON FUNCTION pg_temp.f FROM PUBLIC`,
+  );
+  const { id } = await provider.tag((await provider.get("legacy", CALL)).id, { [TAG.uid]: "uid" }, CALL);
+  assertEquals((await provider.logins.setPassword(id, { password: PASSWORD }, CALL)).loginWarning, undefined);
+  for (const each of [id, thief.id]) await provider.delete(each, CALL);
+  await sql(server, "DROP ROLE legacy");
+}, [18]);

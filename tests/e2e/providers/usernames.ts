@@ -214,6 +214,25 @@ export const USERNAME_TESTS = withGrants({
     assertEquals([await opens(f, second, "db_main", OLD), await opens(f, second, "db_bi")], [true, true]);
   },
 
+  async "a record from a backup does not hide the lost record of a name's next holder"(f) {
+    const first = await create(f, { username: "db_main" });
+    await f.admin("CREATE TABLE externaldatabase.backup AS SELECT * FROM externaldatabase.records");
+    await f.provider.delete(first.id, CALL);
+    await forget(f, await create(f, { username: "db_main" }));
+    await f.admin(
+      "INSERT INTO externaldatabase.records SELECT * FROM externaldatabase.backup; DROP TABLE externaldatabase.backup",
+    );
+    assertEquals((await f.proxied.info(CALL)).servers![0]!.fault?.reason, "RecordsLost");
+  },
+
+  async "a database with a chosen name does not pass for a handmade one when its record is lost"(f) {
+    for (const username of [undefined, "db_main"]) {
+      const database = await create(f, { databaseName: `db_shop_${username}`, username });
+      await forget(f, database);
+      assertEquals((await f.provider.get(database.databaseName!, CALL)).handmade, undefined);
+    }
+  },
+
   async "an adopted database gets a chosen login, but never its owner's"(f) {
     const { id } = await create(f);
     const operator = `"${decodeURIComponent(new URL(f.url).username)}"`;
@@ -224,6 +243,11 @@ export const USERNAME_TESTS = withGrants({
     assertEquals(await codeOf(name(f, adopted, MAIN, "db_legacy")), "NameTaken");
     assertEquals((await name(f, adopted, MAIN, "db_app")).access!.username, "db_app");
     assertEquals([await opens(f, adopted, "db_app"), await opens(f, adopted, "db_legacy")], [true, false]);
+    if (!isPostgres(f)) return;
+    // The resource now asks an administrator to give the database to the role of that name.
+    await f.admin("ALTER ROLE db_legacy RENAME TO db_renamed");
+    assertEquals(await codeOf(create(f, { username: "db_legacy" })), "NameTaken");
+    assertEquals(await codeOf(name(f, await create(f), READER, "db_legacy")), "NameTaken");
   },
 
   async "a removed user's name passes to another user of its database only without its rights"(f) {
@@ -253,6 +277,12 @@ export const MYSQL_USERNAME_TESTS = withGrants({
     await f.admin(`DROP PROCEDURE ${database.databaseName}.p`);
     await name(f, database, MAIN, "db_main");
     assert(await opens(f, database, "db_main"));
+  },
+
+  async "a handmade login with a chosen name and another host holds off the purge"(f) {
+    const database = await sql.lock(f, await create(f, { username: "db_main" }));
+    await f.admin(`CREATE USER db_main@'10.%'; GRANT ALL ON ${database.databaseName}.* TO db_main@'10.%'`);
+    assertEquals(await codeOf(sql.purge(f, database)), "Writable");
   },
 
   async "without the optional grants, new names are refused and existing ones still count"(f, revoke) {
