@@ -56,6 +56,13 @@ Deno.test("relative links point to existing files and headings", async () => {
   });
 });
 
+Deno.test("pictures have no attribute without a value, which HTML allows but an image does not", async () => {
+  for (const path of filesIn("docs", ".svg")) {
+    const tags = (await read(path)).match(/<\w[^>]*>/g)!;
+    assertEquals(tags.filter((tag) => !/^<\w+( [\w-]+="[^"]*")*\/?>$/.test(tag)), [], path);
+  }
+});
+
 Deno.test("documented repository paths exist", async () => {
   const path = /[` ]((?:src|tests|tools|deploy|crds|bench|docs|examples|\.ci)\/[\w./-]*[\w/])/g;
   await assertAllValid(path, (path) => existsSync(ROOT + path));

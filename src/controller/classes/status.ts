@@ -149,7 +149,7 @@ function verified({ insecureServers }: ClassState): ConditionFields[] {
   }
   const message = normalize(
     `Connections to ${insecureServers.join(", ")} are unverified or unencrypted. ` +
-      "Set sslmode=verify-full in each server's URL",
+      "Set sslmode=verify-full in the class's Secret, as a key or in each URL",
   );
   return [condition("False", "Unverified", message)];
 }

@@ -27,7 +27,7 @@ const NORMAL_X = 214;
 
 /** The label of each arrow, by source and target. The source `*` is the frame. */
 export const ARROW_WORDS: Readonly<Record<string, string>> = {
-  "Pending Creating": "no database yet,\nor one was found",
+  "Pending Creating": "create a database,\nor use the one found",
   "Pending Available": "restarted\nwhile Available",
   "Pending Drifted": "restarted while Drifted,\nor spec.providerId changed",
   "Creating Pending": "create unanswered,\nor must start over",

@@ -18,7 +18,7 @@ export function Shapes({ diagram, wrapBox = (shape) => shape, wrapArrow = (shape
         </g>
       ))}
       {diagram.arrows.map((arrow, index) => (
-        <g key={index} class={overview && arrow.from.length === 1 ? arrow.from[0] : undefined}>
+        <g key={index} class={(overview && arrow.from.length === 1 && arrow.from[0]) || undefined}>
           {wrapArrow(<ArrowShape {...arrow} />, arrow)}
         </g>
       ))}
