@@ -63,6 +63,8 @@ interface Purge {
   seenDueAt: number;
   /** Why the last attempt did not purge the database. */
   obstacle?: string;
+  /** The resource that depended on the database in the last attempt, as `namespace/name`. */
+  dependent?: string | undefined;
 }
 
 /** Purges the locked databases of one provider account, one at a time. */
@@ -172,7 +174,7 @@ export class Purger {
     await client.purge(id, { owner: tags[TAG.uid] ?? "" }, {
       ...how,
       prepare: async () => void (listed = await this.#list(namespace, signal)),
-      precondition: () => void (intact && this.#assertUnused(database, listed)),
+      precondition: () => void (intact && this.#assertUnused(database, purge, listed)),
     });
     log.log("info", "Purged a deleted database after its recovery window", {
       code: "DatabasePurged",
@@ -199,17 +201,20 @@ export class Purger {
     return true;
   }
 
-  #assertUnused(database: Database, listed: readonly ExternalDatabase[]): void {
+  #assertUnused(database: Database, purge: Purge, listed: readonly ExternalDatabase[]): void {
     if (this.#o.isBreakerOpen()) {
       throw new Error(
         "Many databases of this class disappeared at once. The purge waits until each is back or replaced, or its resource is deleted.",
       );
     }
     const user = [...listed, ...this.#o.resources()].find((object) => dependsOn(object, database));
-    if (user !== undefined) {
+    const current = user && keyText(user.metadata);
+    // A resource that has gone holds up one more attempt, because its tenant may be about to apply it again.
+    const dependent = current ?? purge.dependent;
+    purge.dependent = current;
+    if (dependent !== undefined) {
       throw new Error(
-        `Resource ${keyText(user.metadata)} records it or is waiting because of it. See that resource's ` +
-          "conditions.",
+        `Resource ${dependent} records it or is waiting because of it. See that resource's conditions.`,
       );
     }
   }

@@ -158,6 +158,20 @@ for (const [name, misfit] of Object.entries(MISFITS)) {
   });
 }
 
+test(
+  "a waiting resource can be deleted and applied again after the window has ended",
+  ONE_HOUR,
+  async (s) => {
+    await s.world.delete("orders");
+    s.world.cluster.create("default", "orders", { version: "15" });
+    await s.world.run(2 * HOUR);
+    await s.world.delete("orders");
+    await s.world.run(POLL_INTERVAL - 5_000);
+    await provision(s.world);
+    assertEquals(s.world.get("orders")?.status?.providerId, s.id);
+  },
+);
+
 test("ifExists Create starts empty, and the locked database is still purged", ONE_HOUR, async (s) => {
   await s.world.delete("orders");
   await provision(s.world, "orders", { ifExists: "Create" });
