@@ -27,11 +27,12 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
     if (recorders.some(({ metadata }) => metadata.uid !== object.metadata.uid)) {
       throw new OperationError("taken", `Another resource also records database ${quote(database.id)}`);
     }
-    await mutation.tag("adopt", database, {
+    const tags = {
       ...createRequestOf(object, env.clusterId(), namespace.uid, true).tags,
       [TAG.original]: originalTag(database),
       [TAG.adopted]: isAdopted(object) ? object.metadata.uid : null,
-    });
+    };
+    await mutation.tag("adopt", database, tags, undefined, { sameTenant: true });
     await readRecorded(run);
     const note = `Rebuilt the operator's record of database ${quote(database.id)}.`;
     emit(env, object, { type: "Normal", reason: "Recovered", action: "Recover", note });

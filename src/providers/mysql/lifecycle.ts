@@ -208,7 +208,7 @@ export class Lifecycle {
       if (disable !== undefined) before = await this.#users.disable(stored, disable);
     }
     if (stored === undefined && Object.values(tags).every((value) => value === null)) return database;
-    before ??= await this.#blankRecord(request.quotaGb ?? database.sizeGb);
+    before ??= await this.#blankRecord(request.quotaGb ?? database.sizeGb, request.handover?.sameTenant);
     let record: DatabaseRecord = {
       ...before,
       sizeGb: sizeGb ?? before.sizeGb,
@@ -349,14 +349,18 @@ export class Lifecycle {
     await this.#save({ ...record, passwordHash: undefined, ownsData: true });
   }
 
-  /** Returns a record for a database that has none. If one was lost, its users count as former users. */
-  async #blankRecord(sizeGb = 0): Promise<DatabaseRecord> {
+  /**
+   * Returns a record for a database that has none. If one was lost, its users count as former users, except that
+   * the `sameTenant` keeps its main user, and so its username and events.
+   */
+  async #blankRecord(sizeGb = 0, sameTenant = false): Promise<DatabaseRecord> {
     const { server, name, derived } = this.id;
     const formerUsers = [];
     let user;
     while (await this.#hasLogin({ user: user = newUser(this.id, formerUsers.length) }, 0)) {
       formerUsers.push(user);
     }
+    if (sameTenant) user = formerUsers.pop() ?? user;
     let slots = 0;
     while (slots < SLOTS && await this.#hasLogin({ user, formerUsers }, 2 * slots + 2)) slots++;
     const fixed = {

@@ -21,17 +21,20 @@ const ENGINES = {
       spec: {},
       url: (_identity?: string) => server.urlOf(OPERATOR),
       lose: () => sql(server, "DROP DATABASE externaldatabase WITH (FORCE)"),
+      procedure: "LANGUAGE sql AS 'SELECT 1'",
       query: ({ username: user = "", password = "", database }: Secret, text: string) =>
         sql(server, text, { user, password, database }),
     };
   },
   async mariadb(stack: AsyncDisposableStack) {
     const { url, sql, port, version } = stack.use(await startMysql("mariadb"));
+    await sql("GRANT SELECT (User, Host, Select_priv, Super_priv) ON mysql.user TO edb_operator");
     return {
       provider: "mysql",
       spec: { engine: "mariadb", version },
       url: (identity?: string) => url(`sslmode=disable${identity ? `&identity=${identity}` : ""}`),
       lose: () => sql("DROP DATABASE externaldatabase"),
+      procedure: "DO 1",
       async query({ username: user = "", password = "", database = "" }: Secret, text: string) {
         using session = await connect({ host: "127.0.0.1", port, user, password, database });
         return await session.sql(text);
@@ -43,7 +46,7 @@ const ENGINES = {
 for (const [engine, start] of Object.entries(ENGINES)) {
   Deno.test(`${engine}: lost records show on the class and are rebuilt, and no undo starts empty`, async () => {
     await using stack = new AsyncDisposableStack();
-    const { provider, spec, url, lose, query } = await start(stack);
+    const { provider, spec, url, lose, procedure, query } = await start(stack);
     const cluster = stack.use(await TestCluster.start({ provider }, { servers: url() }));
     cluster.spec = spec;
     const classIs = (reason: string) =>
@@ -58,9 +61,10 @@ for (const [engine, start] of Object.entries(ENGINES)) {
       );
     const [id] = await Promise.all([
       cluster.create("deleted"),
-      cluster.create("live", { databaseName: "db_a" }),
+      cluster.create("live", { databaseName: "db_a", username: "db_app" }),
     ]);
     for (const name of ["deleted", "live"]) await query(await cluster.secret(name), "CREATE TABLE t (n int)");
+    await query(await cluster.secret("live"), `CREATE PROCEDURE p() ${procedure}`);
     await cluster.delete("deleted");
 
     await lose();
