@@ -6,6 +6,7 @@
 import { TAG } from "../../api/constants.ts";
 import { pollFailure } from "../conditions/readiness.ts";
 import type { Context } from "../context.ts";
+import { awaitsAttempt } from "../model/copy.ts";
 import { hasUnknownState } from "../model/database.ts";
 import { driftOf, isEmpty, observedInStatus } from "../model/drift.ts";
 import { asksToAdopt, mayReclaim, ownership } from "../model/ownership.ts";
@@ -141,11 +142,14 @@ export function mayRetag(ctx: Context): boolean {
     (isRecoverable(ctx, database) || asksToAdopt(object, database.id)) && classLimit(ctx) === undefined;
 }
 
-/** The database that the resource managed has lost its record, and the class sets `rebuildRecords`. */
+/**
+ * The database that the resource managed has lost its record, and the class sets `rebuildRecords`. An incomplete
+ * copy is left out, because only its record kept it from being published.
+ */
 export function mayRebuildRecord(ctx: Context): boolean {
   const database = presentDatabase(ctx);
   return database !== undefined && database.tags[TAG.uid] === undefined &&
-    ctx.object.status?.internal?.observeOnly !== true &&
+    ctx.object.status?.internal?.observeOnly !== true && !awaitsAttempt(ctx.object) &&
     (ctx.view.servers?.some(({ rebuildsRecords }) => rebuildsRecords) ?? false);
 }
 

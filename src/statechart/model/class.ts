@@ -13,7 +13,7 @@ import type { View } from "../view.ts";
 import { repointTarget } from "./ownership.ts";
 import { isAdopted } from "./policies.ts";
 import { allowedWindows, recoveryWindowOf } from "./recovery_window.ts";
-import { hasFinalizer, isNew } from "./resource.ts";
+import { hasFinalizer, isNew, isTerminating } from "./resource.ts";
 import { previousWindow } from "./restore.ts";
 import { rotationIntervalOf } from "./rotation.ts";
 import { isObserveOnly, mayOverride, requestedClass, specOf } from "./spec.ts";
@@ -124,6 +124,10 @@ export function forbiddenDeletion(object: ExternalDatabase, adopting = false): s
   const { name = "", deletionPolicies } = object.class ?? {};
   if (deletionPolicies === undefined) return undefined;
   const { metadata, status } = object;
+  if (isTerminating(object) && status?.internal?.repointingTo && !deletionPolicies.includes("Retain")) {
+    return "The resource was switching to another database, so both would be retained. " +
+      `Ask an administrator to allow deletion policy Retain in class ${quote(name)}.`;
+  }
   const keeps = isObserveOnly(object) || metadata.annotations?.[ANNOTATION.abandon] === metadata.uid;
   // With a finalizer and no ID, a create may have been sent.
   const ownsNothing = status?.providerId === undefined ? !hasFinalizer(object) : status.internal?.observeOnly;
@@ -183,10 +187,10 @@ export function notAllowed(
   if (allowed.sizeGb !== undefined && (sizeGb < min || sizeGb > max)) {
     return refuse(`spec.sizeGb is ${sizeGb}`, max === Infinity ? `at least ${min}` : `${min} to ${max}`);
   }
-  const { observeOnly, repointingTo } = object.status?.internal ?? {};
-  const startsRepointing = repointTarget(object) !== undefined && repointingTo === undefined && !observeOnly;
+  // This also applies midway, because an edit can turn a restore into a switch that retains.
+  const isRepointing = repointTarget(object) !== undefined && !object.status?.internal?.observeOnly;
   if (
-    startsRepointing && previousWindow(withClass(object, view)) === undefined &&
+    isRepointing && previousWindow(withClass(object, view)) === undefined &&
     deletionPolicies?.includes("Retain") === false
   ) {
     return refuse(

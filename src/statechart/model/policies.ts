@@ -154,12 +154,12 @@ export function rememberedPolicies(
  * `deletionPolicy=Retain onMissing=Report`. `recoverable` is whether the provider supports a recovery window.
  */
 export function policiesTag(object: ExternalDatabase, recoverable: boolean): string | undefined {
-  const { deletion, missing } = policiesOf(object);
+  const deletion = deletionPolicyOf(object);
   const drift = specOf(object).driftPolicy ?? object.status?.internal?.rememberedPolicies?.driftPolicy;
   return [
     (deletion === "Retain" || deletion === "Snapshot") && `deletionPolicy=${deletion}`,
     drift === "Report" && "driftPolicy=Report",
-    missing === "Report" && "onMissing=Report",
+    policiesOf(object).missing === "Report" && "onMissing=Report",
     recoverable && `recoveryWindow=${recoveryWindowOf(object)}`,
   ].filter(Boolean).join(" ") || undefined;
 }

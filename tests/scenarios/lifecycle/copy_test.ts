@@ -29,16 +29,21 @@ async function setUp(world: World) {
   const classes = new FakeClasses(world.clock);
   classes.apply("gold", GOLD, { isDefault: true });
   const fields = new Map<string, Partial<Database>>();
-  /** A class's parameters can override the provider's `name` and `account`. */
+  /** A class's parameters can override the provider's `name` and `account`, and name a server that `rebuilds` records. */
   const createProvider = (
-    { parameters: { name = "simulated", account } }: ClassRequest,
+    { parameters: { name = "simulated", account, rebuilds } }: ClassRequest,
   ): DatabaseProvider => {
     const inner = withFields(
       copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock })),
       fields,
     );
-    const info = async (call: CallOptions) => ({ ...await inner.info(call), account: String(account) });
-    return { ...inner, name: String(name), ...(account !== undefined && { info }) };
+    const server = { address: "db", endpoint: "db", identity: String(rebuilds), reachable: true };
+    const info = async (call: CallOptions) => ({
+      ...await inner.info(call),
+      ...(account !== undefined && { account: String(account) }),
+      ...(rebuilds !== undefined && { servers: [{ ...server, rebuildsRecords: true }] }),
+    });
+    return { ...inner, name: String(name), info };
   };
   const start = (crashPoint?: CrashPoint, jobs: Pick<OperatorDeps, "jobs"> = { jobs: copies.jobs }) => {
     return world.start(
@@ -595,6 +600,53 @@ for (const isWithdrawn of [false, true]) {
     }
   });
 }
+
+const INTERRUPTIONS: Record<string, (cluster: World["cluster"]) => unknown> = {
+  "protecting the resource": (cluster) => cluster.edit("default", "source", { deletionProtection: true }),
+  "deleting the resource": (cluster) => cluster.delete("default", "source"),
+};
+for (const [how, interrupt] of Object.entries(INTERRUPTIONS)) {
+  Deno.test(`${how} during a restore retains nothing if the class forbids that`, () =>
+    inWorld({ recovery: true }, async (world) => {
+      const { classes, request, fate } = await setUpRestore(world);
+      classes.apply("gold", { ...GOLD, allowed: { deletionPolicies: ["Delete"] } });
+      world.cloud.configure({ latencyMs: 500 });
+      request();
+      await world.waitFor(
+        () => world.get("source")?.status?.internal?.repointingTo !== undefined,
+        MINUTE,
+        10,
+      );
+      interrupt(world.cluster);
+      await world.run(10 * MINUTE);
+      assertEquals([fate(), world.condition("source", "Synced")], [false, "False/NotAllowed"]);
+    }));
+}
+
+Deno.test("a resource that was deleted during a restore returns with its own deletion policy", () =>
+  inWorld({ recovery: true }, async (world) => {
+    const { request } = await setUpRestore(world);
+    world.cloud.configure({ latencyMs: 500 });
+    request();
+    await world.waitFor(() => world.get("source")?.status?.internal?.repointingTo !== undefined, MINUTE, 10);
+    await world.delete("source", 10 * MINUTE);
+    await provision(world, "source");
+    assertEquals(world.get("source")?.status?.policies?.deletionPolicy, "Delete");
+  }));
+
+Deno.test("the lost record of an incomplete copy is not rebuilt", () =>
+  inWorld({}, async (world) => {
+    const { copies, classes, fields, copy } = await setUp(world);
+    copies.fate = () => ["fails", 4_000];
+    copy();
+    await world.run(60 * MINUTE);
+    const { id } = databaseOf(world, "copy");
+    world.cloud.edit(id, { tags: {} });
+    fields.set(id, { state: "Available", endpoint: "db:5432", copy: undefined });
+    classes.apply("gold", { ...GOLD, parameters: { rebuilds: id } });
+    await world.run(20 * MINUTE);
+    assertEquals([world.condition("copy", "Ready"), world.cloud.get(id)?.tags], ["False/Conflict", {}]);
+  }));
 
 Deno.test("a restore takes only a copy, and none of another namespace", () =>
   inWorld({ recovery: true }, async (world) => {
