@@ -373,7 +373,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "MySQL drops content that may be someone else's": {
     file: "src/providers/mysql/lifecycle.ts",
-    edit: ["await this.#refuseForeignData(entry);\n    if (exists) await", "if (exists) await"],
+    edit: ["this.#unmanaged();\n    await this.#refuseForeignData(entry);", "this.#unmanaged();"],
     test: [MYSQL, "to delete content"],
   },
   "a partly purged database can be recovered": {

@@ -264,11 +264,11 @@ export class Lifecycle {
     if (entry.record === undefined) throw this.#unmanaged();
     checkOwner(this.id.name, entry.record.tags, request);
     await this.#refuseForeignData(entry);
+    await this.#users.disconnect(entry.record);
     const named = await withNames(this.session, entry.record);
     await this.#refuseOutdated(named);
     const record = { probePassword: randomUUID(), ...named, revoked: true };
     if (record.passwordHash !== undefined) record.passwordHash = this.#users.hash();
-    await this.#users.disconnect(record);
     await this.#save(record);
     const others = await this.#endAccess(record, entry.exists);
     await this.#save({
@@ -458,10 +458,10 @@ export class Lifecycle {
   async #drop(entry: Entry): Promise<void> {
     const { exists, dropped } = entry;
     if (entry.record === undefined) throw this.#unmanaged();
-    const record = await withNames(this.session, entry.record);
     await this.#refuseForeignData(entry);
+    await this.#users.disconnect(entry.record);
+    const record = await withNames(this.session, entry.record);
     if (exists) await this.#refuseOutdated(record);
-    await this.#users.disconnect(record);
     if (record.deleting !== true && !dropped) await this.#save({ ...record, deleting: true });
     // End the sessions, because an open transaction would block the drop.
     await this.#users.shutOut(record, () => exists);

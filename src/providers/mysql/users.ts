@@ -110,7 +110,7 @@ export class Users {
     if (await this.#lock(username, this.hash())) {
       await revokeAll(this.session, account(username), this.#object);
     }
-    await this.#endSessions([username], () => false);
+    await this.#endSessions([username]);
   }
 
   /**
@@ -145,9 +145,9 @@ export class Users {
     const { next, disabled, owners } = withoutLogins(record, request);
     const namesOf = (numbers: number[]) => numbers.map((n) => userOf(record, n));
     const ending = request.endSessions === true ? namesOf(disabled) : [];
-    if (owners.length > 0) await this.#endSessions(ending, () => false); // See `disconnect`.
+    if (owners.length > 0) await this.#endSessions(ending); // See `disconnect`.
     for (const user of namesOf(disabled)) await this.#lock(user, this.hash());
-    if (ending.length > 0) await this.#endSessions(ending, () => false);
+    if (ending.length > 0) await this.#endSessions(ending);
     // Unlike a view or trigger, a routine or event can run DDL for a login that has less access.
     const code = owners.length === 0
       ? []
@@ -169,7 +169,7 @@ export class Users {
     const mark = Object.entries(record.usernames ?? {}).find(([, name]) => name === userOf(record, 2 * slot));
     if (users.length === 0 && mark === undefined) return true;
     if (users.length > 0 && (await this.storedCode("IN", users)).length > 0) return false;
-    await this.#endSessions(users, () => false);
+    await this.#endSessions(users);
     for (const user of users) await revokeAll(this.session, account(user), this.#object);
     if (mark === undefined) return true;
     await this.reserve(mark[0]);
@@ -197,7 +197,7 @@ export class Users {
    * Locks all users, replaces their passwords, revokes their privileges, and ends their sessions and running
    * events. Also ends the sessions on the database of each other user that `others` accepts.
    */
-  async shutOut(record: DatabaseRecord, others: Others = () => false): Promise<void> {
+  async shutOut(record: DatabaseRecord, others?: Others): Promise<void> {
     const hash = this.hash(record.probePassword);
     const existing = [];
     for (const user of usersOf(record)) {
@@ -210,9 +210,9 @@ export class Users {
     for (const user of existing) await this.#lock(user, hash);
   }
 
-  /** Ends the users' sessions, which can hold a lock on the server's grant tables through a trigger. */
+  /** Ends the users' sessions, which can hold a lock on the server's grant tables through a trigger. Call it before any read of those. */
   async disconnect(record: DatabaseRecord): Promise<void> {
-    await this.#endSessions(usersOf(record), () => false);
+    await this.#endSessions(usersOf(record));
   }
 
   /** Undoes the REVOKE of {@linkcode shutOut} for the users that can be a DEFINER. They stay locked. */
@@ -258,7 +258,8 @@ export class Users {
 
   /** Returns the users that the operator did not create and that have a session on the database. */
   async otherSessions(): Promise<string[]> {
-    return (await this.#sessions([])).filter(({ isTenant }) => !isTenant).map(({ user }) => user);
+    const sessions = await withTenancy(this.session, await this.#sessions([]));
+    return sessions.filter(({ isTenant }) => !isTenant).map(({ user }) => user);
   }
 
   /** Returns whether any client has a session on the database, or one of its users has one at all. */
@@ -267,10 +268,14 @@ export class Users {
   }
 
   /** Returns false if there was no session to end. */
-  async #endSessions(users: readonly string[], others: Others): Promise<boolean> {
-    const sessions = (await this.#sessions(users)).filter(({ user, isTenant }) =>
-      users.includes(user) || others(isTenant)
-    );
+  async #endSessions(users: readonly string[], others?: Others): Promise<boolean> {
+    const found = await this.#sessions(users);
+    // Telling tenants from others can read the grant tables, which one of `users` may have locked.
+    const rest = others && await withTenancy(this.session, found.filter(({ user }) => !users.includes(user)));
+    const sessions = [
+      ...found.filter(({ user }) => users.includes(user)).map(({ id }) => ({ id, isTenant: true })),
+      ...rest?.filter(({ isTenant }) => others!(isTenant)) ?? [],
+    ];
     for (const { id, isTenant } of sessions) {
       await kill(this.session, id, isTenant ? "noSession" : "cannotKill");
     }
@@ -281,11 +286,10 @@ export class Users {
   async #sessions(users: readonly string[]) {
     await this.session.query(REQUIRE_PROCESS);
     const ofUsers = users.length === 0 ? "" : `OR user IN (${users.map(literal)})`;
-    const rows = await this.session.query<{ id: number; user: string }>(
+    return await this.session.query<{ id: number; user: string }>(
       `SELECT id AS id, user AS user FROM information_schema.processlist
       WHERE user <> 'system user' AND (CAST(db AS BINARY) = ${literal(this.database)} ${ofUsers})`,
     );
-    return await withTenancy(this.session, rows);
   }
 
   /** Locks a user and replaces its passwords. Returns false if the user does not exist. */

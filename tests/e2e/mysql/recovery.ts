@@ -304,8 +304,10 @@ onEachEngine("an operator that cannot see sessions locks nothing, and names the 
 onEachEngine(
   "a tenant that locks the grant tables through a trigger cannot block its deletion",
   async (f) => {
-    for (const remove of [(d: Database) => lock(f, d), (d: Database) => f.provider.delete(d.id, CALL)]) {
-      const database = await f.create();
+    await using _grants = await optionalGrants(f);
+    const removals = [(d: Database) => lock(f, d), (d: Database) => f.provider.delete(d.id, CALL)];
+    for (const [index, remove] of [...removals, ...removals].entries()) {
+      const database = await f.create(index < removals.length ? {} : { username: `db_locker_${index}` });
       const users = f.server.engine === "mysql" ? "mysql.user" : "mysql.global_priv";
       using tenant = await run(
         f,
