@@ -1,5 +1,6 @@
 /** Tests that interrupted and refused operations lose no data and leave no databases or users behind. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { LONG } from "../../support/long.ts";
 import { CALL, classOf, failure, listAll, retryUntil, waitFor } from "../../support/provider_calls.ts";
 import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD } from "./support.ts";
 
@@ -8,11 +9,13 @@ import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD } from "./supp
  * connection after its nth statement.
  */
 export async function afterEachStatement(
-  { proxy }: Fixture,
+  { proxy, server }: Fixture,
   round: (interrupt: (send: () => Promise<unknown>) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   let n = 0;
-  for (let reached = true; reached; n++) {
+  // MySQL changes users much more slowly than MariaDB, which gets the same statements.
+  const stride = LONG || server.engine === "mariadb" ? 1 : 3;
+  for (let reached = true; reached; n += stride) {
     await round(async (send) => {
       const sent: string[] = [];
       proxy.cut = (text) => !text.startsWith("SET") && sent.push(text) === n + 1 ? "after" : "pass";
