@@ -22,7 +22,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "create does not wait for the consistency window": {
     file: "src/statechart/view.ts",
     edit: ["(view.provider?.readLagMs ?? 0) + (view.provider?.effectBoundMs ?? 0)", "0"],
-    test: ["tests/scenarios/lifecycle/create_interrupted_test.ts", "a create that takes effect late"],
+    test: ["tests/scenarios/lifecycle/create_interrupted_test.ts", "repeated lost create responses"],
   },
   "a mutation with an unknown outcome counts as refused": {
     file: "src/actor/guarded_mutation.ts",
@@ -161,7 +161,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "ifExists is ignored": {
     file: "src/statechart/queries/discovery.ts",
     edit: ['ifExistsOf(object) === "Create"', "true"],
-    test: ["tests/scenarios/access/ownership_test.ts", "gets its retained database back"],
+    test: ["tests/scenarios/access/ownership_test.ts", "a spec restored into another cluster creates"],
   },
   "passwords are not redacted from errors": {
     file: "src/account/redact.ts",

@@ -277,6 +277,7 @@ Deno.test("a spec restored into another cluster creates a database only with ifE
     assert(restored.metadata.uid !== old.metadata.uid);
     world.start({ clusterId: "second" });
     await world.reaches("orders", "Synced", "False/DatabaseExists");
+    assertEquals(world.cloud.databases().length, 1);
     world.cluster.edit("default", "orders", { ifExists: "Create" });
     await world.available("orders");
     assert(world.get("orders")?.status?.providerId !== old.status?.providerId);

@@ -49,6 +49,8 @@ test("a refused rotation leaves the old password published", async (world, { id,
   const response = { status: 400, code: "InvalidParameter", message: "refused" };
   world.cloud.faults.add({ verbs: ["modify"], fault: { response, effect: "none" } });
   rotate(world);
+  await world.run(MINUTE);
+  world.cluster.edit("default", "orders", { connectionSecretRef: { labels: { team: "shop" } } }); // Rewrites the Secret.
   await world.run(5 * MINUTE);
   assertEquals(published(world), password);
   assert(loginWorks(world.cloud, id, password));

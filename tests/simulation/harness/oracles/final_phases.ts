@@ -8,7 +8,13 @@ import { TAG } from "../../../../src/api/constants.ts";
 import type { Plan } from "../plans/plan.ts";
 import type { SimulatedProcess } from "../world/process.ts";
 import type { PlannedWorld } from "../world/planned_world.ts";
-import { confirmAbsences, convergenceProblems, countActors, readinessExpired } from "./liveness.ts";
+import {
+  confirmAbsences,
+  convergenceProblems,
+  countActors,
+  purgeTimePassed,
+  readinessExpired,
+} from "./liveness.ts";
 import type { RetryTracker } from "./retries.ts";
 import type { SafetyOracle } from "./safety.ts";
 import { UNREAD_PERIODS } from "../../../../src/statechart/queries/deadlines.ts";
@@ -165,7 +171,8 @@ export class FinalPhases {
       return;
     }
     const changes = store.since(before.rv).filter((c) =>
-      ![c.before, c.object].some((o) => this.retries.isRetrying(o)) && !readinessExpired(c.before, c.object)
+      ![c.before, c.object].some((o) => this.retries.isRetrying(o)) &&
+      !readinessExpired(c.before, c.object) && !purgeTimePassed(c.before, c.object)
     )
       .map((c) => `${c.object.metadata.name} by ${c.by}`);
     if (changes.length > 0) this.fail("S5", `resources written while in sync: ${changes.join(", ")}`);

@@ -553,3 +553,10 @@ export function readinessExpired(before: ExternalDatabase | undefined, after: Ex
   return before !== undefined && cause(before) !== cause(after) &&
     condition(after, "Ready") === "Unknown/ProviderUnavailable" && isAccountMismatch(after);
 }
+
+/** Returns whether a write removed the time of a purge from the conditions, as the operator does once it has passed. */
+export function purgeTimePassed(before: ExternalDatabase | undefined, after: ExternalDatabase): boolean {
+  const says = (text: string, object?: ExternalDatabase) =>
+    object?.status?.conditions?.some(({ message }) => message.includes(text)) ?? false;
+  return says("The purge is due at", before) && says("The purge waits", after);
+}
