@@ -46,6 +46,7 @@ import {
   releasesName,
   requestDigest,
 } from "../sql/requests.ts";
+import { withoutIdleHolder } from "../sql/usernames.ts";
 import { requestedSettings } from "../sql/settings.ts";
 import { errorNumber, failure, isError, isStatementError } from "./errors.ts";
 import { hasTenant, openGrant, revokeFromTenants, writersOf } from "./grants.ts";
@@ -234,6 +235,7 @@ export class Lifecycle {
       await this.#users.limit(record = { ...record, connectionLimit });
     }
     if (password !== undefined) {
+      record = withoutIdleHolder(record, { login, username }, (n) => userOf(record, n));
       const isNew = numberOf(record, login) === undefined;
       record = await withLogin(record, login, (slot) => this.#users.clear(record, slot));
       if (isNew) record = await withNames(this.session, record);

@@ -9,7 +9,7 @@
 import { DATABASE_NAME } from "../../api/formats.ts";
 import { printable } from "../classify.ts";
 import { type Login, ProviderError } from "../provider.ts";
-import { type LoginRecord, userAt } from "./logins.ts";
+import { allLogins, enabledIn, type LoginRecord, numberOf, userAt, withoutLogins } from "./logins.ts";
 import { DEFAULT_PREFIX, MAX_NAME_BYTES } from "./names.ts";
 
 /** Names that the operator generates, and those that mean something to a server, a pooler or a cloud service. */
@@ -47,6 +47,22 @@ export function checkUsername(
     throw refuse(`must start with the class's usernamePrefix "${usernamePrefix}"`);
   }
   if (RESERVED.test(username) || connectRoles?.includes(username)) throw usernameTaken(chosen, "is reserved");
+}
+
+/**
+ * Returns the record in which the user that holds `username` is removed, if `login` wants the name and that user has
+ * no enabled login. A lock leaves such users, and the operator revokes only the enabled ones.
+ */
+export function withoutIdleHolder<T extends LoginRecord>(
+  record: T,
+  { login, username }: { readonly login: Login; readonly username: string | undefined },
+  nameOf: (n: number) => string,
+): T {
+  const n = allLogins(record.users?.length).find((each) => nameOf(each) === username) ?? 0;
+  const { user, access } = userAt(record, n);
+  const isIdle = user !== undefined && !enabledIn(record).some((each) => each >> 1 === n >> 1);
+  if (!isIdle || n === numberOf(record, login)) return record;
+  return withoutLogins(record, { logins: [{ user, access, alternate: false }], endSessions: true }).next;
 }
 
 /** Throws unless login `n` of the same database, which has the name, belongs to a removed user. */

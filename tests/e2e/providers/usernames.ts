@@ -250,6 +250,16 @@ export const USERNAME_TESTS = withGrants({
     assertEquals(await codeOf(name(f, await create(f), READER, "db_legacy")), "NameTaken");
   },
 
+  async "a name follows a user whose access changes while its database is locked"(f) {
+    const database = await create(f);
+    for (const access of ["ReadOnly", "ReadWrite", "ReadOnly"] as const) {
+      await name(f, database, { ...READER, access }, "db_job");
+      assert(await opens(f, database, "db_job"));
+      const { lock } = await sql.lock(f, database);
+      await f.provider.recovery!.unlock(database.id, { lock: lock! }, CALL);
+    }
+  },
+
   async "a removed user's name passes to another user of its database only without its rights"(f) {
     const database = await create(f);
     await name(f, database, MIGRATOR, "db_job");
