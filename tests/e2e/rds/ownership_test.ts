@@ -128,7 +128,7 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
     async "spec.providerId can be a name, which follows a switchover and survives a wiped status"() {
       const blue = await create("named", { deletionPolicy: "Retain" });
       await cluster.delete("named");
-      await cluster.apply("named", { providerId: blue.identifier.toUpperCase() });
+      await cluster.apply("named", { providerId: blue.identifier.toUpperCase(), ifExists: "Create" });
       assertEquals((await owns("named", blue)).adopted, true);
       const { old, green } = await admin.switchOver(await admin.available(blue.resourceId));
       await owns("named", green);
