@@ -119,6 +119,7 @@ export class InProcessCluster extends TestCluster {
       update: (id, request, call) =>
         record(`modify ${Object.keys(request).sort()}`).update(id, request, call),
       tag: (id, tags, call) => record("modify tags").tag(id, tags, call),
+      repair: (id, call) => record("repair").repair!(id, call),
       delete: (id, call) => record("delete").delete(id, call),
       logins: {
         setPassword: (id, request, call) => record("modify password").logins!.setPassword(id, request, call),
