@@ -23,6 +23,8 @@ export class CircuitBreaker {
    */
   readonly #absent = new Map<string, { readonly since: number; readonly byId: boolean }>();
   readonly #blocked = new Set<string>();
+  /** When the last list was recorded, in monotonic milliseconds. */
+  #listedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly options: {
@@ -61,10 +63,10 @@ export class CircuitBreaker {
 
   /** Records that the databases of these resources were missing from the provider's list. */
   recordUnlisted(uids: readonly string[]): void {
-    if (uids.length === 0) return;
     const since = this.options.clock.monotonic();
     for (const uid of uids) if (!this.#absent.has(uid)) this.#absent.set(uid, { since, byId: false });
-    this.#evaluate();
+    if (uids.length > 0) this.#evaluate();
+    this.#listedAt = since;
   }
 
   /**
@@ -103,13 +105,13 @@ export class CircuitBreaker {
   #evaluate(): void {
     const { clock, periodMs, onChange } = this.options;
     const from = clock.monotonic() - periodMs();
-    let recent = 0;
-    for (const { since } of this.#absent.values()) if (since >= from) recent++;
-    if (!this.isOpen && recent <= this.#threshold()) return;
+    // Only a list shows the extent of a loss, and after an outage it can be later than one interval.
+    const recent = [...this.#absent].filter(([, { since }]) => since >= from || since > this.#listedAt);
+    if (!this.isOpen && recent.length <= this.#threshold()) return;
     const before = this.#blocked.size;
     // Block recreation only for databases that went missing recently. Older losses are unrelated and must not
     // keep the breaker open.
-    for (const [uid, { since }] of this.#absent) if (since >= from) this.#blocked.add(uid);
+    for (const [uid] of recent) this.#blocked.add(uid);
     if (before === 0) onChange(true, this.#blocked.size);
   }
 }

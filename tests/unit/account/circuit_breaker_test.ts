@@ -40,6 +40,16 @@ Deno.test("databases that go missing in different periods do not open the breake
   assert(!breaker.isOpen);
 });
 
+Deno.test("a late list counts together with the databases that reads missed since the previous list", () => {
+  const { breaker, clock } = setUp(10);
+  breaker.recordUnlisted([]);
+  clock.freeze(1);
+  for (const uid of uids(2)) breaker.recordMissing(uid);
+  clock.freeze(2 * PERIOD);
+  breaker.recordUnlisted(uids(5));
+  assertEquals(breaker.blocked, 5);
+});
+
 Deno.test("the breaker counts each missing database once", () => {
   const { breaker } = setUp(10);
   for (let n = 0; n < 100; n++) {
