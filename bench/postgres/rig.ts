@@ -22,7 +22,10 @@ import { applyDefaultClass } from "./default_class.ts";
 /** How long any one wait may take, in milliseconds. */
 const TIMEOUT_MS = 300_000;
 
-/** Only this server moves to RAM, because Deno does not let the operator read its kubeconfig below /dev. */
+/**
+ * Starts a server with its data in /dev/shm. TMPDIR is reset afterward, because Deno would not let the
+ * operator read a kubeconfig below /dev.
+ */
 async function serverInRam(major: PostgresMajor): Promise<PostgresServer> {
   if (Deno.build.os !== "linux" || Deno.env.has("TMPDIR")) return await newServer(major);
   Deno.env.set("TMPDIR", "/dev/shm");

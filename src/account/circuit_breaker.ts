@@ -10,7 +10,7 @@ import { isObserveOnly } from "../statechart/model/spec.ts";
 
 /**
  * The breaker opens, which blocks recreation, when more than 3 databases go missing within one poll interval
- * and they are more than 5% of the account's databases.
+ * or between two polls, and they are more than 5% of the account's databases.
  */
 const THRESHOLD_COUNT = 3;
 const THRESHOLD_FRACTION = 0.05;
@@ -23,7 +23,7 @@ export class CircuitBreaker {
    */
   readonly #absent = new Map<string, { readonly since: number; readonly byId: boolean }>();
   readonly #blocked = new Set<string>();
-  /** When the last list was recorded, in monotonic milliseconds. */
+  /** When the last poll reported its missing databases, in monotonic milliseconds. */
   #listedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -105,7 +105,7 @@ export class CircuitBreaker {
   #evaluate(): void {
     const { clock, periodMs, onChange } = this.options;
     const from = clock.monotonic() - periodMs();
-    // Only a list shows the extent of a loss, and after an outage it can be later than one interval.
+    // An outage can delay a poll beyond its interval, so also count everything since the previous poll.
     const recent = [...this.#absent].filter(([, { since }]) => since >= from || since > this.#listedAt);
     if (!this.isOpen && recent.length <= this.#threshold()) return;
     const before = this.#blocked.size;

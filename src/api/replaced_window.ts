@@ -9,7 +9,10 @@ import type { ExternalDatabaseSpec } from "./schema.ts";
 /** A restore can be a mistake too, so even a resource without a recovery window gets this one. */
 const MIN_WINDOW = "1d";
 
-/** Returns how long the replaced database is locked before its purge, or `undefined` if it is retained. */
+/**
+ * Returns the recovery window of the database that a restore replaces, such as `1d`. Returns `undefined` if
+ * that database is retained instead of purged.
+ */
 export function replacedWindow(
   { deletionProtection }: Partial<ExternalDatabaseSpec>,
   policies: { readonly deletionPolicy: string; readonly recoveryWindow?: string | undefined } | undefined,

@@ -65,7 +65,7 @@ export class Kubectl {
     return secretTexts(JSON.parse(await this.#run("get", ["--", "secrets", name])).data);
   }
 
-  /** Lists the Events whose object has these fields, such as `uid=…`. */
+  /** Lists Events by field selectors on `involvedObject`, such as `uid=…`. */
   async events(...fields: string[]): Promise<CoreEvent[]> {
     const selector = fields.map((field) => `involvedObject.${field}`).join();
     return JSON.parse(await this.#run("get", ["events", `--field-selector=${selector}`])).items;

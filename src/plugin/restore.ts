@@ -69,7 +69,8 @@ async function readRestorable({ kubectl, kubectlFlags, name, print }: Invocation
       status?.binding?.name ?? `${metadata.name}-connection`
     } -o jsonpath='{.data.uri}' | base64 -d)"`;
   print(`pg_dump --format=custom --file=dump ${uri(source)}`);
-  // These entries can belong to other roles. The other privileges include the revokes from PUBLIC.
+  // Skip extensions and default privileges, because another role may own them and the restore would fail.
+  // Keep all other privileges, because they include the revokes from PUBLIC.
   print("pg_restore --list dump | grep -vE ' (EXTENSION|DEFAULT ACL) ' > dump.list");
   print(`pg_restore -L dump.list --clean --if-exists --no-owner --single-transaction -d ${uri(target)} dump`);
   throw new Error(

@@ -89,7 +89,7 @@ export interface CreateRequest {
   readonly clientToken: string;
   /** The name on the SQL server. If it is in use, the create fails as `rejected` with the code `NameTaken`. */
   readonly databaseName?: string | undefined;
-  /** The name of the main user's login, which fails in the same way. */
+  /** The main user's login name. If it is in use, the create fails as it does for `databaseName`. */
   readonly username?: string | undefined;
   readonly extensions?: readonly string[] | undefined;
   /**

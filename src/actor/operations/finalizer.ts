@@ -52,7 +52,10 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
   await env.holdClass(resource.object, start, signal);
 }
 
-/** Reads the namespace of a resource that names no class, if that decides which class it returns to. */
+/**
+ * A re-created resource without a class name returns to the class that keeps its earlier database. Checks that
+ * this class still allows the resource's namespace.
+ */
 async function checkEarlierClass({ env, stores, ctx, signal }: OperationRun): Promise<void> {
   const { object, view } = ctx;
   if (requestedClass(object) !== undefined || !predecessorsOf(ctx)?.length) return;

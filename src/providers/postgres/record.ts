@@ -34,9 +34,12 @@ export const recordSchema = z.looseObject({
   template: z.string().optional(),
   /** The encoding and locale to create the database with. */
   locale: localeSchema.loose().optional(),
-  /** Set until the owner is known to be able to create tables, and the extensions are installed. Until then, it cannot log in. */
+  /**
+   * True until the operator has verified that the owner can create tables and has installed the extensions.
+   * The owner cannot log in while this is true.
+   */
   unchecked: z.boolean().optional(),
-  /** What an administrator must do before that. */
+  /** What an administrator must do before `unchecked` can be cleared. */
   obstacle: z.string().optional(),
   /** The extensions that must still be installed to finish creating the database. */
   pendingExtensions: z.array(z.string()).readonly().optional(),

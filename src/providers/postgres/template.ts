@@ -32,7 +32,7 @@ export async function triggerProblem(session: Session, template: string): Promis
     );
 }
 
-/** Checks the clones of one server's template, and remembers the result for the class's status. */
+/** Checks that a database created from the template is safe, and keeps the result for the class's status. */
 export class TemplateCheck {
   #last: { readonly finding: string | undefined; readonly until: number } | undefined;
 

@@ -34,7 +34,7 @@ async function axeViolations(page: Page): Promise<string[]> {
   );
 }
 
-/** A page to check. `ready` waits for it to load and opens its collapsed sections. */
+/** A dashboard page to audit. `ready` waits until the page has loaded, and expands collapsed sections. */
 type View = readonly [name: string, path: string, ready: (page: Page) => Promise<unknown>];
 
 const VIEWS: readonly View[] = [
