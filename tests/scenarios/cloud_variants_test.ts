@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { createHttpProvider } from "../../src/providers/http/provider.ts";
 import { CloudProxy, type Json, type Quirks } from "../support/cloud_proxy.ts";
-import { databaseOf, message, MINUTE, POLL_INTERVAL, provision } from "../support/fleet.ts";
+import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../support/fleet.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
 
@@ -74,9 +74,7 @@ for (const [label, quirks] of Object.entries(VARIANTS)) {
     withQuirks(quirks, async (world, proxy, start) => {
       if (quirks.idPrefix) world.waive(["ownership", "S3"], "The operator sees other IDs than the cloud has");
       start();
-      const names = ["a", "b", "c"];
-      for (const name of names) world.cluster.create("default", name);
-      await world.available(...names);
+      const names = await fleet(world, ["a", "b", "c"]);
       assertEquals(world.cloud.databases().length, 3);
       await assertIdle(world, proxy);
       world.cluster.edit("default", "a", { sizeGb: 50 });
@@ -89,6 +87,11 @@ for (const [label, quirks] of Object.entries(VARIANTS)) {
     }));
 }
 
+/** Applies the updates that wait for a maintenance window. */
+function applyPending({ cloud }: World): void {
+  for (const record of cloud.databases()) Object.assign(record, record.pending, { pending: undefined });
+}
+
 const WAITING: Record<string, Quirks> = {
   "an update deferred to a maintenance window": { deferred: "sizeGb" },
   "an update deferred while other fields are null": { deferred: "sizeGb", nulls: true },
@@ -97,9 +100,7 @@ const WAITING: Record<string, Quirks> = {
 
 for (const [label, quirks] of Object.entries(WAITING)) {
   Deno.test(`${label} is polled with backoff, and the update is sent once`, () =>
-    withQuirks(quirks, async (world, proxy, start) => {
-      start();
-      await provision(world);
+    withOrders(quirks, async (world, proxy) => {
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.run(1_000);
       const calls = proxy.calls.length;
@@ -109,28 +110,23 @@ for (const [label, quirks] of Object.entries(WAITING)) {
       assertEquals(proxy.patches(), [{ sizeGb: 50 }]);
       if (quirks.deferred) assertEquals(world.condition("orders", "Synced"), "False/Updating");
       proxy.quirks.override = undefined;
-      for (const record of world.cloud.databases()) {
-        Object.assign(record, record.pending, { pending: undefined });
-      }
+      applyPending(world);
       await world.reaches("orders", "Synced", "True/Available", MINUTE);
     }));
 }
 
-Deno.test("a deferred upgrade does not block a resize", () => {
-  return withOrders({ deferred: "version" }, async (world, proxy) => {
+Deno.test("a deferred upgrade does not block a resize", () =>
+  withOrders({ deferred: "version" }, async (world, proxy) => {
     world.cluster.edit("default", "orders", { version: "15.1" });
     await world.run(MINUTE);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(POLL_INTERVAL);
     assertEquals(proxy.patches(), [{ version: "15.1" }, { sizeGb: 50 }]);
     assertEquals(world.condition("orders", "Synced"), "False/Updating");
-    for (const record of world.cloud.databases()) {
-      Object.assign(record, record.pending, { pending: undefined });
-    }
+    applyPending(world);
     await world.reaches("orders", "Synced", "True/Available", POLL_INTERVAL);
     assertEquals(proxy.patches().length, 2);
-  });
-});
+  }));
 
 for (const code of [undefined, null, 400, "", "E".repeat(200)]) {
   Deno.test(`the provider's error message is reported when its code is ${JSON.stringify(code)?.slice(0, 9)}`, () => {
@@ -141,18 +137,13 @@ for (const code of [undefined, null, 400, "", "E".repeat(200)]) {
       start();
       world.cluster.create("default", "orders");
       await world.reaches("orders", "Ready", "False/CreateFailed");
-      assertStringIncludes(
-        message(world, "orders", "Ready"),
-        "the quota of 5 databases is used up",
-      );
+      assertStringIncludes(world.message("orders", "Ready"), body.error.message);
     });
   });
 }
 
 Deno.test("an update with an unknown outcome is polled with backoff until it can no longer take effect", () =>
-  withQuirks({ settings: { effectBoundMs: 900_000 } }, async (world, proxy, start) => {
-    start();
-    await provision(world);
+  withOrders({ settings: { effectBoundMs: 900_000 } }, async (world, proxy) => {
     proxy.quirks.intercept = ({ method }) =>
       method === "PATCH" ? new Response(null, { status: 500 }) : undefined;
     world.cluster.edit("default", "orders", { sizeGb: 50 });
@@ -174,7 +165,7 @@ Deno.test("an adoption waits on an unrecognized state and reports its name", () 
     start({ allowAdoption: true });
     world.cluster.create("default", "orders", { providerId: id });
     await world.reaches("orders", "Synced", "False/Pending");
-    assertStringIncludes(message(world, "orders"), "Hibernating");
+    assertStringIncludes(world.message("orders"), "Hibernating");
     assertEquals(proxy.mutations(), 0);
   }));
 
@@ -185,7 +176,7 @@ Deno.test("an ObserveOnly resource reports drift while another change is pending
     const spec = { providerId: id, managementPolicy: "ObserveOnly", sizeGb: 50, version: "15.1" } as const;
     world.cluster.create("default", "orders", spec);
     await world.reaches("orders", "Synced", "False/DriftReported");
-    assertStringIncludes(message(world, "orders"), "15.1");
+    assertStringIncludes(world.message("orders"), "15.1");
     assertEquals(proxy.mutations(), 0);
   }));
 
@@ -281,9 +272,8 @@ Deno.test("a create rejected for a name conflict is retried slowly, or immediate
   for (const edited of [true, false]) {
     await withQuirks({}, async (world, proxy, start) => {
       let taken = true;
-      const refusal = { error: { code: "AlreadyExists", message: "name taken" } };
       proxy.quirks.intercept = ({ method }) =>
-        method === "POST" && taken ? Response.json(refusal, { status: 409 }) : undefined;
+        method === "POST" && taken ? refusal(409, "AlreadyExists", "name taken") : undefined;
       start();
       world.cluster.create("default", "orders");
       await world.reaches("orders", "Synced", "False/CreateFailed", MINUTE);
@@ -352,28 +342,24 @@ for (const [label, id] of Object.entries(VARYING)) {
   Deno.test(`errors that differ only by ${label} cause one status write`, () =>
     withQuirks({}, async (world, proxy, start) => {
       start();
-      const names = Array.from({ length: 5 }, (_, n) => `d${n}`);
-      for (const name of names) world.cluster.create("default", name);
-      await world.available(...names);
+      const names = await fleet(world, Array.from({ length: 5 }, (_, n) => `d${n}`));
       let count = 0;
+      let cause = "request failed";
       proxy.quirks.intercept = ({ url }) =>
         new URL(url).pathname === "/v1/databases"
-          ? refusal(500, "InternalError", `request failed, ${id(++count)}, try again`)
+          ? refusal(500, "InternalError", `${cause}, ${id(++count)}, try again`)
           : undefined;
       await world.reaches("d0", "Synced", "Unknown/ObserveFailed", 5 * MINUTE);
       await world.run(2 * POLL_INTERVAL);
-      const reported = message(world, "d0");
+      const reported = world.message("d0");
       const before = world.cluster.writes.length;
       await world.run(30 * MINUTE);
       assert(world.cluster.writes.length - before <= names.length, `${world.cluster.writes.length - before}`);
-      assertEquals(message(world, "d0"), reported);
+      assertEquals(world.message("d0"), reported);
       // A different error updates the status.
-      proxy.quirks.intercept = ({ url }) =>
-        new URL(url).pathname === "/v1/databases"
-          ? refusal(500, "InternalError", `the disk is full, ${id(++count)}`)
-          : undefined;
+      cause = "the disk is full";
       await world.run(3 * POLL_INTERVAL);
-      assertStringIncludes(message(world, "d0"), "the disk is full");
+      assertStringIncludes(world.message("d0"), "the disk is full");
     }));
 }
 
@@ -408,8 +394,8 @@ Deno.test("the Secret of an engine variant uses the base engine's type and URI s
     assertEquals([data?.type, data?.uri?.split("://")[0]], ["postgresql", "postgresql"]);
   }));
 
-Deno.test("size and version are updated separately if the provider rejects the combination", () => {
-  return withOrders({}, async (world, proxy) => {
+Deno.test("size and version are updated separately if the provider rejects the combination", () =>
+  withOrders({}, async (world, proxy) => {
     proxy.quirks.intercept = async (request) => {
       if (request.method !== "PATCH") return undefined;
       const { version, sizeGb } = JSON.parse(await request.clone().text());
@@ -423,8 +409,7 @@ Deno.test("size and version are updated separately if the provider rejects the c
     const [record] = world.cloud.databases();
     assertEquals([record?.sizeGb, record?.version], [50, "15.1"]);
     assertEquals(proxy.patches(), [{ sizeGb: 50, version: "15.1" }, { sizeGb: 50 }, { version: "15.1" }]);
-  });
-});
+  }));
 
 for (const code of ["NotFound", "Gone"]) {
   Deno.test(`a 410 ${code} from the provider completes a deletion, but a 410 from a proxy does not`, () =>
@@ -453,10 +438,12 @@ Deno.test("an update rejected as busy is retried quickly at first, then every fe
     await world.run(MINUTE);
     const soon = proxy.patches().length;
     assert(soon >= 6, `${soon} in the first minute`);
+    assertEquals(world.events.filter(({ reason }) => reason === "UpdateFailed"), []);
     await world.run(119 * MINUTE);
     assert(proxy.patches().length < 60, `${proxy.patches().length} in two hours`);
     proxy.quirks.intercept = undefined;
     await world.waitFor(() => world.get("orders")?.status?.observed?.sizeGb === 50, 5 * MINUTE);
+    await world.available("orders");
   }));
 
 const html = (status: number) =>
@@ -493,9 +480,7 @@ for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
     Deno.test(`${label} from GET /v1 ${when} changes no Secret or password`, () =>
       withQuirks({ settings: { passwords: "always" } }, async (world, proxy, start) => {
         const first = start();
-        const names = ["a", "b"];
-        for (const name of names) world.cluster.create("default", name);
-        await world.available(...names);
+        const names = await fleet(world, ["a", "b"]);
         await world.run(MINUTE);
         const before = passwords(world, names);
 
@@ -538,9 +523,7 @@ for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
         assertEquals(world.condition("orders", "Synced"), "True/Available");
       },
     ));
-}
 
-for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
   Deno.test(`a cloud that returns ${label} from GET /v1 is refused, and nothing changes until it is fixed`, () =>
     withQuirks({}, async (world, proxy, start) => {
       const first = start();
@@ -557,7 +540,7 @@ for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
       assertEquals([proxy.mutations(), world.cloud.databases().length], [mutations, 2]);
       for (const name of ["new", "edited", "deleted"]) {
         assertEquals(world.condition(name, "Synced"), "Unknown/ProviderUnavailable", name);
-        if (label.includes("404")) assertStringIncludes(message(world, name, "Synced"), "GET /v1");
+        if (label.includes("404")) assertStringIncludes(world.message(name, "Synced"), "GET /v1");
       }
 
       overrideInfo(proxy);

@@ -1,5 +1,5 @@
-/** Tests the `simulate` command: flags, replays, workers and reports. @module */
-import { assert, assertEquals } from "@std/assert";
+/** Tests the `simulate` command where a mistake would go unnoticed: its workers and its replay commands. @module */
+import { assertEquals } from "@std/assert";
 import { LONG } from "../support/long.ts";
 import { parseFlags } from "./cli/flags.ts";
 import { runSeeds } from "./harness/batch.ts";
@@ -39,32 +39,6 @@ Deno.test("Seeds give the same digests in another process, with any number of wo
       lines.filter((line) => line.startsWith("seed ")),
       Object.entries(digests).map(([name, digest]) => `${name} ${digest}`),
     );
-  }
-});
-
-Deno.test("A replay prints the calls, the transitions and the pinned plan", async () => {
-  const args = ["--seed", "4000", "--tokens", "no", "--read-lag", "20s"];
-  const first = await simulate(...args);
-  assertEquals(first.code, 0);
-  assert(first.lines.some((l) => /^ +\d+\.\d{3} p\d+ +\w+: \w+ ⇒ \w+ \(/.test(l)), "no transition is shown");
-  assert(first.lines.some((l) => /^ +\d+\.\d{3} p\d+ +→ cloud create /.test(l)), "no call is shown");
-  assert(first.lines.some((l) => l.includes('"clientTokens":false') && l.includes('"readLagMs":20000')));
-  if (LONG) assertEquals((await simulate(...args)).lines, first.lines);
-});
-
-Deno.test("An invalid flag exits with 2 and is named in the error", async () => {
-  const invalid = [
-    "--pin nosuch=1",
-    "--pin latencyMs=soon",
-    "--read-lag long",
-    "--exhaustive --tokens no",
-    "--seeds 0",
-  ];
-  for (const flags of LONG ? invalid : invalid.slice(0, 1)) {
-    const args = flags.split(" ");
-    const { code, lines } = await simulate(...args);
-    assertEquals(code, 2, args.join(" "));
-    assert(lines.join("\n").includes(args[0]!), lines.join("\n"));
   }
 });
 

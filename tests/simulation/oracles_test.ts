@@ -8,6 +8,7 @@ import { FINALIZER, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
 import { Operator } from "../../src/controller/manager.ts";
 import { type DatabaseProvider, ProviderError } from "../../src/providers/provider.ts";
+import { MINUTE } from "../support/fleet.ts";
 import { inWorld } from "../support/world.ts";
 import { HEALTHY_CLUSTER } from "../support/kube/faults.ts";
 import { CONVERGENCE_LIMIT_MS } from "./harness/oracles/final_phases.ts";
@@ -28,7 +29,6 @@ const RETAINED: TimedAction[] = [
 ];
 
 const WITH_FOREIGN = { at: 100_000, actions: [CREATE, { at: 1_000, do: "foreign", name: "x" }] } as const;
-const MINUTE = 60_000;
 
 function quiet(actions: readonly TimedAction[] = [CREATE], change: Partial<Plan> = {}): Plan {
   return {

@@ -7,13 +7,13 @@ import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
 import type { DatabaseProvider } from "../../src/providers/provider.ts";
+import { MINUTE } from "../support/fleet.ts";
 import { LONG } from "../support/long.ts";
 import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts";
 import { type RunOptions, runPlan } from "./harness/run.ts";
 import type { Mutation } from "./harness/world/gates.ts";
 import type { PlannedWorld } from "./harness/world/planned_world.ts";
 
-const MINUTE = 60_000;
 const SPEC = { engine: "postgres", version: "14", sizeGb: 20, recoveryWindow: "1m", connectionSecretRef: {} };
 
 /** Returns a plan that creates a resource, deletes it after 30 s and then performs `actions`. */

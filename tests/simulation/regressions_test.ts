@@ -5,7 +5,7 @@ import { KubeError } from "../../src/kube/port.ts";
 import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
 import { sleep } from "../../src/util/wait.ts";
 import { fleet, MINUTE, provision, withOrders } from "../support/fleet.ts";
-import { inWorld, type World } from "../support/world.ts";
+import { inWorld, withOperator, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
 
 const DOWN = { response: API_ERRORS.unavailable };
@@ -20,28 +20,28 @@ function readyHistory(world: World, name = "orders"): string[] {
 }
 
 for (const deleted of [false, true]) {
-  Deno.test(
-    `A paused${deleted ? ", deleted" : ""} resource reports a missing database within one poll`,
-    () =>
-      withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world) => {
-        world.cluster.edit("default", "orders", { paused: true });
-        await world.reaches("orders", "Synced", "False/Paused");
-        if (deleted) world.cluster.delete("default", "orders");
-        await world.run(1_000);
-        const before = world.cluster.writes.length;
-        world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
-        await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * MINUTE);
-        await world.run(30 * MINUTE);
-        assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
-        assertEquals(world.condition("orders", "Synced"), "False/Paused");
-        assertEquals(world.cluster.writes.length - before, 1, "expected exactly one status write");
-      }),
-  );
+  Deno.test(`A paused${deleted ? ", deleted" : ""} resource reports a missing database once, within one poll`, () =>
+    withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world, first) => {
+      world.cluster.edit("default", "orders", { paused: true });
+      await world.reaches("orders", "Synced", "False/Paused");
+      if (deleted) world.cluster.delete("default", "orders");
+      await world.run(1_000);
+      const before = world.cluster.writes.length;
+      world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
+      await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * MINUTE);
+      await world.run(30 * MINUTE);
+      // A restart during an outage does not change the report.
+      world.cloud.faults.add({ verbs: ["list", "get"], forMs: 5 * MINUTE, fault: DOWN });
+      first.restart();
+      await world.run(30 * MINUTE);
+      assertEquals(world.condition("orders", "Ready"), "False/ExternalMissing");
+      assertEquals(world.condition("orders", "Synced"), "False/Paused");
+      assertEquals(world.cluster.writes.length - before, 1, "expected exactly one status write");
+    }));
 }
 
 Deno.test("After a restart with credentials for another account, nothing changes and Ready turns Unknown once", () =>
-  inWorld({}, async (world) => {
-    const first = world.start({ pollIntervalMs: MINUTE });
+  withOperator({ operator: { pollIntervalMs: MINUTE } }, async (world, first) => {
     const names = await fleet(world, 3);
     first.crash();
     const mark = world.cloud.ledger.mark();
@@ -59,8 +59,7 @@ Deno.test("After a restart with credentials for another account, nothing changes
 Deno.test("Ready does not flap if polls still show a database that is recorded under another account", () =>
   withOrders({ operator: { pollIntervalMs: MINUTE }, spec: { pollInterval: "10s" } }, async (world) => {
     // Put the wrong account in the status, as happens if the credentials change during a create.
-    const { status } = world.get("orders") ?? {};
-    world.cluster.setStatus("default", "orders", { ...status, account: "another" });
+    world.editStatus("orders", { account: "another" });
     await world.reaches("orders", "Synced", "False/Conflict");
     world.cluster.writes.length = 0;
     await world.run(30 * MINUTE);
@@ -85,8 +84,7 @@ Deno.test("A deletion whose status was wiped waits for the account that holds th
   }));
 
 Deno.test("A resource that looks new in a stale list still has its database deleted", () =>
-  inWorld({ readLagMs: 5_000, provisionMs: 100 }, async (world) => {
-    const first = world.start();
+  withOperator({ readLagMs: 5_000, provisionMs: 100 }, async (world, first) => {
     const asNew = world.cluster.create("default", "orders");
     await world.until("the create was sent", () => world.cloud.databases().length === 1, 5_000, 1);
     first.crash(); // The database ID is not in the status yet.
@@ -129,8 +127,7 @@ for (
   const [cloud, afterMs, blindMs, stayMs] of [[{}, 2 * MINUTE, 20_000, 0], [QUICK, 0, 14_000, 2_000]] as const
 ) {
   Deno.test(`A brief account switch ${afterMs} ms after an account check does not recreate the database`, () =>
-    inWorld(cloud, async (world) => {
-      world.start();
+    withOperator(cloud, async (world) => {
       await world.run(1_000);
       await provision(world, "orders", { pollInterval: "10s" });
       const { id } = world.cloud.databases()[0]!;
@@ -175,12 +172,7 @@ Deno.test("Late watch events do not revive a resource that a read has shown to b
     world.delayWatches((type) => type === "ADDED" ? 0 : 5_000);
     world.start({ pollIntervalMs: 30_000 });
     world.cluster.create("default", "orders");
-    await world.until(
-      "the finalizer",
-      () => world.get("orders")?.metadata.finalizers !== undefined,
-      1_000,
-      1,
-    );
+    await world.waitFor(() => world.get("orders")?.metadata.finalizers !== undefined, 1_000, 1);
     world.cluster.vanish("default", "orders");
     await world.run(3 * MINUTE);
     assertEquals(world.cloud.ledger.createEffects().length, 1);
@@ -242,26 +234,8 @@ Deno.test("The resource is read again before a create if the finalizer was added
     assertEquals(world.cloud.ledger.mutatingCalls(), [], "a create was sent for a deleted resource");
   }));
 
-Deno.test("A restart during an outage keeps reporting a paused resource's database as missing", () =>
-  withOrders({ operator: { pollIntervalMs: MINUTE } }, async (world, first) => {
-    world.cluster.edit("default", "orders", { paused: true });
-    await world.reaches("orders", "Synced", "False/Paused");
-    world.cloud.remove(world.get("orders")?.status?.providerId ?? "");
-    const missing = () => world.condition("orders", "Ready") === "False/ExternalMissing";
-    await world.until("the absence is reported", missing, 2 * MINUTE);
-    await world.run(1_000);
-    first.crash();
-    const before = world.cluster.writes.length;
-    world.cloud.faults.add({ verbs: ["list", "get"], forMs: 5 * MINUTE, fault: DOWN });
-    world.start({ pollIntervalMs: MINUTE });
-    await world.run(30 * MINUTE);
-    assertEquals(world.cluster.writes.length - before, 0, "the restart caused a status write");
-    assert(missing());
-  }));
-
 Deno.test("A queued create waits until a stripped finalizer is added again", () =>
-  inWorld({ latencyMs: 100 }, async (world) => {
-    world.start({ pollIntervalMs: 10 * MINUTE });
+  withOperator({ latencyMs: 100, operator: { pollIntervalMs: 10 * MINUTE } }, async (world) => {
     await world.run(1_000);
     world.cloud.faults.refuse("info", { ...API_ERRORS.throttled, retryAfterSeconds: 120 }, 1);
     await world.until("throttled", () => world.cloud.ledger.calls({ verb: "info" }).length > 1, 2 * MINUTE);
@@ -321,8 +295,7 @@ Deno.test("A create sent after an undetected account switch does not wait for th
   }));
 
 Deno.test("Shutdown leaves no timers, even while deletes wait for a throttled provider", () =>
-  inWorld({}, async (world) => {
-    const process = world.start({ pollIntervalMs: MINUTE });
+  withOperator({ operator: { pollIntervalMs: MINUTE } }, async (world, process) => {
     const names = await fleet(world, 4);
     world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 600 }, 1);
     await world.until("throttled", () => process.operator.shorthand!.limiter.pauses > 0, 2 * MINUTE);
@@ -346,7 +319,7 @@ Deno.test("An adopter sets no password while the previous owner's password chang
     const asked = () => cloud.ledger.calls({ verb: "modify" }).length === 1;
     await world.until("the password change is sent", asked);
     await world.run(1_500);
-    cluster.annotate("default", "orders", { [ANNOTATION.abandon]: world.get("orders")?.metadata.uid ?? "" });
+    world.abandon("orders");
     await world.delete("orders");
     cluster.create("default", "taken", { providerId: id, connectionSecretRef: {} });
     await world.reaches("taken", "Ready", "True/Available", 5 * MINUTE);
@@ -361,8 +334,7 @@ for (const named of [true, false]) {
       named ? "adopts the database" : "creates a new database if providerId is removed"
     }`,
     () =>
-      inWorld({ latencyMs: 2_000 }, async (world) => {
-        world.start({ allowAdoption: true });
+      withOperator({ latencyMs: 2_000, operator: { allowAdoption: true } }, async (world) => {
         const { cloud, cluster } = world;
         const { id } = cloud.insert({ name: "theirs" });
         await world.run(10_000);

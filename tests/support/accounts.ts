@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { ClassSpec } from "../../src/api/class_schema.ts";
 import { seededRandom } from "../../src/util/random.ts";
 import { ClassError, type ClassRequest } from "../../src/providers/definition.ts";
 import {
@@ -14,6 +15,7 @@ import {
 } from "../../src/providers/provider.ts";
 import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
+import { provision } from "./fleet.ts";
 import { FakeClasses } from "./kube/classes.ts";
 import { withFields } from "./overlay.ts";
 import { type Process, type ProcessDeps, World } from "./world.ts";
@@ -90,11 +92,11 @@ export class Accounts {
     return {
       name: "simulated",
       info: guarded(async (o: CallOptions) => ({ ...await inner.info(o), ...this.infos.get(name) })),
-      get: guarded((...a: Parameters<DatabaseProvider["get"]>) => inner.get(...a)),
-      list: guarded((...a: Parameters<DatabaseProvider["list"]>) => inner.list(...a)),
-      create: guarded((...a: Parameters<DatabaseProvider["create"]>) => inner.create(...a)),
+      get: guarded(inner.get),
+      list: guarded(inner.list),
+      create: guarded(inner.create),
       ...changes,
-      delete: guarded((...a: Parameters<DatabaseProvider["delete"]>) => inner.delete(...a)),
+      delete: guarded(inner.delete),
       recovery: {
         ...changes.recovery!,
         lock: guarded(inner.recovery!.lock),
@@ -118,13 +120,13 @@ export async function withAccounts(
 
 /** The class of the account "gold". */
 export const GOLD = { provider: "simulated", parameters: { cloud: "gold" } } as const;
+/** The class of the account "silver". */
+export const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
 
-/** Starts an operator and provisions `orders` in the class "gold". */
-export async function ordersInGold(accounts: Accounts): Promise<Process> {
-  const { world, classes } = accounts;
-  classes.apply("gold", GOLD);
+/** Starts an operator and provisions `orders` in the class "gold", to which `more` adds fields. */
+export async function ordersInGold(accounts: Accounts, more: Partial<ClassSpec> = {}): Promise<Process> {
+  accounts.classes.apply("gold", { ...GOLD, ...more });
   const process = accounts.start();
-  world.cluster.create("default", "orders", { className: "gold" });
-  await world.available("orders");
+  await provision(accounts.world, "orders", { className: "gold" });
   return process;
 }

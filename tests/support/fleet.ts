@@ -5,48 +5,45 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
-import { type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
-import { type ConditionType, inWorld, type Process, type ProcessDeps, type World } from "./world.ts";
+import { type OperatorSetup, type Process, withOperator, type World } from "./world.ts";
 
 /** The operator's default poll interval, in milliseconds. */
 export const POLL_INTERVAL = 300_000;
+export const SECOND = 1_000;
 export const MINUTE = 60_000;
+export const HOUR = 60 * MINUTE;
 
-/** Creates a resource and waits until it is available. */
+/** Creates a resource, waits until it is available, and returns the ID of its database. */
 export async function provision(
   world: World,
   name = "orders",
   spec: Partial<ExternalDatabaseSpec> = {},
-): Promise<void> {
+): Promise<string> {
   world.cluster.create("default", name, spec);
   await world.available(name);
+  return world.get(name)!.status!.providerId!;
 }
 
-/** The cloud's settings, and overrides for the operator and for the spec of `orders`. */
-interface OrdersSetup extends Partial<SimulatedCloudOptions> {
-  readonly operator?: ProcessDeps;
-  readonly spec?: Partial<ExternalDatabaseSpec>;
-}
-
-/** Like `inWorld`, but first starts an operator and provisions the resource `orders`. */
+/** Like `withOperator`, but also provisions the resource `orders`. */
 export function withOrders(
-  { spec, operator, ...cloud }: OrdersSetup,
+  { spec, ...setup }: OperatorSetup & { readonly spec?: Partial<ExternalDatabaseSpec> },
   body: (world: World, process: Process) => Promise<void>,
 ): Promise<void> {
-  return inWorld(cloud, async (world) => {
-    const process = world.start(operator);
+  return withOperator(setup, async (world, process) => {
     await provision(world, "orders", spec);
     await body(world, process);
   });
 }
 
-/** Provisions `n` resources and returns their names. */
+/** Provisions the named resources, or a number of them, and returns their names. */
 export async function fleet(
   world: World,
-  n: number,
+  which: number | string[],
   spec: Partial<ExternalDatabaseSpec> = {},
 ): Promise<string[]> {
-  const names = Array.from({ length: n }, (_, i) => `db-${String(i).padStart(3, "0")}`);
+  const names = Array.isArray(which)
+    ? which
+    : Array.from({ length: which }, (_, i) => `db-${String(i).padStart(3, "0")}`);
   for (const name of names) world.cluster.create("default", name, spec);
   await world.available(...names);
   return names;
@@ -58,11 +55,6 @@ export function databaseOf(world: World, name: string) {
   const found = id === undefined ? undefined : world.cloud.get(id);
   assert(found !== undefined, `${name} has no database`);
   return found;
-}
-
-/** The message of a condition. */
-export function message(world: World, name: string, type: ConditionType = "Synced"): string {
-  return world.get(name)?.status?.conditions?.find((c) => c.type === type)?.message ?? "";
 }
 
 /** Returns the updates that took effect, as JSON strings. */

@@ -6,19 +6,24 @@
 import type { Database, DatabaseProvider } from "../../src/providers/provider.ts";
 import { aroundChanges } from "./provider_calls.ts";
 
-/** Returns a provider whose responses include the current `fields` of each database, which are keyed by ID. */
-export function withFields(
-  inner: DatabaseProvider,
-  fields: ReadonlyMap<string, Partial<Database>>,
-): DatabaseProvider {
-  const show = (database: Database) => ({ ...database, ...fields.get(database.id) });
+/** Returns a provider that passes every database in its responses through `show`. */
+export function showing(inner: DatabaseProvider, show: (database: Database) => Database): DatabaseProvider {
   return {
     ...inner,
     get: async (...args) => show(await inner.get(...args)),
+    create: async (...args) => show(await inner.create(...args)),
     ...aroundChanges(inner, (send) => send().then(show)),
     list: async (...args) => {
       const page = await inner.list(...args);
       return { ...page, items: page.items.map(show) };
     },
   };
+}
+
+/** Returns a provider whose responses include the current `fields` of each database, which are keyed by ID. */
+export function withFields(
+  inner: DatabaseProvider,
+  fields: ReadonlyMap<string, Partial<Database>>,
+): DatabaseProvider {
+  return showing(inner, (database) => ({ ...database, ...fields.get(database.id) }));
 }

@@ -5,19 +5,22 @@
  * @module
  */
 import { assert } from "@std/assert";
-import type { ExternalDatabase } from "../../src/api/schema.ts";
+import { ANNOTATION } from "../../src/api/constants.ts";
+import type { ExternalDatabase, ExternalDatabaseStatus } from "../../src/api/schema.ts";
 import type { LogCode, LogFields, LogLevel } from "../../src/telemetry/log.ts";
 import { seededRandom } from "../../src/util/random.ts";
 import type { CrdState, EventRecord } from "../../src/kube/port.ts";
 import type { Transition } from "../../src/actor/runner.ts";
 import type { Operator } from "../../src/controller/manager.ts";
+import type { DatabaseProvider } from "../../src/providers/provider.ts";
+import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { SimulatedCloud, type SimulatedCloudOptions } from "../../src/providers/simulated/cloud.ts";
 import type { CloudRecord } from "../../src/providers/simulated/types.ts";
 import type { ConditionType } from "../../src/statechart/vocabulary.ts";
 import type { Coverage } from "../simulation/harness/coverage.ts";
 import type { Observed } from "../simulation/harness/oracles/observed.ts";
 import { Oracles } from "../simulation/harness/oracles/oracles.ts";
-import { type CrashPoint, EMPTY_PLAN } from "../simulation/harness/plans/plan.ts";
+import { type CrashPoint, EMPTY_PLAN, keyOf } from "../simulation/harness/plans/plan.ts";
 import {
   type ProcessDeps,
   type ProcessOptions,
@@ -32,7 +35,7 @@ import { createTestCluster } from "./kube/test_cluster.ts";
 import { liveByUid } from "./cloud_queries.ts";
 import { sleep } from "../../src/util/wait.ts";
 
-export type { ConditionType, ProcessDeps };
+export type { ProcessDeps };
 
 /** An operator process. */
 export interface Process {
@@ -42,6 +45,8 @@ export interface Process {
   readonly dead: boolean;
   /** Kills the process. It sends no further requests. */
   crash(): void;
+  /** Kills the process, and starts another with the same settings and no crash point. */
+  restart(): Process;
   /** Shuts down gracefully. Resolves to the number of timers that were still pending after the shutdown. */
   stop(): Promise<number>;
 }
@@ -146,6 +151,11 @@ export class World implements Observed {
     for (const oracle of [oracles].flat()) this.#waived.add(oracle);
   }
 
+  /** Returns a provider for the cloud, for a test to wrap. */
+  provider(): DatabaseProvider {
+    return createSimulatedProvider(this.cloud, { clock: this.clock });
+  }
+
   /** Starts an operator process, which is not restarted if it exits. */
   start(deps: ProcessDeps = {}, crashPoint?: CrashPoint): Process {
     const random = this.#random;
@@ -169,6 +179,10 @@ export class World implements Observed {
         return !process.alive;
       },
       crash: () => process.crash("killed"),
+      restart: () => {
+        process.crash("killed");
+        return this.start(deps);
+      },
       stop: async () => {
         process.stop();
         await this.run(6_000);
@@ -230,16 +244,16 @@ export class World implements Observed {
     return this.until(String(condition), condition, limitMs, stepMs);
   }
 
-  /** Waits until a condition has the expected `status/reason`. */
+  /** Waits until a condition of each named resource has the expected `status/reason`. */
   reaches(
-    name: string,
+    names: string | readonly string[],
     type: ConditionType,
     expected: string,
     limitMs?: number,
     stepMs?: number,
   ): Promise<void> {
-    const reached = () => this.condition(name, type) === expected;
-    return this.until(`${name} to have ${type}=${expected}`, reached, limitMs, stepMs);
+    const reached = () => [names].flat().every((name) => this.condition(name, type) === expected);
+    return this.until(`${names} to have ${type}=${expected}`, reached, limitMs, stepMs);
   }
 
   /** Waits until a resource no longer exists. */
@@ -249,8 +263,18 @@ export class World implements Observed {
 
   /** Deletes a resource and waits until it no longer exists. */
   delete(name: string, limitMs?: number, stepMs?: number): Promise<void> {
-    this.cluster.delete("default", name);
+    this.store.delete(keyOf(name));
     return this.gone(name, limitMs, stepMs);
+  }
+
+  /** Annotates a resource, so that its deletion leaves the database alone. */
+  abandon(name: string): void {
+    this.store.annotate(keyOf(name), { [ANNOTATION.abandon]: this.get(name)!.metadata.uid });
+  }
+
+  /** Changes fields of a resource's status, as a user would. */
+  editStatus(name: string, change: ExternalDatabaseStatus): void {
+    this.store.setStatus(keyOf(name), { ...this.get(name)!.status, ...change });
   }
 
   /** Makes the API server refuse all requests with this verb, until `cluster.fault` is replaced. */
@@ -278,15 +302,20 @@ export class World implements Observed {
     return this.lines.map((line) => line.fields).filter((fields) => fields.code === code);
   }
 
-  /** Returns a resource in the `default` namespace. */
+  /** Returns a resource by `namespace/name`, or by its name in the `default` namespace. */
   get(name: string): ExternalDatabase | undefined {
-    return this.cluster.read("default", name);
+    return this.store.find(keyOf(name));
   }
 
   /** Returns a condition as `status/reason`. */
   condition(name: string, type: ConditionType): string {
     const c = this.get(name)?.status?.conditions?.find((c) => c.type === type);
     return c === undefined ? "none" : `${c.status}/${c.reason}`;
+  }
+
+  /** Returns the message of a condition. */
+  message(name: string, type: ConditionType = "Synced"): string {
+    return this.get(name)?.status?.conditions?.find((c) => c.type === type)?.message ?? "";
   }
 
   /** Waits until the resources are Ready and Synced. */
@@ -346,4 +375,17 @@ export async function inWorld(
   } finally {
     world.end();
   }
+}
+
+/** The cloud's settings, and overrides for the operator. */
+export interface OperatorSetup extends Partial<SimulatedCloudOptions> {
+  readonly operator?: ProcessDeps | undefined;
+}
+
+/** Like `inWorld`, but first starts an operator. */
+export function withOperator(
+  { operator, ...cloud }: OperatorSetup,
+  body: (world: World, process: Process) => Promise<void>,
+): Promise<void> {
+  return inWorld(cloud, (world) => body(world, world.start(operator)));
 }

@@ -5,14 +5,12 @@
  */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { assertQuiet, databaseOf, message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { assertQuiet, databaseOf, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 /** Provisions a resource, deletes it with the Retain policy, and returns the database ID. */
-async function provisionAndRetain(world: World, name = "orders", spec: Partial<ExternalDatabaseSpec> = {}) {
-  await provision(world, name, { deletionPolicy: "Retain", ...spec });
+async function provisionAndRetain(world: World, name = "orders") {
+  await provision(world, name, { deletionPolicy: "Retain" });
   const { id } = databaseOf(world, name);
   await world.delete(name);
   assert(world.cloud.get(id)?.tags[TAG.retained] !== undefined);
@@ -20,8 +18,7 @@ async function provisionAndRetain(world: World, name = "orders", spec: Partial<E
 }
 
 Deno.test("adopting a retained database takes one tag write and emits one Event", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     const id = await provisionAndRetain(world);
     const mark = world.cloud.ledger.mark();
     const events = world.events.length;
@@ -41,8 +38,7 @@ Deno.test("adopting a retained database takes one tag write and emits one Event"
   }));
 
 Deno.test("a missing adopted database is reported and never recreated", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
     const { id } = world.cloud.insert();
     await provision(world, "orders", { providerId: id });
     world.cloud.remove(id);
@@ -61,8 +57,7 @@ for (
   ] as const
 ) {
   Deno.test(`an adoption completes exactly once if its tag write ${label}`, () =>
-    inWorld({}, async (world) => {
-      world.start({ allowAdoption: true });
+    withOperator({ operator: { allowAdoption: true } }, async (world) => {
       const { id } = world.cloud.insert();
       world.cloud.faults.add({ verbs: ["modify"], times: 1, fault });
       await provision(world, "orders", { providerId: id });
@@ -74,11 +69,10 @@ for (
 }
 
 Deno.test("an unknown spec.providerId is reported until it is corrected", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
     world.cluster.create("default", "orders", { providerId: "db-nowhere" });
     await world.reaches("orders", "Synced", "False/CreateFailed");
-    assertMatch(message(world, "orders"), /db-nowhere/);
+    assertMatch(world.message("orders"), /db-nowhere/);
     await world.run(600_000);
     assertEquals(world.cloud.ledger.mutatingCalls(), []);
     const { id } = world.cloud.insert();
@@ -89,8 +83,7 @@ Deno.test("an unknown spec.providerId is reported until it is corrected", () =>
 
 for (const instead of ["another", "none"] as const) {
   Deno.test(`a database is not deleted if spec.providerId changed to ${instead} while it was being adopted`, () =>
-    inWorld({ latencyMs: 1_000 }, async (world) => {
-      world.start({ allowAdoption: true });
+    withOperator({ latencyMs: 1_000, operator: { allowAdoption: true } }, async (world) => {
       await world.run(3_000);
       const { id } = world.cloud.insert();
       const other = world.cloud.insert().id;
@@ -100,17 +93,13 @@ for (const instead of ["another", "none"] as const) {
       await world.run(120_000);
       world.cluster.delete("default", "orders");
       await world.run(600_000);
-      assert(
-        world.cloud.get(id) !== undefined,
-        "the preexisting database was deleted: " + world.describe(),
-      );
+      assert(world.cloud.get(id) !== undefined, "it was deleted: " + world.describe());
     }));
 }
 
 for (const late of ["killed", "wiped"] as const) {
   Deno.test(`an adopted database is retained after spec.providerId is unset and its record is lost (${late})`, () =>
-    inWorld({ latencyMs: 500 }, async (world) => {
-      const first = world.start({ allowAdoption: true });
+    withOperator({ latencyMs: 500, operator: { allowAdoption: true } }, async (world, first) => {
       await world.run(3_000);
       const { id } = world.cloud.insert();
       world.cluster.create("default", "orders", { providerId: id });
@@ -134,8 +123,7 @@ for (const late of ["killed", "wiped"] as const) {
 }
 
 Deno.test("changing spec.providerId during an adoption releases the first database", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
     await world.run(1_000);
     const [one, two] = [world.cloud.insert().id, world.cloud.insert().id];
     // Let the adoption tag the database, but fail the read with which the operator then verifies the tags.
@@ -168,13 +156,12 @@ async function setProviderIdDuringCreate(world: World): Promise<{ readonly other
 }
 
 Deno.test("setting spec.providerId during a create does not mark the new database as adopted", () =>
-  inWorld({ latencyMs: 2_000 }, async (world) => {
-    world.start();
+  withOperator({ latencyMs: 2_000 }, async (world) => {
     const { other } = await setProviderIdDuringCreate(world);
     await world.reaches("orders", "Synced", "False/Conflict");
     const { id } = databaseOf(world, "orders");
     assertEquals([id === other, world.get("orders")?.status?.adopted], [false, undefined]);
-    assertStringIncludes(message(world, "orders"), other);
+    assertStringIncludes(world.message("orders"), other);
     await world.reaches("orders", "Ready", "True/Available", 2 * POLL_INTERVAL);
     world.cloud.edit(id, { sizeGb: 30 });
     world.cluster.edit("default", "orders", { sizeGb: 40, providerId: undefined });
@@ -191,10 +178,8 @@ for (const effect of ["done", "late", "none"] as const) {
       world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
       world.start({ allowAdoption: effect === "none" });
       const { other } = await setProviderIdDuringCreate(world);
-      await world.waitFor(() => {
-        const synced = world.condition("orders", "Synced");
-        return synced === "False/Conflict" || synced === "True/Available";
-      }, 4 * POLL_INTERVAL);
+      const synced = effect === "none" ? "True/Available" : "False/Conflict";
+      await world.reaches("orders", "Synced", synced, 4 * POLL_INTERVAL);
       assertEquals(databaseOf(world, "orders").id === other, effect === "none");
       assertEquals(world.cloud.ledger.createEffects().length, effect === "none" ? 0 : 1);
       world.assertSafe();
@@ -212,16 +197,11 @@ for (const effect of ["done", "late", "none"] as const) {
 
 Deno.test("after a crash, the operator looks for a database it created before it uses spec.providerId", async () => {
   for (let at = 0; at < 6_000; at += 500) {
-    await inWorld({ latencyMs: 2_000 }, async (world) => {
-      const first = world.start();
+    await withOperator({ latencyMs: 2_000 }, async (world, first) => {
       await setProviderIdDuringCreate(world);
       await world.run(at);
-      first.crash();
-      world.start();
-      await world.waitFor(() => {
-        const synced = world.condition("orders", "Synced");
-        return synced === "False/Conflict" || synced === "True/Available";
-      }, 4 * POLL_INTERVAL);
+      first.restart();
+      await world.reaches("orders", "Synced", "False/Conflict", 4 * POLL_INTERVAL);
       world.assertSafe();
       await world.delete("orders", 4 * POLL_INTERVAL);
       assertEquals(world.cloud.databases().length, 1, "only the preexisting database remains");
@@ -249,29 +229,19 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
 }
 
 Deno.test("switching from ObserveOnly to Full adopts the database without waiting for the consistency window", () =>
-  inWorld({ readLagMs: 60_000 }, async (world) => {
-    world.start();
+  withOperator({ readLagMs: 60_000 }, async (world) => {
     await world.run(1_000);
-    await provision(world, "first", { deletionPolicy: "Retain" });
-    const id = world.get("first")!.status!.providerId!;
-    await world.delete("first");
+    const id = await provisionAndRetain(world, "first");
     world.cluster.create("default", "orders", { providerId: id, managementPolicy: "ObserveOnly" });
     await world.waitFor(() => world.get("orders")?.status?.internal?.observeOnly === true, 10_000);
-    world.cluster.edit("default", "orders", { managementPolicy: "Full" });
-    const startedAt = world.clock.monotonic();
-    await world.waitFor(
-      () => world.cloud.get(id)?.tags["db.my.domain/uid"] === world.get("orders")!.metadata.uid,
-      300_000,
-      100,
-    );
-    const took = world.clock.monotonic() - startedAt;
-    assert(took < 5_000, `it took ${took} ms`);
+    const { uid } = world.cluster.edit("default", "orders", { managementPolicy: "Full" }).metadata;
+    await world.waitFor(() => world.cloud.get(id)?.tags[TAG.uid] === uid, 4_800);
   }));
 
 /** Starts an operator whose provider also accepts the name "legacy" for a new database, and returns its ID. */
 function startWithNamedDatabase(world: World, allowAdoption: boolean): string {
   const { id } = world.cloud.insert();
-  const cloud = createSimulatedProvider(world.cloud, { clock: world.clock });
+  const cloud = world.provider();
   world.start({
     allowAdoption,
     provider: { ...cloud, get: (target, call) => cloud.get(target === "legacy" ? id : target, call) },
@@ -305,8 +275,7 @@ for (const managementPolicy of ["Full", "ObserveOnly"] as const) {
 }
 
 Deno.test("pausing during an adoption does not lose the database's ID", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
     const { id } = world.cloud.insert();
     world.cloud.faults.add({ verbs: ["modify"], times: 1, fault: { delayMs: 5_000 } });
     world.cluster.create("default", "orders", { providerId: id });
@@ -316,8 +285,7 @@ Deno.test("pausing during an adoption does not lose the database's ID", () =>
   }));
 
 Deno.test("deleting an observer whose adoption never took effect leaves the database alone", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
     const { id } = world.cloud.insert();
     await provision(world, "orders", { providerId: id, managementPolicy: "ObserveOnly" });
     world.cloud.faults.add({ verbs: ["modify"], fault: { response: "lost", effect: "none" } });
@@ -330,8 +298,7 @@ Deno.test("deleting an observer whose adoption never took effect leaves the data
   }));
 
 Deno.test("an observer that is set to Full during provisioning gets its finalizer", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
     const { id } = world.cloud.insert({ state: "Provisioning", endpoint: undefined });
     world.cluster.create("default", "orders", { providerId: id, managementPolicy: "ObserveOnly" });
     await world.waitFor(() => world.get("orders")?.status?.state === "Creating");

@@ -5,10 +5,8 @@
  */
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { type Accounts, GOLD, ordersInGold, withAccounts } from "../../support/accounts.ts";
+import { type Accounts, GOLD, ordersInGold, SILVER, withAccounts } from "../../support/accounts.ts";
 import { MINUTE } from "../../support/fleet.ts";
-
-const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
 
 const MISTAKES = {
   "an unsupported field": { spec: { databaseName: "orders" }, synced: "False/InvalidSpec" },
@@ -35,10 +33,7 @@ for (const [mistake, { spec, synced }] of Object.entries(MISTAKES)) {
         const process = accounts.start();
         await world.reaches("orders", "Synced", synced);
         await world.run(2 * MINUTE);
-        if (restarts) {
-          process.crash();
-          accounts.start();
-        }
+        if (restarts) process.restart();
         world.cluster.edit("default", "orders", { className: "gold" });
         await world.available("orders");
         assertEquals([accounts.names("gold"), accounts.names("silver")], [["orders"], []]);

@@ -10,8 +10,9 @@ import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
-import { message, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { GOLD, ordersInGold, OWN_NAMESPACE, SILVER, withAccounts } from "../../support/accounts.ts";
+import { fleet, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { CALL, createRequest } from "../../support/provider_calls.ts";
 
 Deno.test("rotated class credentials are used immediately, even during backoff", () =>
   withAccounts(async (accounts, world, classes) => {
@@ -53,8 +54,7 @@ Deno.test("pointing a class at another account causes conflicts and no mutations
   withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD);
     accounts.start();
-    for (const name of ["a", "b"]) world.cluster.create("default", name, { className: "gold" });
-    await world.available("a", "b");
+    await fleet(world, ["a", "b"], { className: "gold" });
     classes.apply("gold", { ...GOLD, parameters: { cloud: "other" } });
     world.cluster.edit("default", "a", { sizeGb: 40 });
     world.cluster.delete("default", "b");
@@ -76,7 +76,7 @@ for (const className of [undefined, "gold"]) {
       for (const name of ["a", "deleted"]) world.cluster.create("default", name, { className });
       await provision(world, "b", { className: "silver" });
       await world.reaches("a", "Synced", "False/ClassMissing");
-      assertMatch(message(world, "a"), className ? /gold/ : /spec\.className/);
+      assertMatch(world.message("a"), className ? /gold/ : /spec\.className/);
       assertEquals(world.get("a")?.status?.className, undefined);
       await world.delete("deleted", 5_000);
       assertEquals(world.get("a")?.metadata.finalizers ?? [], []);
@@ -90,32 +90,20 @@ for (const className of [undefined, "gold"]) {
 Deno.test("after a class changes, mutations wait until its account is verified", () =>
   withAccounts(async (accounts, world, classes) => {
     world.waive(["S2", "S3"], "The test itself sends a create, which belongs to no resource");
-    classes.apply("gold", GOLD);
-    const { operator } = accounts.start();
-    await provision(world, "a", { className: "gold" });
+    const { operator } = await ordersInGold(accounts);
     accounts.cloud("other").configure({ latencyMs: 4_000 });
     classes.apply("gold", { ...GOLD, parameters: { cloud: "other" } });
     await world.waitFor(() => accounts.opened.includes("other"), 5_000, 10);
     const runtime = operator.classes.accountNamed("gold");
-    const request = {
-      name: "x",
-      engine: "postgres",
-      version: "14",
-      sizeGb: 20,
-      tags: {},
-      clientToken: "x-1",
-    };
-    const { signal } = new AbortController();
+    const request = createRequest({ name: "x", version: "14", tags: {} });
     const create = () =>
-      runtime.client.create(request, { priority: "create", context: { signal }, precondition() {} });
+      runtime.client.create(request, { priority: "create", context: CALL, precondition() {} });
     await assertRejects(create, NotSentError);
     await world.waitFor(() => runtime.identity.info?.account === "account-other", 10_000);
     const created = create();
     await world.run(10_000);
     assertEquals((await created).value.access?.database, "x");
   }));
-
-const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
 
 Deno.test("each account has its own circuit breaker", () =>
   withAccounts(async (accounts, world, classes) => {
@@ -128,10 +116,7 @@ Deno.test("each account has its own circuit breaker", () =>
     for (const name of ["x", "y"]) world.cluster.create("default", name, { className: "silver" });
     await world.available(...many, "x", "y");
     for (const { id } of accounts.cloud("gold").databases()) accounts.cloud("gold").remove(id);
-    await world.waitFor(
-      () => many.every((n) => world.condition(n, "Synced") === "False/MassAbsence"),
-      90_000,
-    );
+    await world.reaches(many, "Synced", "False/MassAbsence", 90_000);
     assertEquals([...operator.classes.accounts()].map((s) => [s.name, s.breaker.isOpen]), [
       ["simulated", false],
       ["gold", true],
@@ -238,10 +223,9 @@ for (const [what, change] of Object.entries(METADATA_EDITS)) {
             60_000,
           );
           assertEquals(world.get("a")?.status?.className, "gold");
-          assertEquals(
-            [accounts.names("gold"), accounts.names("silver"), world.cloud.databases()],
-            [["a"], [], []],
-          );
+          assertEquals(accounts.names("gold"), ["a"]);
+          assertEquals(accounts.names("silver"), []);
+          assertEquals(world.cloud.databases(), []);
           await world.delete("a", 200_000);
           assertEquals(accounts.names("gold"), []);
         }));
@@ -275,8 +259,7 @@ for (const action of ["change", "delete"] as const) {
       }
       classes.apply("gold", GOLD);
       accounts.start();
-      await provision(world, "orders", { className: "gold" });
-      const id = world.get("orders")!.status!.providerId!;
+      const id = await provision(world, "orders", { className: "gold" });
       // IDs are only unique within an account, so the same ID can refer to an unrelated database.
       assertEquals(accounts.cloud("other").insert({ tags: {} }).id, id);
       await world.run(10_000);

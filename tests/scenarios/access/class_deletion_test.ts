@@ -7,28 +7,27 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { CLASS_FINALIZER, FINALIZER, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { type Accounts, GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
-import { message, MINUTE } from "../../support/fleet.ts";
+import { MINUTE, provision } from "../../support/fleet.ts";
 import { Leases } from "../../support/shards.ts";
 
+type Setup = { readonly accounts: Accounts } & Pick<Accounts, "world" | "classes">;
+
 const IN_GOLD = { className: "gold" };
-const test = (name: string, body: (accounts: Accounts) => Promise<void>) =>
-  Deno.test(name, () => withAccounts(body));
+/** The metadata of a resource that the operator has locked to the class. */
+const PINNED = { finalizers: [FINALIZER], annotations: { [PINNED_CLASS]: "gold" } };
+const NO_RESPONSE = new KubeError("timeout", "no response");
+const test = (name: string, body: (setup: Setup) => Promise<void>) =>
+  Deno.test(name, () => withAccounts((accounts, world, classes) => body({ accounts, world, classes })));
 const finalizers = ({ classes }: Accounts) => classes.get("gold")?.metadata.finalizers ?? [];
 const classGone = ({ world, classes }: Accounts) => world.waitFor(() => classes.get("gold") === undefined);
 
-async function ordersWithSecret(accounts: Accounts) {
-  const { world, classes, tokens } = accounts;
-  tokens.set("gold", "secret");
-  classes.writeSecret(OWN_NAMESPACE, "gold-token", { token: "secret" });
-  classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold-token" } });
-  const process = accounts.start();
-  world.cluster.create("default", "orders", IN_GOLD);
-  await world.available("orders");
-  return process;
+function ordersWithSecret(accounts: Accounts) {
+  accounts.tokens.set("gold", "secret");
+  accounts.classes.writeSecret(OWN_NAMESPACE, "gold-token", { token: "secret" });
+  return ordersInGold(accounts, { credentialsSecretRef: { name: "gold-token" } });
 }
 
-test("a class has a finalizer from before the first resource has one until the last is gone", async (accounts) => {
-  const { world, classes } = accounts;
+test("a class has a finalizer from before the first resource has one until the last is gone", async ({ accounts, world, classes }) => {
   classes.apply("gold", { ...GOLD, allowed: { sizeGb: { max: 100 } } });
   accounts.start();
   world.cluster.create("default", "refused", { ...IN_GOLD, sizeGb: 200 });
@@ -42,32 +41,26 @@ test("a class has a finalizer from before the first resource has one until the l
   await world.waitFor(() => finalizers(accounts).length === 0);
 });
 
-test("no database is created while the class's finalizer cannot be added", async (accounts) => {
-  const { world, classes } = accounts;
+test("no database is created while the class's finalizer cannot be added", async ({ accounts, world, classes }) => {
   const patch = classes.patch;
   classes.patch = () => Promise.reject(new KubeError("forbidden", "cannot patch classes"));
   classes.apply("gold", GOLD);
   accounts.start();
   world.cluster.create("default", "orders", IN_GOLD);
   await world.run(MINUTE);
-  assertStringIncludes(message(world, "orders"), "cannot patch classes");
+  assertStringIncludes(world.message("orders"), "cannot patch classes");
   assertEquals(accounts.names("gold"), []);
   classes.patch = patch;
   await world.available("orders");
 });
 
-test("a terminating class serves its resources across a restart, and accepts no others", async (accounts) => {
-  const { world, classes } = accounts;
+test("a terminating class serves its resources across a restart, and accepts no others", async ({ accounts, world, classes }) => {
   const process = await ordersInGold(accounts);
   classes.delete("gold");
   await world.run(2_000);
-  process.crash();
-  accounts.start();
+  process.restart();
   world.cluster.create("default", "late", IN_GOLD);
-  world.cluster.create("default", "forged", IN_GOLD, {
-    finalizers: [FINALIZER],
-    annotations: { [PINNED_CLASS]: "gold" },
-  });
+  world.cluster.create("default", "forged", IN_GOLD, PINNED);
   world.cluster.edit("default", "orders", { sizeGb: 40 });
   await world.run(10 * MINUTE);
   assertEquals(accounts.cloud("gold").databases().map((d) => [d.name, d.sizeGb]), [["orders", 40]]);
@@ -77,13 +70,11 @@ test("a terminating class serves its resources across a restart, and accepts no 
   assertEquals(accounts.names("gold"), []);
 });
 
-test("a terminating class is not Ready, and undoes a deletion but creates nothing", async (accounts) => {
-  const { world, classes } = accounts;
+test("a terminating class is not Ready, and undoes a deletion but creates nothing", async ({ accounts, world, classes }) => {
   accounts.cloud("gold").configure({ recovery: true });
   await ordersInGold(accounts);
   for (const name of ["undone", "fresh"]) {
-    world.cluster.create("default", name, IN_GOLD);
-    await world.available(name);
+    await provision(world, name, IN_GOLD);
     await world.delete(name);
   }
   classes.delete("gold");
@@ -98,31 +89,24 @@ test("a terminating class is not Ready, and undoes a deletion but creates nothin
   assertEquals([finalizers(accounts), accounts.cloud("gold").databases().length], [[CLASS_FINALIZER], 3]);
 });
 
-test("a class keeps its finalizer while the resources cannot be listed", async (accounts) => {
-  const { world } = accounts;
+test("a class keeps its finalizer while the resources cannot be listed", async ({ accounts, world }) => {
   (await ordersInGold(accounts)).crash();
-  world.cluster.fault = ({ verb }) => {
-    if (verb === "list") throw new KubeError("timeout", "no response");
-  };
+  world.refuse("list", NO_RESPONSE);
   accounts.start();
   await world.run(2 * MINUTE);
   assertEquals(finalizers(accounts), [CLASS_FINALIZER]);
 });
 
-test("a terminating class is kept for a live resource that lost its finalizer", async (accounts) => {
-  const { world, classes } = accounts;
+test("a terminating class is kept for a live resource that lost its finalizer", async ({ accounts, world, classes }) => {
   await ordersInGold(accounts);
-  world.cluster.fault = ({ verb }) => {
-    if (verb === "patch") throw new KubeError("timeout", "no response");
-  };
+  world.refuse("patch", NO_RESPONSE);
   world.cluster.meta("default", "orders", { finalizers: [] });
   classes.delete("gold");
   await world.run(2 * MINUTE);
   assertEquals(finalizers(accounts), [CLASS_FINALIZER]);
 });
 
-test("a terminating class keeps another controller's finalizer", async (accounts) => {
-  const { world, classes } = accounts;
+test("a terminating class keeps another controller's finalizer", async ({ accounts, world, classes }) => {
   await ordersInGold(accounts);
   const other = { op: "add", path: "/metadata/finalizers/-", value: "example.com/other" } as const;
   await Promise.all([classes.patch("gold", [other]), world.run(1_000)]);
@@ -133,21 +117,15 @@ test("a terminating class keeps another controller's finalizer", async (accounts
 });
 
 for (const listFails of [false, true]) {
-  test(`a terminating class is kept for a resource that the watch has not delivered (list fails: ${listFails})`, async (accounts) => {
-    const { world, classes } = accounts;
+  test(`a terminating class is kept for a resource that the watch has not delivered (list fails: ${listFails})`, async ({ accounts, world, classes }) => {
     await ordersInGold(accounts);
     // The finalizer outlasts the only resource in the cache.
     const patch = classes.patch;
-    classes.patch = () => Promise.reject(new KubeError("timeout", "no response"));
+    classes.patch = () => Promise.reject(NO_RESPONSE);
     await world.delete("orders");
     world.cluster.silenceWatches();
-    world.cluster.create("default", "unseen", IN_GOLD, {
-      finalizers: [FINALIZER],
-      annotations: { [PINNED_CLASS]: "gold" },
-    });
-    world.cluster.fault = ({ verb }) => {
-      if (listFails && verb === "list") throw new KubeError("timeout", "no response");
-    };
+    world.cluster.create("default", "unseen", IN_GOLD, PINNED);
+    if (listFails) world.refuse("list", NO_RESPONSE);
     await world.run(2_000);
     classes.delete("gold");
     await world.run(1_000);
@@ -165,8 +143,7 @@ for (
     "resource secret class",
   ]
 ) {
-  test(`a deletion finishes in the order: ${order}`, async (accounts) => {
-    const { world, classes } = accounts;
+  test(`a deletion finishes in the order: ${order}`, async ({ accounts, world, classes }) => {
     await ordersWithSecret(accounts);
     for (const kind of order.split(" ")) {
       if (kind === "secret") classes.deleteSecret(OWN_NAMESPACE, "gold-token");
@@ -179,8 +156,7 @@ for (
   });
 }
 
-test("after a restart, a terminating class names its missing Secret and waits for it", async (accounts) => {
-  const { world, classes } = accounts;
+test("after a restart, a terminating class names its missing Secret and waits for it", async ({ accounts, world, classes }) => {
   (await ordersWithSecret(accounts)).crash();
   classes.deleteSecret(OWN_NAMESPACE, "gold-token");
   classes.delete("gold");
@@ -194,8 +170,7 @@ test("after a restart, a terminating class names its missing Secret and waits fo
   assertEquals(accounts.names("gold"), []);
 });
 
-test("an invalid class is kept for its resources, and can be corrected while it terminates", async (accounts) => {
-  const { world, classes } = accounts;
+test("an invalid class is kept for its resources, and can be corrected while it terminates", async ({ accounts, world, classes }) => {
   await ordersInGold(accounts);
   classes.apply("gold", { provider: "simulated" });
   await world.run(MINUTE);
@@ -208,8 +183,7 @@ test("an invalid class is kept for its resources, and can be corrected while it 
   assertEquals(accounts.names("gold"), []);
 });
 
-test("a resource that waits only for another controller's finalizer does not keep its class", async (accounts) => {
-  const { world, classes } = accounts;
+test("a resource that waits only for another controller's finalizer does not keep its class", async ({ accounts, world, classes }) => {
   classes.apply("gold", GOLD);
   accounts.start();
   world.cluster.create("default", "orders", IN_GOLD, { finalizers: ["example.com/other"] });
@@ -220,8 +194,7 @@ test("a resource that waits only for another controller's finalizer does not kee
   assertEquals(accounts.names("gold"), []);
 });
 
-test("operators in different namespaces each keep a shared class for their own resources", async (accounts) => {
-  const { world, classes } = accounts;
+test("operators in different namespaces each keep a shared class for their own resources", async ({ accounts, world, classes }) => {
   classes.apply("gold", GOLD);
   for (const namespace of ["default", "other", "idle"]) accounts.start({ namespaces: [namespace] });
   for (const namespace of ["default", "other"]) world.cluster.create(namespace, namespace, IN_GOLD);
@@ -236,13 +209,11 @@ test("operators in different namespaces each keep a shared class for their own r
   assertEquals(accounts.names("gold"), []);
 });
 
-test("a class keeps its finalizer while it moves between shards, even if it is terminating", async (accounts) => {
-  const { world, classes } = accounts;
+test("a class keeps its finalizer while it moves between shards, even if it is terminating", async ({ accounts, world, classes }) => {
   const leases = new Leases();
   classes.apply("gold", GOLD, { labels: { shard: "a" } });
   for (const name of ["a", "b"]) accounts.start({ shard: leases.shard(name, `shard=${name}`, name === "a") });
-  world.cluster.create("default", "orders", IN_GOLD);
-  await world.available("orders");
+  await provision(world, "orders", IN_GOLD);
   const patch = classes.patch;
   let patches = 0;
   classes.patch = (...args) => (patches++, patch.apply(classes, args));
@@ -257,8 +228,7 @@ test("a class keeps its finalizer while it moves between shards, even if it is t
   assertEquals(accounts.names("gold"), []);
 });
 
-test("deleting both CRDs retains the databases and releases the class", async (accounts) => {
-  const { world, classes } = accounts;
+test("deleting both CRDs retains the databases and releases the class", async ({ accounts, world, classes }) => {
   await ordersInGold(accounts);
   classes.delete("gold");
   world.cluster.crd = "terminating";
@@ -272,15 +242,12 @@ test("deleting both CRDs retains the databases and releases the class", async (a
 });
 
 for (const together of [true, false]) {
-  test(`a Warning names the recoverable databases of a class deleted ${together ? "with" : "after"} them`, async (accounts) => {
-    const { world, classes } = accounts;
+  test(`a Warning names the recoverable databases of a class deleted ${together ? "with" : "after"} them`, async ({ accounts, world, classes }) => {
     const cloud = accounts.cloud("gold");
     cloud.configure({ recovery: true });
     classes.apply("gold", GOLD);
     accounts.start();
-    world.cluster.create("default", "orders", { ...IN_GOLD, recoveryWindow: "10m" });
-    await world.available("orders");
-    const id = world.get("orders")!.status!.providerId!;
+    const id = await provision(world, "orders", { ...IN_GOLD, recoveryWindow: "10m" });
     world.cluster.delete("default", "orders");
     if (!together) await world.run(MINUTE);
     classes.delete("gold");

@@ -9,10 +9,8 @@ import { FINALIZER, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { sleep } from "../../../src/util/wait.ts";
-import { type Accounts, GOLD, ordersInGold, withAccounts } from "../../support/accounts.ts";
-import { message, MINUTE, provision } from "../../support/fleet.ts";
-
-const SILVER = { provider: "simulated", parameters: { cloud: "silver" } } as const;
+import { type Accounts, GOLD, ordersInGold, SILVER, withAccounts } from "../../support/accounts.ts";
+import { fleet, MINUTE, provision } from "../../support/fleet.ts";
 
 Deno.test("a database is created in its class's account, or in that of the shorthand class if it names none", () =>
   withAccounts(async (accounts, world, classes) => {
@@ -25,17 +23,11 @@ Deno.test("a database is created in its class's account, or in that of the short
     await world.available("a", "b", "c");
     assertEquals([accounts.names("gold"), accounts.names("silver")], [["a"], ["b"]]);
     assertEquals(world.cloud.databases().map((d) => d.name), ["c"]);
-    const { status, metadata } = world.get("a")!;
-    assertEquals([status?.className, status?.account, metadata.annotations?.[PINNED_CLASS]], [
-      "gold",
-      "account-gold",
-      "gold",
-    ]);
-    const plain = world.get("c")!;
-    assertEquals([plain.status?.className, plain.metadata.annotations?.[PINNED_CLASS]], [
-      "simulated",
-      "simulated",
-    ]);
+    for (const [name, className] of Object.entries({ a: "gold", c: "simulated" })) {
+      const { status, metadata } = world.get(name)!;
+      assertEquals([status?.className, metadata.annotations?.[PINNED_CLASS]], [className, className]);
+    }
+    assertEquals(world.get("a")?.status?.account, "account-gold");
     await world.waitFor(() => classes.condition("gold", "Ready") === "True/Available", 20_000);
     assertEquals(classes.condition("gold", "Accepted"), "True/Accepted");
     assertEquals(classes.get("gold")?.status?.account, "account-gold");
@@ -54,14 +46,10 @@ Deno.test("the newest default class wins, and changing the default moves no data
     classes.apply("silver", SILVER, { isDefault: true });
     await world.waitFor(() => process.operator.classes.defaultClass === "silver", 10_000);
     assert(world.logged("MultipleDefaultClasses").length > 0);
-    await world.waitFor(() => {
-      const conditions = classes.get("gold")?.status?.conditions ?? [];
-      return conditions.some((c) => c.message.includes("silver"));
-    }, 20_000);
+    await world.waitFor(() => JSON.stringify(classes.get("gold")?.status ?? {}).includes("silver"), 20_000);
     world.cluster.create("default", "b");
     await world.available("a", "b");
-    process.crash();
-    accounts.start();
+    process.restart();
     world.cluster.edit("default", "a", { sizeGb: 40 });
     await world.waitFor(() => accounts.cloud("gold").databases()[0]?.sizeGb === 40);
     await world.available("a", "b");
@@ -78,8 +66,7 @@ Deno.test("databases stay in their accounts if the default class changes and the
       let left = n;
       world.cluster.fault = ({ verb, phase }) => {
         if (!verb.startsWith("patch") || phase === "before" || --left !== 0) return;
-        process.crash();
-        process = accounts.start();
+        process = process.restart();
       };
       world.cluster.create("default", "a");
       await world.waitFor(() => world.get("a")?.metadata.finalizers !== undefined, 5_000, 1);
@@ -116,10 +103,9 @@ Deno.test("changing spec.className during a create is reported as a conflict", (
     world.cluster.create("default", "a", { className: "gold" });
     await world.waitFor(() => accounts.names("gold").length === 1);
     world.cluster.edit("default", "a", { className: "silver" });
-    process.crash();
-    accounts.start();
+    process.restart();
     await world.reaches("a", "Synced", "False/Conflict");
-    assertMatch(message(world, "a"), /gold/);
+    assertMatch(world.message("a"), /gold/);
     assertEquals(accounts.names("silver"), []);
     world.cluster.edit("default", "a", { className: "gold" });
     await world.available("a");
@@ -130,8 +116,7 @@ Deno.test("deleting a class blocks updates and deletions until it is recreated",
   withAccounts(async (accounts, world, classes) => {
     classes.apply("gold", GOLD);
     const process = accounts.start();
-    for (const name of ["a", "b", "c"]) world.cluster.create("default", name, { className: "gold" });
-    await world.available("a", "b", "c");
+    await fleet(world, ["a", "b", "c"], { className: "gold" });
     classes.remove("gold");
     await world.reaches("a", "Synced", "False/ClassMissing", 10_000);
     assertEquals(world.condition("a", "Ready"), "True/Available");
@@ -139,15 +124,13 @@ Deno.test("deleting a class blocks updates and deletions until it is recreated",
     world.cluster.delete("default", "b");
     await world.waitFor(() => world.get("b")?.status?.state === "Deleting", 10_000);
     await world.reaches("b", "Synced", "False/ClassMissing", 10_000);
-    assertStringIncludes(message(world, "b"), "gold");
-    process.crash();
-    accounts.start();
+    assertStringIncludes(world.message("b"), "gold");
+    process.restart();
     await world.run(120_000);
     assertEquals(accounts.names("gold"), ["a", "b", "c"]);
     assertEquals(accounts.cloud("gold").databases().map((d) => d.sizeGb), [20, 20, 20]);
-    const { metadata } = world.get("c")!;
     world.cluster.delete("default", "c");
-    world.cluster.annotate("default", "c", { "db.my.domain/abandon": metadata.uid });
+    world.abandon("c");
     await world.gone("c", 10_000);
     classes.apply("gold", GOLD);
     await world.gone("b");
@@ -175,7 +158,7 @@ Deno.test("class limits block creates and updates, state the allowed values, and
     for (const [name, [, why]] of Object.entries(asked)) {
       await world.reaches(name, "Synced", "False/NotAllowed");
       assertEquals(world.condition(name, "Ready"), "False/NotAllowed");
-      assertMatch(message(world, name), why);
+      assertMatch(world.message(name), why);
     }
     assertEquals(accounts.names("gold"), ["good"]);
     world.cluster.edit("default", "good", { sizeGb: 60 });
@@ -260,9 +243,7 @@ function accepted({ classes }: Accounts): string {
 
 Deno.test("a class's poll interval is raised to the minimum, and the Accepted condition reports it", () =>
   withAccounts(async (accounts, world, classes) => {
-    classes.apply("gold", { ...GOLD, defaults: { pollInterval: "1ms" } });
-    accounts.start();
-    await provision(world, "orders", { className: "gold" });
+    await ordersInGold(accounts, { defaults: { pollInterval: "1ms" } });
     await world.run(10_000);
     const before = accounts.cloud("gold").ledger.calls().length;
     await world.run(20_000);
@@ -272,28 +253,17 @@ Deno.test("a class's poll interval is raised to the minimum, and the Accepted co
     assertMatch(accepted(accounts), /pollInterval.*10s/);
   }));
 
-const INVALID_CLASSES: readonly (readonly [string, Record<string, unknown>, RegExp])[] = [
-  [
-    "an invalid poll interval",
-    { defaults: { pollInterval: "5 minutes" } },
-    /spec\.defaults\.pollInterval/,
-  ],
-  ["zero concurrency", { rateLimit: { concurrency: 0 } }, /spec\.rateLimit\.concurrency/],
-  [
-    "a non-numeric rate",
-    { rateLimit: { perSecond: "many" } },
-    /spec\.rateLimit\.perSecond/,
-  ],
-  [
-    "an engines value that is not a list",
-    { allowed: { engines: "postgres" } },
-    /spec\.allowed\.engines/,
-  ],
-  ["parameters that the provider rejects", { parameters: {} }, /parameters\.cloud is missing/],
-  ["malformed parameters", { parameters: 3 }, /spec\.parameters/],
-];
+/** Each mistake, with the text that must report it. */
+const INVALID_CLASSES: Record<string, [Record<string, unknown>, string]> = {
+  "an invalid poll interval": [{ defaults: { pollInterval: "5 minutes" } }, "spec.defaults.pollInterval"],
+  "zero concurrency": [{ rateLimit: { concurrency: 0 } }, "spec.rateLimit.concurrency"],
+  "a non-numeric rate": [{ rateLimit: { perSecond: "many" } }, "spec.rateLimit.perSecond"],
+  "an engines value that is not a list": [{ allowed: { engines: "postgres" } }, "spec.allowed.engines"],
+  "parameters that the provider rejects": [{ parameters: {} }, "parameters.cloud is missing"],
+  "malformed parameters": [{ parameters: 3 }, "spec.parameters"],
+};
 
-for (const [what, fault, field] of INVALID_CLASSES) {
+for (const [what, [fault, field]] of Object.entries(INVALID_CLASSES)) {
   Deno.test(`a class with ${what} is rejected until it is fixed`, () =>
     withAccounts(async (accounts, world, classes) => {
       classes.apply("gold", { ...GOLD, ...fault } as never);
@@ -301,11 +271,8 @@ for (const [what, fault, field] of INVALID_CLASSES) {
       world.cluster.create("default", "orders", { className: "gold" });
       await world.waitFor(() => classes.condition("gold", "Accepted") === "False/Invalid", 60_000);
       await world.reaches("orders", "Synced", "False/ClassMissing", 60_000);
-      for (
-        const message of [accepted(accounts), world.get("orders")?.status?.conditions?.[1]?.message ?? ""]
-      ) {
-        assertMatch(message, field);
-      }
+      assertStringIncludes(accepted(accounts), field);
+      assertStringIncludes(world.message("orders"), field);
       await world.run(60_000);
       assertEquals(accounts.names("gold"), []);
       classes.apply("gold", GOLD);
@@ -348,8 +315,7 @@ async function whileReading(
   const { world, classes } = accounts;
   classes.apply("gold", GOLD);
   accounts.start();
-  await provision(world, "orders", { className: "gold" });
-  const id = world.get("orders")!.status!.providerId!;
+  const id = await provision(world, "orders", { className: "gold" });
   const { ledger, faults } = accounts.cloud("gold");
   const before = ledger.calls({ verb: "get" }).length;
   faults.add({ verbs: ["get"], id, times: 2, fault: { delayMs: 3_000 } });
@@ -458,15 +424,4 @@ Deno.test("a waiting delete takes a final snapshot if the class asks for one mea
     classes.apply("gold", { ...slow, defaults: { deletionPolicy: "Snapshot" } });
     await world.gone("orders");
     assertEquals(cloud.snapshots().length, 1);
-  }));
-
-Deno.test("removing a class's Retain default does not affect existing databases", () =>
-  withAccounts(async (accounts, world, classes) => {
-    classes.apply("gold", { ...GOLD, defaults: { deletionPolicy: "Retain" } });
-    accounts.start();
-    await provision(world, "orders", { className: "gold" });
-    classes.apply("gold", GOLD);
-    await world.run(10_000);
-    await world.delete("orders");
-    assertEquals(accounts.names("gold"), ["orders"]);
   }));

@@ -14,18 +14,16 @@ import {
 import { KubeError } from "../../../src/kube/port.ts";
 import type { NewSecret, StoredSecret } from "../../../src/kube/secrets_port.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import {
   assertQuiet,
   databaseOf,
-  message,
   MINUTE,
   POLL_INTERVAL,
   provision,
   updates,
   withOrders,
 } from "../../support/fleet.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { aroundChanges } from "../../support/provider_calls.ts";
 
@@ -50,9 +48,7 @@ Deno.test("the Secret has all Service Binding keys and needs no provider call be
     assertEquals(rest, {
       type: "postgresql",
       provider: "simulated",
-      "jdbc-uri": `jdbc:postgresql://${
-        world.get("orders")?.status?.endpoint
-      }/orders?user=dbadmin&password=${password}`,
+      "jdbc-uri": `jdbc:postgresql://${endpoint}/orders?user=dbadmin&password=${password}`,
       host,
       port,
       database: "orders",
@@ -82,17 +78,18 @@ Deno.test("the operator never accesses Secrets if no resource requests one", () 
     assertEquals(world.get("orders")?.status?.binding, undefined);
   }));
 
-Deno.test("no database is created until its Secret can be written", () =>
-  inWorld({}, async (world) => {
-    world.start();
+Deno.test("no database is created until its Secret can be written, and the resource can be deleted meanwhile", () =>
+  withOperator({}, async (world) => {
     world.secrets.fault = ({ verb, phase }) => {
       if (verb === "create" && phase === "before") {
         throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
       }
     };
     world.cluster.create("default", "orders", { connectionSecretRef: {} });
+    world.cluster.create("default", "deleted", { connectionSecretRef: {} });
     await world.waitFor(() => world.condition("orders", "Ready").endsWith("/SecretPending"));
-    assertStringIncludes(message(world, "orders", "Ready"), "secrets is forbidden");
+    await world.delete("deleted");
+    assertStringIncludes(world.message("orders", "Ready"), "secrets is forbidden");
     await world.run(MINUTE);
     assertEquals(world.effects(), []);
     world.secrets.fault = () => {};
@@ -143,13 +140,12 @@ Deno.test("a missing key, a wrong URI and a missing label are repaired without c
 
 for (const fix of ["the spec names another", "it is deleted"]) {
   Deno.test(`an unrelated Secret with the same name is reported and left unchanged until ${fix}`, () =>
-    inWorld({}, async (world) => {
-      world.start();
+    withOperator({}, async (world) => {
       const { store, calls } = world.secrets;
       const { data } = store.create({ metadata: KEY, type: "Opaque", data: { key: btoa("mine") } }, "user");
       world.cluster.create("default", "orders", { connectionSecretRef: {} });
       await world.reaches("orders", "Ready", "False/SecretConflict");
-      assertStringIncludes(message(world, "orders", "Ready"), NAME);
+      assertStringIncludes(world.message("orders", "Ready"), NAME);
       await world.run(30 * MINUTE);
       assertEquals([store.get(KEY).data, world.cloud.ledger.mutatingCalls()], [data, []]);
       const reads = calls.filter((c) => c === `get ${NAME}`).length;
@@ -191,7 +187,7 @@ Deno.test("if two resources request the same Secret, the second reports its owne
     const before = world.secrets.read("login");
     world.cluster.create("default", "bills", { connectionSecretRef: { name: "login" } });
     await world.reaches("bills", "Ready", "False/SecretConflict");
-    assertStringIncludes(message(world, "bills", "Ready"), "orders");
+    assertStringIncludes(world.message("bills", "Ready"), "orders");
     assertEquals(world.secrets.read("login"), before);
     await world.delete("orders");
     world.secrets.store.collectLater();
@@ -231,8 +227,7 @@ Deno.test("creating, editing or deleting a copy of the Secret in another namespa
     await world.run(MINUTE);
     world.secrets.store.patch(metadata, [{ op: "remove", path: "/data/password" }], "user");
     await world.run(MINUTE);
-    first.crash();
-    world.start(); // The restarted operator also sees the copied Secret.
+    first.restart(); // The restarted operator also sees the copied Secret.
     await world.run(2 * POLL_INTERVAL);
     world.secrets.store.delete(metadata, metadata.uid, "user");
     await world.run(MINUTE);
@@ -246,9 +241,7 @@ Deno.test("an owner reference to another resource does not cause the Secret to b
   withOrders({ spec: WITH_SECRET }, async (world) => {
     await provision(world, "other");
     const { metadata } = world.secrets.store.get(KEY);
-    const { apiVersion, kind } = world.get("other")!;
-    const { uid } = world.get("other")?.metadata ?? {};
-    assert(uid !== undefined);
+    const { apiVersion, kind, metadata: { uid } } = world.get("other")!;
     const added = { apiVersion, kind, name: "other", uid, controller: false };
     world.secrets.store.patch(KEY, [
       { op: "add", path: "/metadata/ownerReferences", value: [added] },
@@ -276,15 +269,12 @@ Deno.test("a rotation is sent once, and published only after it takes effect", (
 
 Deno.test("a password change with a lost response is retried only after it can no longer take effect", () =>
   withOrders({ effectBoundMs: 20_000, spec: WITH_SECRET }, async (world) => {
-    const sent: number[] = [];
-    world.cloud.faults.add(
-      { verbs: ["modify"], times: 2, fault: { response: "lost", effect: "done" } },
-    );
+    world.cloud.faults.loseResponse("modify", 2);
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.available("orders");
     await world.waitFor(() => world.get("orders")?.status?.binding?.rotation === "1");
     assert(logsIn(world));
-    for (const call of world.cloud.ledger.mutatingCalls()) if (call.verb === "modify") sent.push(call.at);
+    const sent = world.cloud.ledger.calls({ verb: "modify" }).map(({ at }) => at);
     for (let i = 1; i < sent.length; i++) assert((sent[i] ?? 0) - (sent[i - 1] ?? 0) >= 20_000, `${sent}`);
   }));
 
@@ -294,10 +284,8 @@ Deno.test("renaming the Secret moves the password, and removing the reference ar
     world.cluster.edit("default", "orders", { connectionSecretRef: { name: "login" } });
     await world.waitFor(() => world.get("orders")?.status?.binding?.name === "login", 10_000);
     await world.available("orders");
-    assertEquals([world.secrets.read("login")?.["password"], world.secrets.read(NAME)], [
-      password,
-      undefined,
-    ]);
+    assertEquals(world.secrets.read("login")?.["password"], password);
+    assertEquals(world.secrets.read(NAME), undefined);
     world.cluster.edit("default", "orders", { connectionSecretRef: undefined } as never);
     await world.waitFor(() => world.get("orders")?.status?.binding === undefined, 10_000);
     assertEquals([world.secrets.read("login"), updates(world)], [undefined, []]);
@@ -422,34 +410,19 @@ Deno.test("deletion finishes when the operator has lost its permissions on Secre
     assertEquals(world.secrets.store.all().length, 1);
   }));
 
-Deno.test("deletion finishes in a terminating namespace that rejects the Secret", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    world.secrets.fault = ({ verb }) => {
-      if (verb === "create") {
-        throw new KubeError("forbidden", "the namespace is being terminated", { status: 403 });
-      }
-    };
-    world.cluster.create("default", "orders", { connectionSecretRef: {} });
-    await world.waitFor(() => world.condition("orders", "Ready").endsWith("/SecretPending"));
-    await world.delete("orders");
-    assertEquals(world.effects(), []);
-  }));
-
 Deno.test("a default Secret name that is too long is reported as an invalid spec", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     const name = "o".repeat(250);
     world.cluster.create("default", name, { connectionSecretRef: {} });
     await world.reaches(name, "Ready", "False/InvalidSpec");
-    assertStringIncludes(message(world, name, "Ready"), "spec.connectionSecretRef.name");
+    assertStringIncludes(world.message(name, "Ready"), "spec.connectionSecretRef.name");
     world.cluster.edit("default", name, { connectionSecretRef: { name: "login" } });
     await world.available(name);
   }));
 
 Deno.test("passwords never appear in logs, Events, status or the call ledger", () =>
   inWorld({}, async (world) => {
-    const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+    const inner = world.provider();
     let echoes = 0;
     // Every other request fails with an error that echoes the password.
     const echo = (password: string | undefined) => {
@@ -496,23 +469,21 @@ Deno.test("passwords never appear in logs, Events, status or the call ledger", (
     }
   }));
 
-/** Provisions `orders`, makes its Secret immutable and returns the password. */
+/** Makes the Secret of `orders` immutable and returns the password. */
 async function immutable(world: World): Promise<string> {
-  world.start();
-  await provision(world, "orders", { connectionSecretRef: {} });
   world.secrets.store.patch(KEY, [{ op: "add", path: "/immutable", value: true }], "user");
   await world.run(5_000);
   return world.secrets.read(KEY.name)?.password ?? "";
 }
 
 Deno.test("an immutable Secret blocks password rotation until it is deleted", () =>
-  inWorld({}, async (world) => {
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     const password = await immutable(world);
     await assertQuiet(world, 10 * MINUTE);
     const effects = world.effects().length;
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.reaches("orders", "Synced", "False/SecretConflict", MINUTE);
-    assertStringIncludes(message(world, "orders"), KEY.name);
+    assertStringIncludes(world.message("orders"), KEY.name);
     const before = world.cluster.writes.length;
     await world.run(30 * MINUTE);
     const writes = world.cluster.writes.length - before;
@@ -524,20 +495,18 @@ Deno.test("an immutable Secret blocks password rotation until it is deleted", ()
     world.secrets.store.delete(KEY, uid, "user");
     await world.waitFor(() => world.secrets.read(KEY.name) !== undefined, MINUTE);
     await world.available("orders");
-    const rotated = world.secrets.read(KEY.name)?.password ?? "";
-    assertNotEquals(rotated, password);
-    assertEquals(loginWorks(world.cloud, databaseOf(world, "orders").id, rotated), true);
+    assertNotEquals(world.secrets.read(NAME)?.password, password);
+    assert(logsIn(world));
   }));
 
 Deno.test("renaming the Secret resolves a conflict with an immutable Secret", () =>
-  inWorld({}, async (world) => {
+  withOrders({ spec: WITH_SECRET }, async (world) => {
     await immutable(world);
     world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "1" });
     await world.reaches("orders", "Synced", "False/SecretConflict", MINUTE);
     world.cluster.edit("default", "orders", { connectionSecretRef: { name: "login" } });
     await world.waitFor(() => world.secrets.read("login") !== undefined, MINUTE);
     await world.available("orders");
-    const password = world.secrets.read("login")?.password ?? "";
-    assertEquals(loginWorks(world.cloud, databaseOf(world, "orders").id, password), true);
+    assert(logsIn(world, "login"));
     await world.waitFor(() => world.secrets.store.find(KEY) === undefined, MINUTE);
   }));

@@ -16,12 +16,11 @@ import {
   type PasswordRequest,
   ProviderError,
 } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { equal } from "../../../src/util/equal.ts";
-import { MINUTE, provision } from "../../support/fleet.ts";
+import { HOUR, MINUTE, provision } from "../../support/fleet.ts";
+import { showing } from "../../support/overlay.ts";
 import { inWorld, type Process, type World } from "../../support/world.ts";
 
-export const HOUR = 60 * MINUTE;
 export const [MAIN, READER] = ["orders-connection", "orders-reports"];
 export const REPORTS = { name: "reports", access: "ReadOnly" } as const;
 export const ROTATION = { interval: "6h", overlap: "1h" };
@@ -111,7 +110,7 @@ export class Rig {
   }
 
   #start(): Process {
-    const cloud = createSimulatedProvider(this.world.cloud, { clock: this.world.clock });
+    const cloud = this.world.provider();
     const withLogins = (database: Database): Database => {
       const logins = [...this.passwords.keys()].map((username) => ({
         ...this.#known.get(username)!,
@@ -133,19 +132,16 @@ export class Rig {
       return withLogins(await cloud.get(id, { signal: call.signal }));
     };
     const provider: DatabaseProvider = {
-      ...cloud,
+      ...showing(cloud, withLogins),
       info: async (call) => ({
         ...await cloud.info(call),
         fields: ["users", "rotation.overlap"],
       }),
-      get: (id, call) => cloud.get(id, call).then(withLogins),
-      list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(withLogins) })),
       create: (request, call) => {
         this.passwords.clear();
         this.passwords.set("primary", request.password!);
         return cloud.create(request, call).then(withLogins);
       },
-      tag: (id, tags, call) => cloud.tag(id, tags, call).then(withLogins),
       logins: {
         setPassword: change,
         disable: change,

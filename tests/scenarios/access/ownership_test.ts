@@ -5,30 +5,24 @@
  */
 import { assert, assertEquals, assertNotEquals, assertNotMatch } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
-import { CLOUDS } from "../../support/lifecycle.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
+import { withFields } from "../../support/overlay.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
+const RETAIN = { deletionPolicy: "Retain" } as const;
 const recordedId = (world: World, name: string) => world.get(name)?.status?.providerId;
-
-/** Creates the resource "orders" and returns the ID of its database. */
-async function createOrders(world: World): Promise<string> {
-  await provision(world, "orders", { deletionPolicy: "Retain" });
-  return recordedId(world, "orders")!;
-}
 
 for (const clientTokens of [true, false]) {
   const outcome = clientTokens
     ? "the proven original, not its copy"
     : "nothing if no database is provably the original";
   Deno.test(`a resource that lost its status records ${outcome}`, () =>
-    inWorld({ clientTokens }, async (world) => {
-      const operator = world.start();
-      const id = await createOrders(world);
+    withOperator({ clientTokens }, async (world, operator) => {
+      const id = await provision(world, "orders", RETAIN);
       operator.crash();
       world.copy(id);
       world.cluster.setStatus("default", "orders", {});
@@ -39,25 +33,14 @@ for (const clientTokens of [true, false]) {
     }));
 }
 
-function conditionOf(world: World, namespace: string, name: string, type = "Synced") {
-  const found = world.cluster.read(namespace, name)?.status?.conditions?.find((c) => c.type === type);
-  return { state: `${found?.status}/${found?.reason}`, message: found?.message ?? "" };
-}
-
-async function assertAdoptionRefused(world: World, namespace: string, providerId: string): Promise<void> {
-  const before = world.effects();
-  world.cluster.create(namespace, "adopter", { providerId });
-  await world.run(3 * MINUTE);
-  assertEquals(conditionOf(world, namespace, "adopter").state, "False/Conflict");
-  assertEquals(world.effects(), before);
-}
-
 Deno.test("another namespace cannot adopt a retained database without a grant", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: false });
-    const id = await createOrders(world);
+  withOperator({ operator: { allowAdoption: false } }, async (world) => {
+    const id = await provision(world, "orders", RETAIN);
     await world.delete("orders");
-    await assertAdoptionRefused(world, "other", id);
+    const before = world.effects();
+    world.cluster.create("other", "adopter", { providerId: id });
+    await world.run(3 * MINUTE);
+    assertEquals([world.condition("other/adopter", "Synced"), world.effects()], ["False/Conflict", before]);
   }));
 
 /** Ways in which the resource "orders" comes to own a database. */
@@ -75,20 +58,18 @@ const OWNERS: Record<string, (world: World) => Promise<unknown>> = {
 for (const [how, own] of Object.entries(OWNERS)) {
   for (const namespace of ["default", "other"]) {
     Deno.test(`a grant to namespace ${namespace} neither overrides nor reveals a live owner that ${how}`, () =>
-      inWorld({}, async (world) => {
-        world.start({ allowAdoption: true });
+      withOperator({ operator: { allowAdoption: true } }, async (world) => {
         await own(world);
         const { id, tags } = databaseOf(world, "orders");
         const mark = world.cloud.ledger.mark();
         world.cluster.create(namespace, "thief", { providerId: id, deletionPolicy: "Delete", sizeGb: 99 });
         await world.run(30 * MINUTE);
-        for (const type of ["Ready", "Synced"]) {
-          const { state, message } = conditionOf(world, namespace, "thief", type);
-          assertEquals(state, "False/Conflict");
-          assertNotMatch(message, new RegExp(`${tags[TAG.uid]}|orders`));
+        const thief = `${namespace}/thief`;
+        for (const type of ["Ready", "Synced"] as const) {
+          assertEquals(world.condition(thief, type), "False/Conflict");
+          assertNotMatch(world.message(thief, type), new RegExp(`${tags[TAG.uid]}|orders`));
         }
-        world.cluster.delete(namespace, "thief");
-        await world.waitFor(() => world.cluster.read(namespace, "thief") === undefined);
+        await world.delete(thief);
         assertEquals([world.cloud.ledger.mutatingCalls(mark), databaseOf(world, "orders").tags], [[], tags]);
         await world.available("orders");
       }));
@@ -98,9 +79,8 @@ for (const [how, own] of Object.entries(OWNERS)) {
 const UNMANAGED = { name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20, tags: {} };
 
 Deno.test("repointing marks the previous database as retained", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    const previous = await createOrders(world);
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
+    const previous = await provision(world, "orders", RETAIN);
     const { id } = world.cloud.insert(UNMANAGED);
     const { metadata } = world.cluster.edit("default", "orders", { providerId: id });
     await world.waitFor(() => recordedId(world, "orders") === id);
@@ -108,9 +88,7 @@ Deno.test("repointing marks the previous database as retained", () =>
   }));
 
 Deno.test("a recreated resource gets its retained database back instead of creating an empty one", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    await createOrders(world);
+  withOrders({ spec: RETAIN }, async (world) => {
     await world.delete("orders");
     world.cluster.create("default", "orders", {});
     await world.run(3 * MINUTE);
@@ -144,10 +122,8 @@ Deno.test("a delayed delete never removes a database that another resource has a
   }));
 
 Deno.test("a delayed retained tag does not let a third resource take the database from its new owner", () =>
-  inWorld({ effectBoundMs: 60_000 }, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world, "orders", { deletionPolicy: "Retain" });
-    const id = world.get("orders")!.status!.providerId!;
+  withOperator({ effectBoundMs: 60_000, operator: { allowAdoption: true } }, async (world) => {
+    const id = await provision(world, "orders", { deletionPolicy: "Retain" });
     // The first request that tags the database as retained fails, but takes effect 50 seconds later. The
     // operator's retry succeeds immediately.
     world.cloud.faults.lateEffect("modify", 1, 50_000);
@@ -162,23 +138,18 @@ Deno.test("a delayed retained tag does not let a third resource take the databas
   }));
 
 Deno.test("another namespace can adopt a database after its owner releases it", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true });
-    await provision(world, "team-db", { deletionPolicy: "Retain" });
-    const { id } = databaseOf(world, "team-db");
+  withOperator({ operator: { allowAdoption: true } }, async (world) => {
+    const id = await provision(world, "team-db", { deletionPolicy: "Retain" });
     world.cluster.create("heirs", "heir", { providerId: id });
-    await world.waitFor(() => conditionOf(world, "heirs", "heir").state === "False/Conflict");
+    await world.reaches("heirs/heir", "Synced", "False/Conflict");
     world.cluster.delete("default", "team-db");
-    await world.waitFor(
-      () => conditionOf(world, "heirs", "heir").state === "True/Available",
-      2 * POLL_INTERVAL,
-    );
+    await world.reaches("heirs/heir", "Synced", "True/Available", 2 * POLL_INTERVAL);
     assertEquals(world.cluster.read("heirs", "heir")?.status?.providerId, id);
   }));
 
 Deno.test("concurrent adoptions do not overwrite each other's tags", () =>
   inWorld({ latencyMs: 100 }, async (world) => {
-    const provider = createSimulatedProvider(world.cloud, { clock: world.clock });
+    const provider = world.provider();
     let changes = 0;
     world.start({
       allowAdoption: true,
@@ -205,8 +176,7 @@ Deno.test("concurrent adoptions do not overwrite each other's tags", () =>
   }));
 
 Deno.test("an adoption waits while another resource's tag write can still take effect", () =>
-  inWorld({ latencyMs: 50, effectBoundMs: 30_000 }, async (world) => {
-    world.start({ allowAdoption: true });
+  withOperator({ latencyMs: 50, effectBoundMs: 30_000, operator: { allowAdoption: true } }, async (world) => {
     const { id } = world.cloud.insert();
     world.cloud.configure({ lateEffects: 1 }); // The request fails, but the tags are written later.
     world.cluster.create("default", "orders", { providerId: id });
@@ -227,8 +197,7 @@ Deno.test("a tenant cannot delete a retained database through a less restrictive
     classes.apply("production", { ...GOLD, allowed: { deletionPolicies: ["Retain"] } });
     classes.apply("development", GOLD);
     accounts.start();
-    await provision(world, "orders", { className: "production" });
-    const providerId = world.get("orders")?.status?.providerId;
+    const providerId = await provision(world, "orders", { className: "production" });
     await world.delete("orders");
     world.cluster.create("default", "orders", {
       className: "development",
@@ -248,18 +217,8 @@ Deno.test("a new resource does not adopt an instance that a switchover retired",
       name: "orders",
       tags: { [TAG.uid]: "previous", [TAG.cluster]: "other", [TAG.original]: "orders" },
     });
-    const provider = createSimulatedProvider(world.cloud, { clock: world.clock });
-    world.start({
-      allowAdoption: true,
-      provider: {
-        ...provider,
-        get: async (...args) => ({
-          ...await provider.get(...args),
-          identifier: "orders-old1",
-          updates: { retiredFrom: "orders" },
-        }),
-      },
-    });
+    const retired = { identifier: "orders-old1", updates: { retiredFrom: "orders" } };
+    world.start({ allowAdoption: true, provider: withFields(world.provider(), new Map([[id, retired]])) });
     world.cluster.create("default", "orders", { providerId: id });
     await world.run(60_000);
     assertEquals(world.condition("orders", "Synced"), "False/Conflict");
@@ -326,8 +285,7 @@ for (const { label, settings } of CLOUDS) {
           world.cluster.create("default", name, { providerId: id, deletionPolicy: "Delete" });
         }
         await world.run(at);
-        process.crash();
-        world.start({ allowAdoption: true });
+        process.restart();
         const synced = () => ["a", "b"].map((name) => world.condition(name, "Synced"));
         await world.waitFor(() => synced().sort().join() === "False/Conflict,True/Available", 4 * MINUTE);
         const [loser, winner] = synced()[0] === "False/Conflict" ? ["a", "b"] as const : ["b", "a"] as const;
@@ -336,27 +294,21 @@ for (const { label, settings } of CLOUDS) {
         await world.delete(loser);
         await world.run(2 * POLL_INTERVAL);
         assertEquals(world.cloud.ledger.mutatingCalls(mark), [], "the loser's deletion touches nothing");
-        assertEquals([world.cloud.databases().length, world.condition(winner, "Synced")], [
-          1,
-          "True/Available",
-        ]);
+        assertEquals(world.cloud.databases().length, 1);
+        assertEquals(world.condition(winner, "Synced"), "True/Available");
       });
     }
   });
 }
 
 Deno.test("a cloned cluster with its own --cluster-id reports conflicts and changes nothing", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
+  withOperator({}, async (world, first) => {
     const names = await fleet(world, 5);
     await first.stop();
     const mark = world.cloud.ledger.mark();
     world.start({ clusterId: "cluster-2" });
     for (const name of names) world.cluster.edit("default", name, { sizeGb: 50 });
-    await world.waitFor(
-      () => names.every((n) => world.condition(n, "Synced") === "False/Conflict"),
-      2 * POLL_INTERVAL,
-    );
+    await world.reaches(names, "Synced", "False/Conflict", 2 * POLL_INTERVAL);
     world.cluster.delete("default", names[0]!);
     await world.run(2 * POLL_INTERVAL);
     assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
@@ -367,7 +319,7 @@ Deno.test("a resource with no ID records the original, reports an older copy and
   inWorld({}, async (world) => {
     world.cluster.create("default", "orders", {}, { finalizers: [FINALIZER] });
     const { uid } = world.get("orders")!.metadata;
-    const tags = { [TAG.uid]: uid, [TAG.cluster]: "cluster-1", [TAG.managedBy]: "externaldatabase-operator" };
+    const tags = { ...OPERATOR_TAGS, [TAG.uid]: uid };
     const copy = world.cloud.insert({ tags });
     await world.run(1_000);
     const original = world.cloud.insert({ tags, clientToken: `${uid}-1` });
@@ -385,8 +337,7 @@ Deno.test("a resource with no ID records the original, reports an older copy and
   }));
 
 Deno.test("an ObserveOnly resource stops reporting a database that another namespace adopts", () =>
-  inWorld({}, async (world) => {
-    world.start({ allowAdoption: true, pollIntervalMs: 30_000 });
+  withOperator({ operator: { allowAdoption: true, pollIntervalMs: 30_000 } }, async (world) => {
     await world.run(2_000);
     const { id } = world.cloud.insert();
     world.cluster.create("default", "look", { providerId: id, managementPolicy: "ObserveOnly" });
@@ -396,16 +347,12 @@ Deno.test("an ObserveOnly resource stops reporting a database that another names
     await world.reaches("look", "Synced", "False/Conflict", 90_000);
     world.cluster.edit("other", "owner", { sizeGb: 77 });
     await world.run(180_000);
-    assert(
-      !JSON.stringify(world.get("look")?.status).includes("77"),
-      JSON.stringify(world.get("look")?.status),
-    );
+    assertNotMatch(JSON.stringify(world.get("look")?.status), /77/);
   }));
 
 Deno.test("policy Retain releases a database that has another owner's tags without changing it", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    world.cloud.edit(await createOrders(world), { tags: { [TAG.uid]: "another" } });
+  withOperator({}, async (world) => {
+    world.cloud.edit(await provision(world, "orders", RETAIN), { tags: { [TAG.uid]: "another" } });
     await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL, 5_000);
     const before = world.effects();
     await world.delete("orders");

@@ -5,21 +5,15 @@
  */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { MINUTE, provision, updates } from "../../support/fleet.ts";
-import { inWorld, type Process, type World } from "../../support/world.ts";
+import { type Process, withOperator, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 
 interface Original {
   readonly id: string;
   readonly password: string;
   readonly process: Process;
-}
-
-async function create(world: World, name: string, spec: Partial<ExternalDatabaseSpec>): Promise<string> {
-  await provision(world, name, spec);
-  return world.get(name)!.status!.providerId!;
 }
 
 const KEY = { namespace: "default", name: "orders-connection" };
@@ -30,12 +24,12 @@ function published(world: World, name = KEY.name): string | undefined {
 
 /** Runs a test that starts with a Ready resource named `orders`, whose deletion policy is Retain. */
 function test(name: string, body: (world: World, original: Original) => Promise<void>): void {
+  const cloud = { passwords: "always", modifyMs: 2_000, effectBoundMs: MINUTE } as const;
   Deno.test(
     name,
     () =>
-      inWorld({ passwords: "always", modifyMs: 2_000, effectBoundMs: MINUTE }, async (world) => {
-        const process = world.start({ allowAdoption: true });
-        const id = await create(world, "orders", { deletionPolicy: "Retain" });
+      withOperator({ ...cloud, operator: { allowAdoption: true } }, async (world, process) => {
+        const id = await provision(world, "orders", { deletionPolicy: "Retain" });
         await body(world, { id, password: published(world)!, process });
       }),
   );
@@ -80,8 +74,8 @@ test("the Secret is deleted after the database and before the finalizer", async 
 });
 
 test("abandoning a database keeps its Secret", async (world, { password }) => {
-  const { metadata } = world.cluster.edit("default", "orders", { deletionPolicy: "Delete" });
-  world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: metadata.uid });
+  world.cluster.edit("default", "orders", { deletionPolicy: "Delete" });
+  world.abandon("orders");
   await remove(world);
   assertEquals(published(world), password);
 });
@@ -150,7 +144,7 @@ test(
 for (const name of ["orders", "renamed"]) {
   test(`an adopter named ${name} reuses the kept password`, async (world, { id, password }) => {
     await remove(world);
-    await create(world, name, name === "orders" ? { ifExists: "Adopt" } : { providerId: id });
+    await provision(world, name, name === "orders" ? { ifExists: "Adopt" } : { providerId: id });
     assertEquals(published(world, world.get(name)!.status!.binding!.name), password);
     assert(loginWorks(world.cloud, id, password));
   });
@@ -159,7 +153,7 @@ for (const name of ["orders", "renamed"]) {
 test("an adopter issues a new password if no Secret was kept", async (world, { id }) => {
   await remove(world);
   world.secrets.store.delete(KEY, undefined, "user");
-  await create(world, "orders", { providerId: id });
+  await provision(world, "orders", { providerId: id });
   assert(loginWorks(world.cloud, id, published(world)!));
 });
 
@@ -176,7 +170,7 @@ for (const spec of [{ engine: "postgres" }, { engine: "mysql", version: "8.0" }]
     `a new ${spec.engine} database archives the kept Secret of another database`,
     async (world, { password }) => {
       await remove(world);
-      const id = await create(world, "orders", { ...spec, ifExists: "Create" });
+      const id = await provision(world, "orders", { ...spec, ifExists: "Create" });
       assertNotEquals(published(world), password);
       assert(loginWorks(world.cloud, id, published(world)!));
       await remove(world);

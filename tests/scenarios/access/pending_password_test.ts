@@ -7,9 +7,9 @@ import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@st
 import { MANAGED_BY, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { pendingSecretName } from "../../../src/statechart/model/users.ts";
-import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
-import { inWorld, type World } from "../../support/world.ts";
-import { HOUR, MAIN, Rig, ROTATION, test } from "./logins_rig.ts";
+import { assertQuiet, databaseOf, HOUR, MINUTE, provision } from "../../support/fleet.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
+import { MAIN, Rig, ROTATION, test } from "./logins_rig.ts";
 
 function pendingKey(world: World) {
   return { namespace: "default", name: pendingSecretName(world.get("orders")!) };
@@ -66,9 +66,8 @@ test("the pending password has nothing from the spec that other controllers act 
   },
 }, async (rig, world) => {
   const { metadata: { labels = {}, annotations = {} }, data = {} } = await stall(rig, world);
-  assertEquals([Object.keys(labels), Object.keys(data)], [[MANAGED_BY, SECRET_OWNER_LABEL], [
-    "pending-password",
-  ]]);
+  assertEquals(Object.keys(labels), [MANAGED_BY, SECRET_OWNER_LABEL]);
+  assertEquals(Object.keys(data), ["pending-password"]);
   assert(Object.keys(annotations).every((key) => key.startsWith("db.my.domain/")));
 });
 
@@ -91,7 +90,7 @@ test(
     );
     rig.request("1");
     await world.reaches("orders", "Synced", "False/SecretConflict");
-    assertStringIncludes(message(world, "orders"), other.metadata.name);
+    assertStringIncludes(world.message("orders"), other.metadata.name);
     assert(rig.works(rig.secret()));
     await world.delete("orders");
     assertEquals(world.secrets.store.all(), [other]);
@@ -165,8 +164,7 @@ test("repointing during a rotation archives the pending password", {}, async (ri
 });
 
 Deno.test("resources whose long names differ only at the end have separate pending passwords", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     const names = ["a", "b"].map((end) => `${"o".repeat(229)}.${"o".repeat(22)}${end}`);
     for (const name of names) {
       world.cluster.create("default", name, { connectionSecretRef: { name: name.at(-1) } });

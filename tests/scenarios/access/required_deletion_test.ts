@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { ANNOTATION, FINALIZER } from "../../../src/api/constants.ts";
+import { FINALIZER } from "../../../src/api/constants.ts";
 import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
 import { MINUTE, provision } from "../../support/fleet.ts";
 import type { World } from "../../support/world.ts";
@@ -35,10 +35,7 @@ async function startCreate(accounts: Accounts): Promise<void> {
 }
 
 const WAYS_TO_KEEP: Record<string, (world: World, other: string) => unknown> = {
-  "abandoning": ({ cluster }) =>
-    cluster.annotate("default", "orders", {
-      [ANNOTATION.abandon]: cluster.read("default", "orders")!.metadata.uid,
-    }),
+  "abandoning": (world) => world.abandon("orders"),
   "switching to ObserveOnly": ({ cluster }, providerId) =>
     cluster.edit("default", "orders", { managementPolicy: "ObserveOnly", providerId }),
   "setting Retain": ({ cluster }) => cluster.edit("default", "orders", { deletionPolicy: "Retain" }),
@@ -91,9 +88,8 @@ Deno.test("an adopted database is neither retained nor deleted by default if the
     world.cluster.edit("default", "orders", { deletionPolicy: undefined });
     world.cluster.delete("default", "orders");
     await world.run(MINUTE);
-    assertEquals([world.condition("orders", "Synced"), accounts.names("gold")], ["False/NotAllowed", [
-      "legacy",
-    ]]);
+    assertEquals(world.condition("orders", "Synced"), "False/NotAllowed");
+    assertEquals(accounts.names("gold"), ["legacy"]);
     world.cluster.edit("default", "orders", { deletionPolicy: "Delete" });
     await world.gone("orders");
     assertEquals(accounts.names("gold"), []);
@@ -102,8 +98,7 @@ Deno.test("an adopted database is neither retained nor deleted by default if the
 Deno.test("the finalizer is restored on an ObserveOnly resource that still owns its database", () =>
   withAccounts(async (accounts, world) => {
     start(accounts);
-    await provision(world, "orders", SPEC);
-    const providerId = world.get("orders")?.status?.providerId;
+    const providerId = await provision(world, "orders", SPEC);
     world.cluster.edit("default", "orders", { managementPolicy: "ObserveOnly", providerId });
     world.cluster.meta("default", "orders", { finalizers: [] });
     await world.run(MINUTE);

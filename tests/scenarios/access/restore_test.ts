@@ -6,15 +6,14 @@
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { DatabaseProvider, Snapshot } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { GOLD, OWN_NAMESPACE } from "../../support/accounts.ts";
-import { databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
+import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 /** Starts an operator whose provider supports snapshots, and provisions a database to take them from. */
 async function start(world: World) {
-  const cloud = createSimulatedProvider(world.cloud, { clock: world.clock });
+  const cloud = world.provider();
   const snapshots = new Map<string, Snapshot>();
   const restored: string[] = [];
   const provider: DatabaseProvider = {
@@ -56,7 +55,7 @@ Deno.test("only the namespace's own snapshot is restored, and a refusal does not
     for (const [name, change] of Object.entries(refused)) {
       restore(name, change);
       await world.reaches(name, "Synced", "False/Conflict");
-      messages.add(message(world, name).replace(name, ""));
+      messages.add(world.message(name).replace(name, ""));
     }
     restore("own", {});
     await world.available("own");

@@ -7,12 +7,11 @@ import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@st
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { detailOf } from "../../../src/dashboard/server/operator/detail.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import type { Database } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { assertQuiet, databaseOf, message, MINUTE, provision, withOrders } from "../../support/fleet.ts";
-import { HOUR, MAIN, READER, REPORTS, ROTATION, test } from "./logins_rig.ts";
+import type { CallOptions, Database } from "../../../src/providers/provider.ts";
+import { assertQuiet, databaseOf, HOUR, MINUTE, provision, withOrders } from "../../support/fleet.ts";
+import { showing } from "../../support/overlay.ts";
+import { MAIN, READER, REPORTS, ROTATION, test } from "./logins_rig.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
-import { aroundChanges } from "../../support/provider_calls.ts";
 
 test(
   "logins alternate on time, with no writes in between, while the actor hibernates",
@@ -47,10 +46,8 @@ test(
       { ...world.get("orders")!.metadata, dropped: 0, entries: [] },
       world.clock,
     );
-    assertEquals([policies["rotation.overlap"], policies.nextRotationTime], [
-      "1h",
-      binding().nextRotationTime,
-    ]);
+    assertEquals(policies["rotation.overlap"], "1h");
+    assertEquals(policies.nextRotationTime, binding().nextRotationTime);
   },
 );
 
@@ -171,11 +168,9 @@ test(
     assertEquals([rig.works(previous), rig.secret()], [false, current]);
     rig.request("1");
     await rig.rotated(MINUTE);
-    assertEquals([rig.secret().username, rig.works(rig.secret()), rig.works(current)], [
-      "alternate",
-      true,
-      false,
-    ]);
+    assertEquals(rig.secret().username, "alternate");
+    assertEquals(rig.works(rig.secret()), true);
+    assertEquals(rig.works(current), false);
   },
 );
 
@@ -250,7 +245,7 @@ for (
     withOrders({ passwords }, async (world) => {
       world.cluster.edit("default", "orders", spec as Partial<ExternalDatabaseSpec>);
       await world.reaches("orders", "Synced", "False/InvalidSpec");
-      assertStringIncludes(message(world, "orders"), `spec.${field} `);
+      assertStringIncludes(world.message("orders"), `spec.${field} `);
       await assertQuiet(world, 2 * HOUR);
     }));
 }
@@ -261,7 +256,7 @@ test("a resource is not Ready while its credentials are refused", {}, async (rig
   const requests = rig.requests.length;
   for (let minutes = 0; minutes < 60; minutes++) {
     await world.run(MINUTE);
-    assertStringIncludes(message(world, "orders", "Ready"), "denied");
+    assertStringIncludes(world.message("orders", "Ready"), "denied");
   }
   assert(rig.requests.length - requests < 20, "the password is set with a backoff");
   rig.locked = false;
@@ -302,24 +297,17 @@ test(
     rig.edit({ sizeGb: 500 });
     rig.refuses = ({ password }) => password !== undefined;
     await world.run(8 * HOUR);
-    assertStringIncludes(message(world, "orders", "Synced"), "refused");
+    assertStringIncludes(world.message("orders", "Synced"), "refused");
   },
 );
 
 Deno.test("a database keeps rotating after the provider starts to manage the passwords of new ones", () =>
   withOrders({ passwords: "always", spec: { rotation: { interval: "1h" } } }, async (world, first) => {
     first.crash();
-    const cloud = createSimulatedProvider(world.cloud, { clock: world.clock });
+    const cloud = world.provider();
     const unmanaged = (database: Database) => ({ ...database, configuration: { managedPassword: false } });
-    world.start({
-      provider: {
-        ...cloud,
-        info: async (call) => ({ ...await cloud.info(call), passwords: undefined }),
-        get: (id, call) => cloud.get(id, call).then(unmanaged),
-        list: (call) => cloud.list(call).then((page) => ({ ...page, items: page.items.map(unmanaged) })),
-        ...aroundChanges(cloud, (send) => send().then(unmanaged)),
-      },
-    });
+    const info = async (call: CallOptions) => ({ ...await cloud.info(call), passwords: undefined });
+    world.start({ provider: { ...showing(cloud, unmanaged), info } });
     const { password } = world.secrets.read(MAIN)!;
     await world.run(90 * MINUTE);
     assertNotEquals(world.secrets.read(MAIN)!.password, password);

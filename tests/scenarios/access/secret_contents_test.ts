@@ -6,8 +6,8 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION, MANAGED_BY, SECRET_ANNOTATION, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
 import type { Database } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { assertQuiet, message, MINUTE, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import { assertQuiet, MINUTE, POLL_INTERVAL, provision, updates } from "../../support/fleet.ts";
+import { showing } from "../../support/overlay.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const KEY = { namespace: "default", name: "orders-connection" };
@@ -20,15 +20,8 @@ function test(name: string, body: (world: World) => Promise<void>): void {
 }
 
 function startWithTls(world: World, tls: () => Tls): void {
-  const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
   const withTls = (database: Database) => ({ ...database, access: { ...database.access!, ...tls() } });
-  world.start({
-    provider: {
-      ...inner,
-      get: (id, options) => inner.get(id, options).then(withTls),
-      list: (options) => inner.list(options).then((page) => ({ ...page, items: page.items.map(withTls) })),
-    },
-  });
+  world.start({ provider: showing(world.provider(), withTls) });
 }
 
 function setRecord(world: World, value?: string): void {
@@ -142,7 +135,7 @@ test("a reserved, malformed or oversized entry is reported and changes nothing",
       world.cluster.edit("default", "orders", { connectionSecretRef: { [field]: value } });
       await world.run(5_000);
       assertEquals(world.condition("orders", "Synced"), "False/InvalidSpec", JSON.stringify(value));
-      assertStringIncludes(message(world, "orders"), `spec.connectionSecretRef.${field}`);
+      assertStringIncludes(world.message("orders"), `spec.connectionSecretRef.${field}`);
       assertEquals(world.condition("orders", "Ready"), "True/Available");
       assertEquals(world.secrets.store.get(KEY), before);
     }

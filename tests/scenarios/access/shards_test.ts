@@ -14,7 +14,8 @@ import { silentLogger } from "../../../src/telemetry/log.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { Accounts, OWN_NAMESPACE } from "../../support/accounts.ts";
-import { assertQuiet, MINUTE, provision } from "../../support/fleet.ts";
+import { assertQuiet, fleet, MINUTE, provision } from "../../support/fleet.ts";
+import { CALL } from "../../support/provider_calls.ts";
 import { INSTALLATION_LEASE, Leases } from "../../support/shards.ts";
 import type { Process } from "../../support/world.ts";
 
@@ -58,10 +59,12 @@ class Shards extends Accounts {
   }
 }
 
-function test(name: string, body: (shards: Shards) => Promise<void>): void {
+type Setup = { readonly shards: Shards } & Pick<Shards, "world" | "classes" | "leases">;
+
+function test(name: string, body: (setup: Setup) => Promise<void>): void {
   Deno.test(name, async () => {
     const shards = new Shards();
-    await body(shards).finally(() => shards.world.end());
+    await body({ shards, ...shards }).finally(() => shards.world.end());
   });
 }
 
@@ -71,8 +74,7 @@ function known({ operator: { reflector, supervisor } }: Process): string[] {
   return [...new Set(objects.map(({ metadata }) => metadata.name))].toSorted();
 }
 
-test("a shard keeps no state for the classes, resources and Secrets of other shards", async (shards) => {
-  const { world, classes } = shards;
+test("a shard keeps no state for the classes, resources and Secrets of other shards", async ({ shards, world, classes }) => {
   classes.writeSecret(OWN_NAMESPACE, "token", {});
   shards.addClass("gold", "a", "gold", { credentialsSecretRef: { name: "token" } });
   shards.addClass("silver", "b");
@@ -92,8 +94,7 @@ test("a shard keeps no state for the classes, resources and Secrets of other sha
   assertEquals([classes.writes.length, world.logged("OrphanFound")], [writes, []]);
 });
 
-test("no shard serves a stored class that has the name of the shorthand class", async (shards) => {
-  const { world } = shards;
+test("no shard serves a stored class that has the name of the shorthand class", async ({ shards, world }) => {
   shards.addClass("simulated", "b", "stored");
   const [a, b] = [shards.shard("a", { isDefault: true }), shards.shard("b")];
   await provision(world, "orders", { className: "simulated" });
@@ -102,8 +103,7 @@ test("no shard serves a stored class that has the name of the shorthand class", 
   assertEquals([world.cloud.databases().length, shards.opened], [1, []]);
 });
 
-test("the default shard serves the shorthand class, and no shard serves an unselected class", async (shards) => {
-  const { world, classes } = shards;
+test("the default shard serves the shorthand class, and no shard serves an unselected class", async ({ shards, world, classes }) => {
   shards.addClass("unselected", "c");
   const [a, b] = [shards.shard("a", { isDefault: true }), shards.shard("b")];
   await provision(world, "flags");
@@ -118,10 +118,8 @@ test("the default shard serves the shorthand class, and no shard serves an unsel
   await world.run(1_000);
   await provision(world, "defaulted");
   assertEquals([known(a), known(b)], [["flags"], ["defaulted", "early"]]);
-  assertEquals([world.condition("ignored", "Synced"), classes.condition("unselected", "Ready")], [
-    "none",
-    "none",
-  ]);
+  assertEquals(world.condition("ignored", "Synced"), "none");
+  assertEquals(classes.condition("unselected", "Ready"), "none");
   assertEquals([a, b].map(({ operator }) => Object.fromEntries(operator.shard!.coverage())), [
     { "(default)": true, simulated: true, gold: false, unselected: false },
     { "(default)": false, simulated: false, gold: true, unselected: false },
@@ -134,27 +132,23 @@ test("the default shard serves the shorthand class, and no shard serves an unsel
   assertEquals([shards.names("gold"), world.logged("PossibleOrphan")], [["defaulted", "early"], []]);
 });
 
-test("one of two overlapping shards serves a class, and the other takes over if it dies", async (shards) => {
-  const { world } = shards;
+test("one of two overlapping shards serves a class, and the other takes over if it dies", async ({ shards, world }) => {
   shards.addClass("gold", "a");
   const a = shards.shard("a");
   await provision(world, "x", { className: "gold" });
   const b = shards.shard("b", { selector: "shard" });
   await world.run(MINUTE);
   await shards.resize("x", 30);
-  assertEquals([known(b), shards.opened, shards.classes.condition("gold", "Ready")], [
-    [],
-    ["gold"],
-    "True/Available",
-  ]);
+  assertEquals(known(b), []);
+  assertEquals(shards.opened, ["gold"]);
+  assertEquals(shards.classes.condition("gold", "Ready"), "True/Available");
   a.crash();
   await shards.resize("x", 40);
   assertEquals(shards.writers("gold"), ["a", "b"]);
   assertEquals(world.logged("OperationFailed"), []);
 });
 
-test("relabeling moves an idle class without a write", async (shards) => {
-  const { world, classes } = shards;
+test("relabeling moves an idle class without a write", async ({ shards, world, classes }) => {
   shards.addClass("gold", "a");
   const [a, b] = [shards.shard("a"), shards.shard("b")];
   await provision(world, "x", { className: "gold", ...WITH_SECRET });
@@ -171,8 +165,7 @@ test("relabeling moves an idle class without a write", async (shards) => {
   await shards.resize("x", 30);
 });
 
-test("a shard hands over a class only after its mutation in flight has ended", async (shards) => {
-  const { world, classes } = shards;
+test("a shard hands over a class only after its mutation in flight has ended", async ({ shards, world, classes }) => {
   const cloud = shards.cloud("gold");
   shards.addClass("gold", "a");
   const [, b] = [shards.shard("a"), shards.shard("b")];
@@ -188,8 +181,7 @@ test("a shard hands over a class only after its mutation in flight has ended", a
   assertEquals(shards.writers("gold"), ["a", "b"]);
 });
 
-test("acquiring an account restarts the consistency window", async (shards) => {
-  const { world, classes } = shards;
+test("acquiring an account restarts the consistency window", async ({ shards, world, classes }) => {
   const cloud = shards.cloud("gold");
   cloud.configure({ clientTokens: false, readLagMs: 40_000 });
   shards.addClass("gold", "a");
@@ -204,7 +196,7 @@ test("acquiring an account restarts the consistency window", async (shards) => {
   assertEquals(cloud.ledger.calls({ verb: "create" }).length, 1);
 });
 
-test("the next leader of a shard continues without waiting for the shard's Leases", async (shards) => {
+test("the next leader of a shard continues without waiting for the shard's Leases", async ({ shards }) => {
   shards.addClass("gold", "a");
   const first = shards.shard("a");
   await provision(shards.world, "x", { className: "gold" });
@@ -220,8 +212,7 @@ for (
     installation: INSTALLATION_LEASE,
   })
 ) {
-  test(`a shard that cannot renew the Lease of its ${kind} sends no mutation until it has it again`, async (shards) => {
-    const { world, leases } = shards;
+  test(`a shard that cannot renew the Lease of its ${kind} sends no mutation until it has it again`, async ({ shards, world, leases }) => {
     shards.addClass("gold", "a");
     const { operator } = shards.shard("a");
     await provision(world, "x", { className: "gold" });
@@ -229,15 +220,8 @@ for (
     leases.fails = (lease) => lease.includes(prefix);
     await world.run(20_000);
     const id = world.get("x")!.status!.providerId!;
-    const refused = assertRejects(
-      () =>
-        client.delete(id, {
-          priority: "urgent",
-          context: { signal: new AbortController().signal },
-          precondition() {},
-        }),
-      NotSentError,
-    );
+    const call = { priority: "urgent", context: CALL, precondition() {} } as const;
+    const refused = assertRejects(() => client.delete(id, call), NotSentError);
     world.cluster.edit("default", "x", { sizeGb: 30 });
     await assertQuiet(world, MINUTE);
     await refused;
@@ -255,8 +239,7 @@ const SHARED: Record<string, (shards: Shards) => void> = {
 };
 
 for (const [shared, addSilver] of Object.entries(SHARED)) {
-  test(`classes that share ${shared} are in conflict until they share a shard`, async (shards) => {
-    const { world, classes } = shards;
+  test(`classes that share ${shared} are in conflict until they share a shard`, async ({ shards, world, classes }) => {
     addSilver(shards);
     shards.addClass("gold", "a");
     shards.shard("a");
@@ -266,10 +249,8 @@ for (const [shared, addSilver] of Object.entries(SHARED)) {
     await shards.classReaches("silver", "False/Conflict");
     await world.reaches("y", "Synced", "False/ClassMissing");
     await shards.resize("x", 30);
-    assertEquals([classes.condition("gold", "Ready"), b.operator.shard!.coverage().get("silver")], [
-      "True/Available",
-      false,
-    ]);
+    assertEquals(classes.condition("gold", "Ready"), "True/Available");
+    assertEquals(b.operator.shard!.coverage().get("silver"), false);
     classes.label("silver", { shard: "a" });
     await world.available("y");
     await shards.classReaches("silver", "True/Available");
@@ -278,7 +259,7 @@ for (const [shared, addSilver] of Object.entries(SHARED)) {
   });
 }
 
-test("classes in different shards are in conflict only if they share a SQL server", async (shards) => {
+test("classes in different shards are in conflict only if they share a SQL server", async ({ shards }) => {
   const addClass = (name: string, shard: string, identities: string[]) => {
     const servers = identities.map((id) => ({ address: id, endpoint: id, identity: id, reachable: true }));
     shards.infos.set(name, { account: "sql", servers });
@@ -303,8 +284,7 @@ test("classes in different shards are in conflict only if they share a SQL serve
   assertEquals(shards.writers("bronze"), ["a"]);
 });
 
-test("shards and an operator without shards exclude each other", async (shards) => {
-  const { world, leases } = shards;
+test("shards and an operator without shards exclude each other", async ({ shards, world, leases }) => {
   const elect = () => {
     const lease = leases.port(INSTALLATION_LEASE);
     const options = {
@@ -337,23 +317,19 @@ test("shards and an operator without shards exclude each other", async (shards) 
   await world.waitFor(() => after.leading, 35_000);
 });
 
-test("many shards keep the Lease that they share, even if the API server is slow", async (shards) => {
-  const { world, leases } = shards;
+test("many shards keep the Lease that they share, even if the API server is slow", async ({ shards, world, leases }) => {
   leases.latency = () => sleep(world.clock, 500);
   for (const name of "abcdefgh") shards.shard(name);
   await world.run(5 * MINUTE);
   assertEquals([world.logged("LeaseAcquired").length, world.logged("LeaseLost")], [8, []]);
 });
 
-test("editing the class annotation during a create does not get a database from another shard", async (shards) => {
-  const { world } = shards;
+test("editing the class annotation during a create does not get a database from another shard", async ({ shards, world }) => {
   shards.addClass("gold", "a");
   shards.addClass("silver", "b");
   shards.shard("a"), shards.shard("b");
   await world.run(MINUTE);
-  world.cluster.fault = ({ verb }) => {
-    if (verb === "patchStatus") throw new KubeError("unavailable", "try again");
-  };
+  world.refuse("patchStatus", new KubeError("unavailable", "try again"));
   world.cluster.create("default", "x", { className: "gold" });
   await world.waitFor(() => shards.names("gold").length > 0);
   world.cluster.annotate("default", "x", { [PINNED_CLASS]: "silver" });
@@ -362,13 +338,11 @@ test("editing the class annotation during a create does not get a database from 
   assertEquals([shards.names("gold"), shards.names("silver")], [["x"], []]);
 });
 
-test("a database cannot be adopted from a resource that the shard does not serve", async (shards) => {
-  const { world, classes } = shards;
+test("a database cannot be adopted from a resource that the shard does not serve", async ({ shards, world, classes }) => {
   const cloud = shards.cloud("gold");
   shards.addClass("gold", "a");
   shards.shard("a");
-  await provision(world, "owner", { className: "gold" });
-  const providerId = world.get("owner")!.status!.providerId!;
+  const providerId = await provision(world, "owner", { className: "gold" });
   classes.label("gold", {});
   await world.run(5_000);
   cloud.edit(providerId, { tags: {} });
@@ -380,14 +354,11 @@ test("a database cannot be adopted from a resource that the shard does not serve
   await world.reaches("thief", "Synced", "True/Available", 15 * MINUTE, 1_000);
 });
 
-test("the databases of an unserved class are not orphans, and do not hide one", async (shards) => {
-  const { world, classes } = shards;
+test("the databases of an unserved class are not orphans, and do not hide one", async ({ shards, world, classes }) => {
   shards.addClass("gold", "a");
   shards.addClass("silver", "a", "gold");
   shards.shard("a");
-  const names = Array.from({ length: 21 }, (_, i) => `db-${i}`);
-  for (const name of names) world.cluster.create("default", name, { className: "gold" });
-  await world.available(...names);
+  await fleet(world, 21, { className: "gold" });
   await provision(world, "orphan", { className: "gold" });
   classes.label("gold", {});
   await world.run(5_000);

@@ -15,8 +15,7 @@ Deno.test("when a default class appears, the shorthand class keeps its resources
     const process = accounts.start();
     await provision(world, "old");
     classes.apply("gold", GOLD, { isDefault: true });
-    process.crash();
-    accounts.start();
+    process.restart();
     world.cluster.edit("default", "old", { sizeGb: 40 });
     world.cluster.create("default", "named", { className: "simulated" });
     world.cluster.create("default", "forged");

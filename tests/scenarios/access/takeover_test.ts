@@ -38,6 +38,10 @@ async function setUp(accounts: Accounts) {
 type Setup = Awaited<ReturnType<typeof setUp>>;
 type Step = (setup: Setup) => unknown;
 
+function test(name: string, body: (setup: Setup) => Promise<void>): void {
+  Deno.test(name, () => withAccounts(async (accounts) => await body(await setUp(accounts))));
+}
+
 const TAKEOVERS = {
   adoption: ({ adopt, spare }) => adopt(spare),
   switch: ({ world, spare }) => world.cluster.edit("default", "orders", { providerId: spare }),
@@ -63,11 +67,8 @@ const overLimit: Step = (s) => s.editClass({ allowed: { sizeGb: { max: 10 } } })
 const withdrawn: Step = (s) => s.editClass({ adoption: [] });
 /** Edits `status.internal`, and keeps the operator from repairing it. */
 const editStatus = ({ world }: Setup, change: ExternalDatabaseStatus["internal"]) => {
-  const status = world.get("orders")!.status!;
-  world.cluster.setStatus("default", "orders", { ...status, internal: { ...status.internal, ...change } });
-  world.cluster.fault = ({ verb }) => {
-    if (verb === "patchStatus") throw new KubeError("unavailable", "failed");
-  };
+  world.editStatus("orders", { internal: { ...world.get("orders")!.status!.internal, ...change } });
+  world.refuse("patchStatus", new KubeError("unavailable", "failed"));
 };
 const OTHER_OWNER = { [TAG.uid]: "another", [TAG.cluster]: "another" };
 
@@ -98,21 +99,19 @@ const RACES: [keyof typeof TAKEOVERS, string, Step | undefined][] = [
 ];
 
 for (const [takeover, what, change] of RACES) {
-  Deno.test(`a database's ${takeover} ${change ? "stops" : "proceeds"} if someone changes ${what} during its read`, () =>
-    withAccounts(async (accounts) => {
-      const setup = await setUp(accounts);
-      const { world, cloud } = setup;
-      // The retry of a refused write starts with the read.
-      cloud.faults.refuse("modify", { status: 400, code: "InvalidParameter", message: "refused" });
-      const writes = () => cloud.ledger.calls({ verb: "modify" }).length;
-      await TAKEOVERS[takeover](setup);
-      await world.waitFor(() => writes() === 1);
-      cloud.faults.add({ verbs: ["get"], times: 1, fault: { delayMs: 5_000 } });
-      await world.waitFor(() => cloud.faults.list().every(({ times }) => times === 0));
-      change?.(setup);
-      await world.run(MINUTE);
-      assertEquals(writes() > 1, change === undefined);
-    }));
+  test(`a database's ${takeover} ${change ? "stops" : "proceeds"} if someone changes ${what} during its read`, async (setup) => {
+    const { world, cloud } = setup;
+    // The retry of a refused write starts with the read.
+    cloud.faults.refuse("modify", { status: 400, code: "InvalidParameter", message: "refused" });
+    const writes = () => cloud.ledger.calls({ verb: "modify" }).length;
+    await TAKEOVERS[takeover](setup);
+    await world.waitFor(() => writes() === 1);
+    cloud.faults.add({ verbs: ["get"], times: 1, fault: { delayMs: 5_000 } });
+    await world.waitFor(() => cloud.faults.list().every(({ times }) => times === 0));
+    change?.(setup);
+    await world.run(MINUTE);
+    assertEquals(writes() > 1, change === undefined);
+  });
 }
 
 /** Tags the spare database for a resource whose reads fail. */
@@ -151,63 +150,53 @@ const OWNED: Record<string, (setup: Setup) => string> = {
 };
 
 for (const [why, prepare] of Object.entries(OWNED)) {
-  Deno.test(`a database is not adopted if ${why}`, () =>
-    withAccounts(async (accounts) => {
-      const setup = await setUp(accounts);
-      setup.adopt(prepare(setup));
-      await setup.world.run(MINUTE);
-      assertEquals(setup.cloud.ledger.calls({ verb: "modify" }), []);
-    }));
+  test(`a database is not adopted if ${why}`, async (setup) => {
+    setup.adopt(prepare(setup));
+    await setup.world.run(MINUTE);
+    assertEquals(setup.cloud.ledger.calls({ verb: "modify" }), []);
+  });
 }
 
-Deno.test("an adoption stops if its grant is withdrawn while the previous owner is looked up", () =>
-  withAccounts(async (accounts) => {
-    const { world, cloud, spare, editClass, retag, adopt } = await setUp(accounts);
-    retag(spare, { [TAG.uid]: "deleted", [TAG.namespace]: "other", [TAG.crName]: "a" });
-    world.cluster.fault = async ({ key, phase }) => {
-      if (key?.namespace !== "other" || phase !== "before") return;
-      editClass({ adoption: [] });
-      await sleep(world.clock, 1_000);
-    };
-    adopt(spare);
-    await world.reaches("adopter", "Synced", "False/Conflict");
-    assertEquals(cloud.ledger.calls({ verb: "modify" }), []);
-  }));
-
-Deno.test("an adoption whose tags another writer replaces is not recorded", () =>
-  withAccounts(async (accounts) => {
-    const { world, fields, spare, adopt } = await setUp(accounts);
-    fields.set(spare, { tags: {} });
-    adopt(spare);
-    await world.reaches("adopter", "Synced", "False/Conflict");
-    assertEquals(world.get("adopter")?.status?.providerId, undefined);
-  }));
-
-Deno.test("a switch that waits for its grant survives the loss of the previous database", () =>
-  withAccounts(async (accounts) => {
-    const { world, cloud, id, spare, editClass } = await setUp(accounts);
+test("an adoption stops if its grant is withdrawn while the previous owner is looked up", async ({ world, cloud, spare, editClass, retag, adopt }) => {
+  retag(spare, { [TAG.uid]: "deleted", [TAG.namespace]: "other", [TAG.crName]: "a" });
+  world.cluster.fault = async ({ key, phase }) => {
+    if (key?.namespace !== "other" || phase !== "before") return;
     editClass({ adoption: [] });
-    await world.run(1_000);
-    world.cluster.edit("default", "orders", { providerId: spare });
-    cloud.remove(id);
-    await world.run(2 * POLL_INTERVAL);
-    editClass({});
-    await world.waitFor(() => world.get("orders")?.status?.providerId === spare, 2 * POLL_INTERVAL);
-  }));
+    await sleep(world.clock, 1_000);
+  };
+  adopt(spare);
+  await world.reaches("adopter", "Synced", "False/Conflict");
+  assertEquals(cloud.ledger.calls({ verb: "modify" }), []);
+});
+
+test("an adoption whose tags another writer replaces is not recorded", async ({ world, fields, spare, adopt }) => {
+  fields.set(spare, { tags: {} });
+  adopt(spare);
+  await world.reaches("adopter", "Synced", "False/Conflict");
+  assertEquals(world.get("adopter")?.status?.providerId, undefined);
+});
+
+test("a switch that waits for its grant survives the loss of the previous database", async ({ world, cloud, id, spare, editClass }) => {
+  editClass({ adoption: [] });
+  await world.run(1_000);
+  world.cluster.edit("default", "orders", { providerId: spare });
+  cloud.remove(id);
+  await world.run(2 * POLL_INTERVAL);
+  editClass({});
+  await world.waitFor(() => world.get("orders")?.status?.providerId === spare, 2 * POLL_INTERVAL);
+});
 
 for (const target of ["tagged", "copy"]) {
-  Deno.test(`a deletion during a switch retains the target only if it tagged it (${target})`, () =>
-    withAccounts(async (accounts) => {
-      const { world, cloud, id, spare, editClass, retag } = await setUp(accounts);
-      const { uid } = world.get("orders")!.metadata;
-      const providerId = target === "copy" ? retag(cloud.copy(id).id, { [TAG.original]: id }).id : spare;
-      editClass({ adoption: [{ namespace: "default", providerIds: [providerId] }] });
-      const effect = target === "copy" ? "none" : "done";
-      cloud.faults.add({ verbs: ["modify"], id: providerId, times: 1, fault: { response: "lost", effect } });
-      world.cluster.edit("default", "orders", { providerId });
-      await world.waitFor(() => cloud.faults.list().every(({ times }) => times === 0), MINUTE, 10);
-      await world.delete("orders");
-      const retained = [id, providerId].map((each) => cloud.get(each)?.tags[TAG.retained]);
-      assertEquals(retained, [uid, target === "copy" ? undefined : uid]);
-    }));
+  test(`a deletion during a switch retains the target only if it tagged it (${target})`, async ({ world, cloud, id, spare, editClass, retag }) => {
+    const { uid } = world.get("orders")!.metadata;
+    const providerId = target === "copy" ? retag(cloud.copy(id).id, { [TAG.original]: id }).id : spare;
+    editClass({ adoption: [{ namespace: "default", providerIds: [providerId] }] });
+    const effect = target === "copy" ? "none" : "done";
+    cloud.faults.add({ verbs: ["modify"], id: providerId, times: 1, fault: { response: "lost", effect } });
+    world.cluster.edit("default", "orders", { providerId });
+    await world.waitFor(() => cloud.faults.list().every(({ times }) => times === 0), MINUTE, 10);
+    await world.delete("orders");
+    const retained = [id, providerId].map((each) => cloud.get(each)?.tags[TAG.retained]);
+    assertEquals(retained, [uid, target === "copy" ? undefined : uid]);
+  });
 }

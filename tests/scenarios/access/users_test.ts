@@ -6,9 +6,9 @@
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { credentialsOf, markOwner } from "../../../src/actor/connection_secret/secret.ts";
 import type { UserSpec } from "../../../src/api/schema.ts";
-import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
+import { assertQuiet, databaseOf, HOUR, MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
-import { HOUR, MAIN, READER, REPORTS, Rig, ROTATION, test } from "./logins_rig.ts";
+import { MAIN, READER, REPORTS, Rig, ROTATION, test } from "./logins_rig.ts";
 
 const APP = { name: "app", access: "ReadWrite" } as const;
 const ADMIN = { name: "admin", access: "Owner" } as const;
@@ -180,13 +180,11 @@ test("a user whose Secret name is taken delays no other user", { rotation: ROTAT
   rig.edit({ users: [ADMIN, APP] });
   await world.run(5_000);
   assertEquals(world.condition("orders", "Synced"), "False/SecretConflict");
-  assertStringIncludes(message(world, "orders"), "spec.users[0].secretRef.name");
+  assertStringIncludes(world.message("orders"), "spec.users[0].secretRef.name");
   assert(rig.works(rig.secret("orders-app")));
   await world.run(6 * HOUR + MINUTE);
-  assertEquals([rig.secret().username, rig.secret("orders-app").username], [
-    "alternate",
-    "app_ReadWrite_alt",
-  ]);
+  assertEquals(rig.secret().username, "alternate");
+  assertEquals(rig.secret("orders-app").username, "app_ReadWrite_alt");
 });
 
 // After a timeout, every user waits for the effect bound, which here outlasts any backoff.
@@ -199,7 +197,7 @@ Deno.test("a user whose requests time out does not starve the next user", () =>
     rig.edit({ users: [ADMIN, APP] });
     await world.run(10 * MINUTE);
     assertEquals(rig.secret("orders-app").username, "app_ReadWrite");
-    assertStringIncludes(message(world, "orders", "Ready"), '"admin"');
+    assertStringIncludes(world.message("orders", "Ready"), '"admin"');
   }));
 
 test("a renamed user keeps its Secret's name, with a new login", { users: [APP] }, async (rig, world) => {
@@ -233,7 +231,7 @@ test(
       rig.edit({ users });
       await world.run(MINUTE);
       assertEquals(world.condition("orders", "Synced"), "False/InvalidSpec");
-      assertStringIncludes(message(world, "orders"), text);
+      assertStringIncludes(world.message("orders"), text);
       assertEquals([rig.names, rig.works(rig.secret("orders-app"))], [["orders-app", MAIN], true]);
     }
   },

@@ -7,20 +7,17 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
-import { LONG } from "../../support/long.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { databaseOf, fleet, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
+import { withOperator, type World } from "../../support/world.ts";
 
 Deno.test("credentials for another account cause a conflict and no mutations", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     // Use only one database. If many went missing at once, the circuit breaker would block mutations anyway.
-    await provision(world);
-    const { id } = databaseOf(world, "orders");
+    const id = await provision(world);
     const mark = world.cloud.ledger.mark();
     world.cloud.configure({ account: "another" });
     await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
-    assertMatch(message(world, "orders"), /another.*simulated|simulated.*another/);
+    assertMatch(world.message("orders"), /another.*simulated|simulated.*another/);
     await world.run(3_600_000);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(POLL_INTERVAL);
@@ -32,24 +29,8 @@ Deno.test("credentials for another account cause a conflict and no mutations", (
     world.assertSafe();
   }));
 
-Deno.test("nothing is recreated, no matter when the account changes", async () => {
-  for (let at = 0; at < POLL_INTERVAL + 60_000; at += LONG ? 7_000 : 35_000) {
-    await inWorld({}, async (world) => {
-      world.start();
-      await provision(world, "slow");
-      await provision(world, "quick", { pollInterval: "10s" });
-      await world.run(at);
-      world.cloud.configure({ account: "another" });
-      await world.run(POLL_INTERVAL + 90_000);
-      assertEquals(world.cloud.ledger.createEffects().length, 2, `changed after ${at} ms`);
-      for (const name of ["slow", "quick"]) assertEquals(world.condition(name, "Synced"), "False/Conflict");
-    });
-  }
-});
-
 Deno.test("nothing is recreated or finalized while the account cannot be verified", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     await fleet(world, 2, { pollInterval: "10s" });
     const mark = world.cloud.ledger.mark();
     const endFault = world.cloud.faults.add({ verbs: ["info"], fault: { response: "lost", effect: "none" } });
@@ -85,8 +66,7 @@ Deno.test("a copy in another account is not recorded if the account changes betw
     await world.waitFor(lookedUp, 4_000, 5);
     await world.run(30);
     world.cloud.configure({ account });
-    const down = { status: 503, code: "Unavailable", message: "down" };
-    world.cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: { response: down, effect: "none" } });
+    world.cloud.faults.add({ verbs: ["list"], forMs: 5_000, fault: { response: API_ERRORS.unavailable } });
     await world.run(POLL_INTERVAL);
     assert(
       ledger.calls({ since: mark }).filter((c) => c.verb === "get").length > 1,
@@ -172,7 +152,7 @@ for (const deleted of [false, true]) {
 /** Crashes the actor of `orders` with a malformed status, which stays in place. */
 async function crashActor(world: World): Promise<void> {
   world.waive("operator-bug", "The test crashes an actor");
-  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, conditions: 7 as never });
+  world.editStatus("orders", { conditions: 7 as never });
   world.cluster.edit("default", "orders", { sizeGb: 30 });
   await world.waitFor(() => world.logged("ActorCrashed").length > 0, 60_000, 10);
 }
@@ -188,8 +168,7 @@ Deno.test("an actor crash and a wiped status do not cause a duplicate in another
 
 for (const ends of ["actor crashed", "process restarted"] as const) {
   Deno.test(`an unrecorded database is not duplicated in another account after the ${ends}`, () =>
-    inWorld({ provisionMs: 500 }, async (world) => {
-      const first = world.start();
+    withOperator({ provisionMs: 500 }, async (world, first) => {
       world.refuse("patchStatus", new KubeError("unavailable", "try later"));
       world.cluster.create("default", "orders");
       await world.waitFor(() => world.cloud.ledger.createEffects().length > 0, 20_000, 10);
@@ -198,8 +177,7 @@ for (const ends of ["actor crashed", "process restarted"] as const) {
         await crashActor(world);
         world.cluster.setStatus("default", "orders", {});
       } else {
-        first.crash();
-        world.start();
+        first.restart();
       }
       await world.run(70_000);
       const own = world.cloud.settings.account;

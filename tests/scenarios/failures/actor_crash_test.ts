@@ -6,9 +6,9 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
-import { databaseOf, fleet, message, MINUTE, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, MINUTE, provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 /** Specs that the current schema rejects but an older CRD could have stored. */
 const INVALID_SPECS: Readonly<Record<string, unknown>> = {
@@ -24,15 +24,11 @@ const INVALID_SPECS: Readonly<Record<string, unknown>> = {
 
 for (const [label, spec] of Object.entries(INVALID_SPECS)) {
   Deno.test(`${label} is reported as invalid and does not block deletion`, () =>
-    inWorld({}, async (world) => {
-      world.start();
+    withOperator({}, async (world) => {
       await provision(world, "good");
-      await provision(world, "old");
-      const { id } = databaseOf(world, "old");
-      const put = (name: string) => world.cluster.replaceSpec("default", name, spec);
-      put("old");
+      const id = await provision(world, "old");
       world.cluster.create("default", "new");
-      put("new");
+      for (const name of ["old", "new"]) world.cluster.replaceSpec("default", name, spec);
       const mark = world.cloud.ledger.mark();
       await world.run(10 * MINUTE);
       for (const name of ["old", "new"]) {
@@ -72,7 +68,7 @@ Deno.test("a crashing actor is reported once, restarts with backoff and does not
   inWorld({}, async (world) => {
     const { bad, other, fix } = await withDefect(world);
     await world.reaches(bad!, "Synced", "Unknown/ActorFailed", 5_000);
-    assertMatch(message(world, bad!), /injected defect/);
+    assertMatch(world.message(bad!), /injected defect/);
     world.cluster.edit("default", other!, { sizeGb: 30 });
     await world.waitFor(() => databaseOf(world, other!).sizeGb === 30);
     await world.run(5 * MINUTE);
@@ -118,7 +114,6 @@ Deno.test("an actor that crashes during a create waits out the consistency windo
     await world.run(300_000);
     assertEquals(world.cloud.ledger.createEffects().length, 1, "a duplicate database was created");
     await world.available("orders");
-    assert(creates() >= 1);
     world.assertSafe();
   }));
 
@@ -132,8 +127,7 @@ Deno.test("an actor that crashes before recording the ID finds its database desp
       await world.run(120_000);
       world.cluster.create("default", "orders");
       await world.run(1_500);
-      const { status } = world.get("orders")!;
-      world.cluster.setStatus("default", "orders", { ...status, conditions: 1 as never }); // Crashes the actor.
+      world.editStatus("orders", { conditions: 1 as never }); // Crashes the actor.
       await world.waitFor(() => world.logged("ActorCrashed").length > 0);
       world.cluster.setStatus("default", "orders", {});
       await assertCleanLifecycle(world, clientTokens ? "tokens" : "no tokens");

@@ -9,9 +9,10 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { type ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, withOrders } from "../../support/fleet.ts";
-import { CLOUDS } from "../../support/lifecycle.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 const errors = (world: World) => world.lines.filter((line) => line.level === "error");
 
@@ -47,22 +48,13 @@ for (const [how, remove] of Object.entries(REMOVALS)) {
 }
 
 Deno.test("retained databases and those of other clusters or unwatched namespaces are not orphans", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start({ namespaces: ["default"] });
-    const insert = (more: Record<string, string>) =>
-      world.cloud.insert({
-        tags: {
-          [TAG.uid]: "00000000-0000-4000-8000-00000000dead",
-          [TAG.crName]: "gone",
-          [TAG.namespace]: "default",
-          [TAG.cluster]: "cluster-1",
-          [TAG.managedBy]: "externaldatabase-operator",
-          ...more,
-        },
-      });
+  withOperator({ operator: { namespaces: ["default"] } }, async (world, { operator }) => {
+    const uid = "00000000-0000-4000-8000-00000000dead";
+    const tags = { ...OPERATOR_TAGS, [TAG.uid]: uid, [TAG.crName]: "gone", [TAG.namespace]: "default" };
+    const insert = (more: Record<string, string>) => world.cloud.insert({ tags: { ...tags, ...more } });
     insert({ [TAG.namespace]: "elsewhere" });
     insert({ [TAG.cluster]: "cluster-2" });
-    insert({ [TAG.retained]: "00000000-0000-4000-8000-00000000dead" });
+    insert({ [TAG.retained]: uid });
     insert({ [TAG.managedBy]: "someone" });
     const real = insert({});
     await world.run(5 * POLL_INTERVAL);
@@ -138,11 +130,9 @@ for (const { label, settings } of CLOUDS) {
           await world.run(180_000);
           made += world.cloud.ledger.createEffects().length;
           assertEquals(world.cloud.databases(), [], `vanished after ${ms} ms, response lost: ${lost}`);
-          assertEquals([process.operator.supervisor.size, process.operator.orphans.orphans, errors(world)], [
-            0,
-            [],
-            [],
-          ]);
+          assertEquals(process.operator.supervisor.size, 0);
+          assertEquals(process.operator.orphans.orphans, []);
+          assertEquals(errors(world), []);
         });
       }
     }
@@ -227,8 +217,8 @@ for (const ms of [0, 15, 2_000]) {
     }));
 }
 
-Deno.test("cleanup after a vanished resource survives slow provisioning, errors and outages", async () => {
-  await inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
+Deno.test("cleanup after a vanished resource survives slow provisioning, errors and outages", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
     const { process } = await vanishAfter(world, 30);
     world.cloud.faults.refuse("delete", { status: 500, code: "InternalError", message: "no" }, 3);
     await world.run(20_000);
@@ -238,8 +228,7 @@ Deno.test("cleanup after a vanished resource survives slow provisioning, errors 
     await world.run(180_000);
     assertEquals([world.cloud.databases(), process.operator.supervisor.size], [[], 0]);
     assertEquals(process.operator.orphans.orphans, []);
-  });
-});
+  }));
 
 Deno.test("cleanup after a vanished resource finishes if the database disappears first", async () => {
   let gone = 0;
@@ -267,31 +256,28 @@ Deno.test("cleanup after a vanished resource finishes if the database disappears
   assert(gone > 10, `only ${gone} runs hit the race`);
 });
 
-Deno.test("a vanished resource's database is kept while the CRD is being deleted", async () => {
-  await inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+Deno.test("a vanished resource's database is kept while the CRD is being deleted", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
     const { process } = await vanishAfter(world, 30);
     world.cluster.crd = "terminating";
     await world.run(180_000);
     assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
     assertEquals([world.cloud.databases().length, process.operator.supervisor.size], [1, 0]);
-  });
-});
+  }));
 
-Deno.test("a database is not deleted because a stale list omitted its resource", async () => {
-  await inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
+Deno.test("a database is not deleted because a stale list omitted its resource", () =>
+  inWorld({ latencyMs: 40, readLagMs: 0 }, async (world) => {
     const { process } = await createOrders(world);
     await world.waitFor(() => world.get("orders")?.metadata.finalizers !== undefined, 1_000, 1);
     // Imitates a list from a lagging API server.
     process.operator.supervisor.onGone(world.get("orders")!);
     await world.run(60_000);
     assertEquals(world.cloud.ledger.effects({ kind: "delete" }), []);
-  });
-});
+  }));
 
 Deno.test("cleanup after a vanished resource stops if the database loses its UID tag", () =>
   inWorld({ latencyMs: 40 }, async (world) => {
-    const unavailable = { status: 503, code: "Unavailable", message: "Service unavailable" };
-    world.cloud.faults.add({ verbs: ["delete"], forMs: 60_000, fault: { response: unavailable } });
+    world.cloud.faults.add({ verbs: ["delete"], forMs: 60_000, fault: { response: API_ERRORS.unavailable } });
     const { process, recorded } = await vanishAfter(world, 30);
     assertEquals(recorded, undefined);
     await world.run(20_000);
@@ -330,8 +316,7 @@ for (const rejects of [false, true]) {
 for (const returns of [true, false]) {
   const outcome = returns ? "the databases return" : "a user confirms the loss";
   Deno.test(`cleanup after a vanished resource waits during a mass absence until ${outcome}`, () =>
-    inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
-      const first = world.start();
+    withOperator({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world, first) => {
       const names = await fleet(world, 6);
       first.crash();
       const { process, recorded } = await vanishAfter(world, 30);
@@ -362,11 +347,10 @@ for (const vanishes of [true, false]) {
     }`,
     () =>
       inWorld({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world) => {
-        const down = { status: 503, code: "Unavailable", message: "down" };
         world.cloud.faults.loseResponse("create");
         const process = world.start({ pollIntervalMs: 30_000 });
         await world.run(1_000);
-        const end = world.cloud.faults.add({ verbs: ["list"], fault: { response: down, effect: "none" } });
+        const end = world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
         world.cluster.create("default", "orders");
         await world.waitFor(() => world.cloud.databases().length > 0, 60_000, 1);
         await world.run(1_000);
@@ -387,8 +371,7 @@ for (const vanishes of [true, false]) {
 }
 
 Deno.test("an abandoned resource that vanishes during its create keeps its database", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 5_000 } });
     const { uid } = world.cluster.create("default", "orders").metadata;
     await world.waitFor(() => world.cloud.pendingEffects() === 1);

@@ -18,24 +18,18 @@ import {
   withOrders,
 } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
-import { inWorld, type World } from "../../support/world.ts";
-
-/** The tags that a database was created with. */
-function originalTags(id: string, world: World): Record<string, string> {
-  return { ...world.cloud.ledger.effects({ kind: "create" }).find((e) => e.id === id)?.tags };
-}
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 /**
  * Hides all databases from lists and, if `byId` is set, from reads. Returns a function that restores them.
  */
 function hideDatabases(world: World, byId: boolean): () => void {
-  const all = world.cloud.databases();
-  for (const record of all) world.cloud.edit(record.id, { tags: {} });
+  const tags = new Map(world.cloud.databases().map(({ id, tags }) => [id, { ...tags }]));
+  for (const id of tags.keys()) world.cloud.edit(id, { tags: {} });
   const moveBack = byId ? moveDatabasesAway(world) : undefined;
-  const tags = new Map(all.map((r) => [r.id, originalTags(r.id, world)]));
   return () => {
     moveBack?.();
-    for (const record of all) world.cloud.edit(record.id, { tags: tags.get(record.id) ?? {} });
+    for (const [id, original] of tags) world.cloud.edit(id, { tags: original });
   };
 }
 
@@ -44,18 +38,17 @@ const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void
   "404 for every database": (world) =>
     world.cloud.faults.add({ verbs: ["get", "modify", "delete"], fault: { response: API_ERRORS.notFound } }),
   "404 for every database while lists fail": (world) => {
-    const gets = world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
+    world.cloud.faults.add({ verbs: ["get"], fault: { response: API_ERRORS.notFound } });
     // Make each search by UID tag find nothing, and fail the list of all databases. The operator then
     // discovers the missing databases only one at a time.
-    for (const { metadata: { uid }, status } of world.cluster.all()) {
-      world.cloud.edit(status!.providerId!, { tags: {} });
+    const unhide = hideDatabases(world, false);
+    for (const { metadata: { uid } } of world.cluster.all()) {
       world.cloud.faults.add({ verbs: ["list"], uid, fault: {} });
     }
     world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
     return () => {
-      gets();
       world.cloud.faults.clear();
-      for (const { id } of world.cloud.databases()) world.cloud.edit(id, { tags: originalTags(id, world) });
+      unhide();
     };
   },
   "an empty list": (world) => hideDatabases(world, false),
@@ -92,10 +85,7 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
       endFault();
       await world.gone(names[3]!, 3 * POLL_INTERVAL);
       const rest = names.filter((n) => n !== names[3]);
-      await world.waitFor(
-        () => rest.every((n) => world.condition(n, "Synced") === "True/Available"),
-        3 * POLL_INTERVAL,
-      );
+      await world.reaches(rest, "Synced", "True/Available", 3 * POLL_INTERVAL);
       assertEquals(world.cloud.ledger.createEffects().length, size);
       assertEquals(world.cloud.get(world.get(names[1]!)!.status!.providerId!)?.sizeGb, 50);
       world.assertSafe();
@@ -112,8 +102,7 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
         await world.run(before);
         for (const name of names) world.cluster.delete("default", name);
         for (let n = 0; n < restarts; n++) {
-          process.crash();
-          process = world.start();
+          process = process.restart();
           await world.run(2 * POLL_INTERVAL);
         }
         await world.run(3 * POLL_INTERVAL);
@@ -147,19 +136,14 @@ Deno.test("deletions that the operator requested before a crash do not count as 
 });
 
 Deno.test("the confirmation annotation releases one resource at a time from a mass absence", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
+  withOperator({ operator: { missingGraceMs: 0 } }, async (world) => {
     const names = await fleet(world, 10);
     for (const record of world.cloud.databases()) world.cloud.remove(record.id);
-    await world.waitFor(
-      () => names.every((n) => world.condition(n, "Synced") === "False/MassAbsence"),
-      2 * POLL_INTERVAL,
-    );
+    await world.reaches(names, "Synced", "False/MassAbsence", 2 * POLL_INTERVAL);
     world.cluster.annotate("default", names[0]!, { [ANNOTATION.confirmAbsence]: "yes" });
     await world.available(names[0]!);
     world.cluster.annotate("default", names[1]!, { [ANNOTATION.confirmAbsence]: "yes" });
-    world.cluster.delete("default", names[1]!);
-    await world.gone(names[1]!);
+    await world.delete(names[1]!);
     assertEquals(world.cloud.ledger.createEffects().length, 11, "only the confirmed database is recreated");
     for (const name of names.slice(2)) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
     assertEquals(world.get(names[0]!)?.status?.internal?.lastHandledConfirmation, "yes");
@@ -172,8 +156,7 @@ Deno.test("the confirmation annotation releases one resource at a time from a ma
   }));
 
 Deno.test("a few missing databases are recreated, but many are not, even after a restart", () =>
-  inWorld({}, async (world) => {
-    const first = world.start();
+  withOperator({}, async (world, first) => {
     const names = await fleet(world, 20);
     for (const name of names.slice(0, 3)) world.cloud.remove(databaseOf(world, name).id);
     await world.waitFor(() => world.cloud.ledger.createEffects().length === 23, 2 * POLL_INTERVAL + 30_000);
@@ -181,8 +164,7 @@ Deno.test("a few missing databases are recreated, but many are not, even after a
     await world.run(2 * POLL_INTERVAL);
     for (const name of names.slice(0, 8)) world.cloud.remove(databaseOf(world, name).id);
     await world.reaches(names[0]!, "Synced", "False/MassAbsence", 2 * POLL_INTERVAL);
-    first.crash();
-    world.start();
+    first.restart();
     await world.run(3 * POLL_INTERVAL);
     assertEquals(world.cloud.ledger.createEffects().length, 23);
     assertEquals(world.condition(names[7]!, "Synced"), "False/MassAbsence");
@@ -205,8 +187,7 @@ Deno.test("in a large fleet, all missing databases are counted before any is rec
   }));
 
 Deno.test("a confirmation given after a mass absence ended does not apply to the next one", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     const names = await fleet(world, 30);
     const [name = ""] = names;
     world.cluster.edit("default", name, { driftPolicy: "Report", sizeGb: 50 });
@@ -225,8 +206,7 @@ Deno.test("a confirmation given after a mass absence ended does not apply to the
   }));
 
 Deno.test("a database that recovered from failed provisioning is not replaced during a mass absence", () =>
-  inWorld({ provisionMs: 500 }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: 500 }, async (world) => {
     const names = await fleet(world, 10);
     world.cloud.settings.provisionFailures = 1;
     // The delete request has no effect and its response is lost.
@@ -254,12 +234,10 @@ Deno.test("a database that recovered from failed provisioning is not replaced du
   }));
 
 Deno.test("a database that went missing earlier does not keep the circuit breaker open", () =>
-  inWorld({ provisionMs: 500 }, async (world) => {
-    world.start();
-    const names = Array.from({ length: 10 }, (_, n) => `db-${n}`);
-    for (const name of names) world.cluster.create("default", name);
+  withOperator({ provisionMs: 500 }, async (world) => {
     world.cluster.create("default", "lost", { onMissing: "Report" });
-    await world.available(...names, "lost");
+    await fleet(world, Array.from({ length: 10 }, (_, n) => `db-${n}`));
+    await world.available("lost");
     world.cloud.remove(world.get("lost")!.status!.providerId!);
     await world.run(2 * 3_600_000);
     assertEquals(world.condition("lost", "Synced"), "False/ExternalMissing");
@@ -277,12 +255,9 @@ Deno.test("a database that went missing earlier does not keep the circuit breake
   }));
 
 Deno.test("the circuit breaker closes when a relist shows that the affected resources are gone", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
+  withOperator({}, async (world, { operator }) => {
     const { supervisor, reflector } = operator;
-    const names = ["a", "b", "c", "d", "e"];
-    for (const n of names) world.cluster.create("default", n);
-    await world.available(...names);
+    const names = await fleet(world, 5);
     await world.run(120_000);
     for (const n of names) world.cloud.remove(world.get(n)!.status!.providerId!);
     operator.shorthand!.poller.requestPoll();
@@ -290,8 +265,7 @@ Deno.test("the circuit breaker closes when a relist shows that the affected reso
     // Drop the deletion events, so that only the relist reveals the deletions.
     Object.assign(supervisor, { onGone: () => {} });
     for (const n of names) {
-      const { uid } = world.get(n)!.metadata;
-      world.cluster.annotate("default", n, { "db.my.domain/abandon": uid });
+      world.abandon(n);
       world.cluster.delete("default", n);
     }
     await world.waitFor(() => names.every((n) => world.get(n) === undefined));
@@ -305,10 +279,6 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
   withOrders({ latencyMs: 1_000 }, async (world, { operator }) => {
     const { breaker: absences } = operator.shorthand!;
     const { metadata: { uid }, status } = world.get("orders")!;
-    const reported: string[] = [];
-    const [absent, settled] = [absences.recordMissing.bind(absences), absences.forget.bind(absences)];
-    absences.recordMissing = (u) => (reported.push("absent"), absent(u));
-    absences.forget = (u) => (reported.push("settled"), settled(u));
     world.cloud.remove(status!.providerId!);
     const gets = () => world.cloud.ledger.calls({ verb: "get" }).length;
     const before = gets();
@@ -322,7 +292,7 @@ Deno.test("a resource that is force-removed during a read does not keep the circ
     for (const other of ["a", "b", "c", "d"]) absences.recordMissing(other);
     assertEquals(absences.isOpen, true);
     for (const other of ["a", "b", "c", "d"]) absences.recordPresent(other);
-    assertEquals([absences.isOpen, absences.blocked], [false, 0], reported.join());
+    assertEquals([absences.isOpen, absences.blocked], [false, 0]);
   }));
 
 Deno.test("after a restart, recreation waits for the consistency window", () =>
@@ -361,30 +331,25 @@ Deno.test("a missing database is recreated only after the grace period", () =>
   }));
 
 Deno.test("new databases that a lagging list omits do not count as a mass absence", () =>
-  inWorld(
-    { readLagMs: 20_000, provisionMs: 500, deleteMs: 500, latencyMs: 100 },
-    async (world) => {
-      const initial = world.start();
-      world.cluster.create("default", "lost");
-      world.cluster.create("default", "deleted");
-      await world.available("lost", "deleted");
-      await world.run(60_000);
-      await fleet(world, 8);
-      const { providerId } = world.get("lost")!.status!;
-      world.cloud.remove(providerId!);
-      world.cluster.delete("default", "deleted");
-      await world.waitFor(() => world.cloud.databases().length === 8, 5_000);
-      initial.crash(); // The restarted operator is unaware that the delete was sent.
-      assert(world.get("deleted") !== undefined);
-      world.start();
-      await world.gone("deleted", 90_000);
-      await world.waitFor(() =>
-        world.condition("lost", "Synced") === "True/Available" &&
-        world.get("lost")?.status?.providerId !== providerId, 400_000);
-      world.assertSafe();
-      assertEquals(world.cloud.ledger.createEffects().length, 11);
-    },
-  ));
+  inWorld({ readLagMs: 20_000, provisionMs: 500, deleteMs: 500, latencyMs: 100 }, async (world) => {
+    const first = world.start();
+    await fleet(world, ["lost", "deleted"]);
+    await world.run(60_000);
+    await fleet(world, 8);
+    const { providerId } = world.get("lost")!.status!;
+    world.cloud.remove(providerId!);
+    world.cluster.delete("default", "deleted");
+    await world.waitFor(() => world.cloud.databases().length === 8, 5_000);
+    first.crash(); // The restarted operator is unaware that the delete was sent.
+    assert(world.get("deleted") !== undefined);
+    world.start();
+    await world.gone("deleted", 90_000);
+    await world.waitFor(() =>
+      world.condition("lost", "Synced") === "True/Available" &&
+      world.get("lost")?.status?.providerId !== providerId, 400_000);
+    world.assertSafe();
+    assertEquals(world.cloud.ledger.createEffects().length, 11);
+  }));
 
 Deno.test("an account that briefly looks empty never causes a duplicate database", async () => {
   for (const ms of [500, 2_000, 3_500, 5_000, 8_000, 15_000, 30_000, 59_000, 61_000, 120_000]) {

@@ -12,17 +12,8 @@ import type {
   UnreadableDatabase,
 } from "../../../src/providers/provider.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import {
-  databaseOf,
-  fleet,
-  message,
-  MINUTE,
-  POLL_INTERVAL,
-  provision,
-  withOrders,
-} from "../../support/fleet.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 Deno.test("Ready stays True for three of the resource's own poll intervals", () =>
   withOrders({ operator: { pollIntervalMs: 60_000 }, spec: { pollInterval: "10m" } }, async (world) => {
@@ -37,8 +28,7 @@ Deno.test("Ready stays True for three of the resource's own poll intervals", () 
   }));
 
 Deno.test("slow lists are not treated as an outage", () =>
-  inWorld({}, async (world) => {
-    world.start({ pollIntervalMs: 5_000 });
+  withOperator({ operator: { pollIntervalMs: 5_000 } }, async (world) => {
     const names = await fleet(world, 5);
     await world.run(MINUTE);
     world.cloud.configure({ latencyMs: 18_000 });
@@ -82,8 +72,7 @@ Deno.test("a single failed list causes no status write", () =>
   }));
 
 Deno.test("a hundred failing resources are retried slowly and do not slow down healthy ones", () =>
-  inWorld({ engines: { postgres: ["14", "15"] } }, async (world) => {
-    world.start({ concurrency: 8 });
+  withOperator({ engines: { postgres: ["14", "15"] }, operator: { concurrency: 8 } }, async (world) => {
     await world.run(1_000);
     for (let i = 0; i < 60; i++) world.cluster.create("default", `bad-${i}`, { version: "99" });
     for (let i = 0; i < 20; i++) {
@@ -92,7 +81,7 @@ Deno.test("a hundred failing resources are retried slowly and do not slow down h
     for (let i = 0; i < 20; i++) world.cluster.create("default", `invalid-${i}`, { sizeGb: 0 });
     await world.run(30_000);
     assertEquals(world.condition("bad-0", "Ready"), "False/CreateFailed");
-    assertMatch(message(world, "bad-0", "Ready"), /99/);
+    assertMatch(world.message("bad-0", "Ready"), /99/);
     const startedAt = world.clock.monotonic();
     const names = await fleet(world, 50);
     const took = world.clock.monotonic() - startedAt;
@@ -110,7 +99,7 @@ Deno.test("a hundred failing resources are retried slowly and do not slow down h
 
 /** Returns a provider whose lists report the databases in `bad` as unreadable. */
 function withUnreadable(world: World, bad: ReadonlyMap<string, UnreadableDatabase>): DatabaseProvider {
-  const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+  const inner = world.provider();
   return {
     ...inner,
     async list(options) {
@@ -132,7 +121,7 @@ Deno.test("an unreadable database affects only its own resource and is not treat
     const mark = world.cloud.ledger.mark();
     bad.set(id, { id, message: `invalid database "${id}" (sizeGb: not a number)` });
     await world.reaches(first, "Synced", "Unknown/ObserveFailed", 2 * POLL_INTERVAL);
-    assertMatch(message(world, first), new RegExp(`"${id}".*sizeGb`));
+    assertMatch(world.message(first), new RegExp(`"${id}".*sizeGb`));
     world.cloud.edit(databaseOf(world, second).id, { sizeGb: 5 }); // Other databases are still reconciled.
     await world.waitFor(() => databaseOf(world, second).sizeGb === 20, 2 * POLL_INTERVAL);
     await world.run(3 * POLL_INTERVAL);
@@ -192,15 +181,14 @@ Deno.test("a lookup that finds an unreadable database is retried and creates not
     world.start({ provider: withUnreadable(world, bad) });
     await world.run(3 * POLL_INTERVAL);
     assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
-    assertMatch(message(world, "orders"), new RegExp(`"${id}".*sizeGb`));
+    assertMatch(world.message("orders"), new RegExp(`"${id}".*sizeGb`));
     bad.clear();
     await world.waitFor(() => world.get("orders")?.status?.providerId === id, 2 * POLL_INTERVAL);
     world.assertSafe();
   }));
 
 Deno.test("a 429 without Retry-After causes increasing backoff", () =>
-  inWorld({ provisionMs: 100 }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: 100 }, async (world) => {
     await world.run(1_000);
     world.cloud.faults.outage({ status: 429, code: "Throttled", message: "Slow down" }, 120_000);
     for (let i = 0; i < 50; i++) world.cluster.create("default", `db-${i}`);
@@ -235,7 +223,7 @@ Deno.test("an unreachable server is reported, but not logged as a database that 
 
 Deno.test("a deletion suggests abandoning the database only after its server was down for an hour", () =>
   inWorld({}, async (world) => {
-    const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+    const inner = world.provider();
     let servers: ServerStatus[] | undefined = undefined;
     world.start({ provider: { ...inner, info: async (call) => ({ ...await inner.info(call), servers }) } });
     await provision(world);
@@ -246,6 +234,6 @@ Deno.test("a deletion suggests abandoning the database only after its server was
     world.cluster.delete("default", "orders");
     for (const [minutes, suggested] of [[55, false], [10, true]] as const) {
       await world.run(minutes * MINUTE);
-      assertEquals(message(world, "orders").includes(ANNOTATION.abandon), suggested);
+      assertEquals(world.message("orders").includes(ANNOTATION.abandon), suggested);
     }
   }));

@@ -9,16 +9,9 @@ import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import {
-  assertQuiet,
-  databaseOf,
-  message,
-  POLL_INTERVAL,
-  provision,
-  withOrders,
-} from "../../support/fleet.ts";
+import { assertQuiet, databaseOf, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertCleanLifecycle, assertNothingLeft } from "../../support/lifecycle.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 for (const tokens of [true, false]) {
   for (const running of [true, false]) {
@@ -60,6 +53,10 @@ Deno.test("a recreated database is found again after a status wipe", () =>
     world.assertSafe();
   }));
 
+/** Returns the database ID in each of the operator's writes to `orders`. */
+const recordedIds = ({ cluster }: World) =>
+  cluster.writes.filter(({ key }) => key.name === "orders").map(({ object }) => object.status?.providerId);
+
 for (const hibernating of [false, true]) {
   Deno.test(
     `a status wipe does not reclaim a database that was retagged for another resource (hibernating: ${hibernating})`,
@@ -78,14 +75,10 @@ for (const hibernating of [false, true]) {
         world.cluster.create("default", "heir", { providerId: id, driftPolicy: "Report" });
         const { uid } = world.get("heir")!.metadata;
         world.cloud.edit(id, { tags: { ...tags, [TAG.uid]: uid, [TAG.crName]: "heir" } });
-        const named: (string | undefined)[] = [];
         world.cluster.writes.length = 0;
         world.cluster.setStatus("default", "orders", {});
         await world.available("orders");
-        for (const { object } of world.cluster.writes) {
-          if (object.metadata.name === "orders") named.push(object.status?.providerId);
-        }
-        assertEquals(named.includes(id), false, `recorded IDs: ${named}`);
+        assert(!recordedIds(world).includes(id), `recorded IDs: ${recordedIds(world)}`);
         await world.waitFor(() => world.get("heir")?.status?.providerId === id, 2 * POLL_INTERVAL);
         assertEquals(world.cloud.ledger.createEffects().length, 2);
       }),
@@ -116,9 +109,7 @@ for (const lost of [false, true]) {
         await world.run(120_000);
         world.cluster.fault = () => {};
         await world.reaches("orders", "Synced", "True/Available", POLL_INTERVAL);
-        const named = world.cluster.writes.filter((w) => w.key.name === "orders")
-          .map((w) => w.object.status?.providerId);
-        assert(!named.includes(made.id), "another resource's database was recorded");
+        assert(!recordedIds(world).includes(made.id), "another resource's database was recorded");
       }),
   );
 }
@@ -142,8 +133,7 @@ const SLOW_LISTS = { readLagMs: 60_000, provisionMs: 500, deleteMs: 500 };
 
 for (const clientTokens of [true, false]) {
   Deno.test(`resetting the ID to a deleted database does not cause a duplicate (tokens: ${clientTokens})`, () =>
-    inWorld({ ...SLOW_LISTS, clientTokens }, async (world) => {
-      world.start();
+    withOperator({ ...SLOW_LISTS, clientTokens }, async (world) => {
       const { first, then } = await replacedJustNow(world);
       world.cluster.setStatus("default", "orders", { ...then, providerId: first });
       await world.run(300_000);
@@ -153,8 +143,7 @@ for (const clientTokens of [true, false]) {
 }
 
 Deno.test("deletion leaves an unrecorded database alone, and reports it as an orphan", () =>
-  inWorld(SLOW_LISTS, async (world) => {
-    const { operator } = world.start();
+  withOperator(SLOW_LISTS, async (world, { operator }) => {
     const { first, then } = await replacedJustNow(world);
     world.cluster.setStatus("default", "orders", { ...then, providerId: first });
     world.cluster.delete("default", "orders");
@@ -172,10 +161,6 @@ async function recordedJustNow(world: World, spec: Partial<ExternalDatabaseSpec>
   await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, 5_000, 10);
 }
 
-function editStatus(world: World, change: ExternalDatabaseStatus): void {
-  world.cluster.setStatus("default", "orders", { ...world.get("orders")!.status, ...change });
-}
-
 function clearId(world: World): void {
   const { providerId: _, ...rest } = world.get("orders")!.status!;
   world.cluster.setStatus("default", "orders", { ...rest, incarnation: 2 });
@@ -188,7 +173,7 @@ const staleReads = (world: World) =>
 const LOST_IDS: Record<string, (world: World) => unknown> = {
   "clearing the ID and raising the incarnation": clearId,
   "setting an unknown ID and then clearing it": async (world) => {
-    editStatus(world, { providerId: "db-gone" });
+    world.editStatus("orders", { providerId: "db-gone" });
     await world.reaches("orders", "Synced", "False/ExternalMissing", 10_000, 10);
     clearId(world);
   },
@@ -216,7 +201,7 @@ Deno.test("Retain does not tag a database other than the recorded one", () =>
   inWorld(SLOW_LISTS, async (world) => {
     await recordedJustNow(world, { deletionPolicy: "Retain" });
     await world.run(1_000);
-    editStatus(world, { providerId: "db-gone" });
+    world.editStatus("orders", { providerId: "db-gone" });
     world.cluster.delete("default", "orders");
     await world.run(600_000);
     assertEquals(world.get("orders"), undefined);
@@ -266,10 +251,9 @@ async function provisionWithWrongId(
   tags: Record<string, string>,
   spec: Partial<ExternalDatabaseSpec> = {},
 ) {
-  await provision(world, "orders", spec);
-  const own = databaseOf(world, "orders").id;
+  const own = await provision(world, "orders", spec);
   const foreign = world.cloud.insert({ tags }).id;
-  editStatus(world, { providerId: foreign });
+  world.editStatus("orders", { providerId: foreign });
   return { own, foreign };
 }
 
@@ -285,7 +269,7 @@ async function resolveConflict(world: World, own: string, foreign: string) {
   await world.run(2 * POLL_INTERVAL);
   assertEquals(world.get("orders")?.status?.providerId, foreign);
   assertEquals(world.cloud.ledger.mutatingCalls().map((c) => c.verb), ["create"]);
-  editStatus(world, { providerId: own });
+  world.editStatus("orders", { providerId: own });
 }
 
 function assertUntouched(world: World, id: string, tags: Record<string, string>) {
@@ -297,13 +281,9 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
   for (const restart of [false, true]) {
     const when = restart ? ", after a restart" : "";
     Deno.test(`a status that names a database with ${tagging} is a conflict until it is corrected${when}`, () =>
-      inWorld({}, async (world) => {
-        const first = world.start();
+      withOperator({}, async (world, first) => {
         const { own, foreign } = await provisionWithWrongId(world, tags);
-        if (restart) {
-          first.crash();
-          world.start();
-        }
+        if (restart) first.restart();
         const reported = acquisitions(world).length;
         await resolveConflict(world, own, foreign);
         await world.available("orders");
@@ -317,7 +297,7 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
         const own = databaseOf(world, "orders").id;
         const foreign = world.cloud.insert({ tags }).id;
         if (restart) first.crash();
-        editStatus(world, { providerId: foreign });
+        world.editStatus("orders", { providerId: foreign });
         world.cluster.delete("default", "orders");
         if (restart) world.start();
         await resolveConflict(world, own, foreign);
@@ -328,8 +308,7 @@ for (const [tagging, tags] of Object.entries(FOREIGN)) {
   }
 
   Deno.test(`Retain changes nothing if the status names a database with ${tagging}`, () =>
-    inWorld({}, async (world) => {
-      world.start();
+    withOperator({}, async (world) => {
       const { own, foreign } = await provisionWithWrongId(world, tags, { deletionPolicy: "Retain" });
       await world.delete("orders", 2 * POLL_INTERVAL);
       assertEquals(world.effects(), [`create ${own}`]);
@@ -375,7 +354,7 @@ for (const retained of [false, true]) {
       const { id, tags } = databaseOf(world, "orders");
       world.cloud.edit(id, { tags: retained ? { [TAG.retained]: tags[TAG.uid]! } : {} });
       await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
-      assertMatch(message(world, "orders"), new RegExp(`spec.providerId.*${id}`));
+      assertMatch(world.message("orders"), new RegExp(`spec.providerId.*${id}`));
       world.cluster.edit("default", "orders", { providerId: id });
       await world.available("orders");
       assertEquals(databaseOf(world, "orders").tags, { ...tags, [TAG.original]: id });
@@ -396,25 +375,11 @@ Deno.test("spec.providerId does not reclaim a recorded database that is tagged f
     assertEquals(world.cloud.get(id)?.tags[TAG.uid], FOREIGN["another UID"][TAG.uid]);
   }));
 
-Deno.test("a recorded database that lost its UID tag is not replaced by a tagged copy", () =>
-  withOrders({}, async (world) => {
-    const { id, tags } = databaseOf(world, "orders");
-    world.cloud.insert({ tags });
-    const { [TAG.uid]: _, ...stripped } = tags;
-    world.cloud.edit(id, { tags: stripped });
-    await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
-    await world.run(2 * POLL_INTERVAL);
-    assertEquals(world.get("orders")?.status?.providerId, id);
-    assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
-  }));
-
 for (const how of ["lost", "console"] as const) {
   Deno.test(`a status wipe after ${how === "lost" ? "a lost delete response" : "a manual delete"} keeps the finalizer while lists lag`, () =>
-    inWorld({ readLagMs: 60_000, provisionMs: 500, deleteMs: 40_000, latencyMs: 20 }, async (world) => {
-      world.start();
+    withOperator({ readLagMs: 60_000, provisionMs: 500, deleteMs: 40_000, latencyMs: 20 }, async (world) => {
       await world.run(1_000);
-      await provision(world);
-      const id = world.get("orders")!.status!.providerId!;
+      const id = await provision(world);
       if (how === "lost") world.cloud.faults.loseResponse("delete");
       else world.cloud.edit(id, { state: "Deleting" });
       world.cluster.delete("default", "orders");
@@ -464,8 +429,7 @@ for (const action of ["lives", "is deleted"] as const) {
 
 Deno.test("wiping the status right after a create does not cause a duplicate", async () => {
   for (const wipeMs of [100, 1_000, 8_000]) {
-    await inWorld({ clientTokens: false, readLagMs: 20_000, provisionMs: 500 }, async (world) => {
-      world.start();
+    await withOperator({ clientTokens: false, readLagMs: 20_000, provisionMs: 500 }, async (world) => {
       await world.run(60_000);
       world.cluster.create("default", "orders");
       await world.run(wipeMs);

@@ -80,10 +80,8 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
       switchOver(accounts, blue);
       world.cluster.delete("default", "orders");
       await world.run(POLL_INTERVAL);
-      assertEquals([world.condition("orders", "Synced"), ledger.mutatingCalls(since)], [
-        "False/Conflict",
-        [],
-      ]);
+      assertEquals(world.condition("orders", "Synced"), "False/Conflict");
+      assertEquals(ledger.mutatingCalls(since), []);
     },
   );
 }

@@ -4,14 +4,13 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { ANNOTATION } from "../../../src/api/constants.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { fleetRows } from "../../../src/dashboard/server/operator/rows.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { fleet, MINUTE, provision, withOrders } from "../../support/fleet.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { withOperator, type World } from "../../support/world.ts";
 
 const SLOTS = 64;
 const BACKLOG = 200;
@@ -41,8 +40,7 @@ Deno.test("queued resources have no actor, but appear in metrics and the dashboa
   }));
 
 Deno.test("an edit, a deletion and another namespace go ahead of a backlog of creates", () =>
-  inWorld({ provisionMs: 500, deleteMs: 500 }, async (world) => {
-    world.start({ ratePerSecond: 10 });
+  withOperator({ provisionMs: 500, deleteMs: 500, operator: { ratePerSecond: 10 } }, async (world) => {
     const [edited, deleted] = await fleet(world, 2) as [string, string];
     createBacklog(world);
     await world.run(1_000);
@@ -56,8 +54,7 @@ Deno.test("an edit, a deletion and another namespace go ahead of a backlog of cr
   }));
 
 Deno.test("a backlog of deletions delays neither an edit nor a create", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     const [edited, ...rest] = await fleet(world, BACKLOG) as [string];
     world.cluster.latencyMs = 1_000;
     for (const name of rest) world.cluster.delete("default", name);
@@ -72,8 +69,7 @@ Deno.test("a backlog of deletions delays neither an edit nor a create", () =>
   }));
 
 Deno.test("slow provisioning holds no slots, and waiting in the queue causes no extra reads", () =>
-  inWorld({ provisionMs: 15 * MINUTE }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: 15 * MINUTE }, async (world) => {
     await world.run(1_000);
     let reads = 0;
     world.cluster.fault = ({ verb, phase }) => void (verb === "get" && phase === "before" && reads++);
@@ -87,8 +83,7 @@ Deno.test("slow provisioning holds no slots, and waiting in the queue causes no 
   }));
 
 Deno.test("a resource that is deleted while it is queued never gets a database", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start({ ratePerSecond: 10 });
+  withOperator({ operator: { ratePerSecond: 10 } }, async (world, { operator }) => {
     await world.run(1_000);
     createBacklog(world);
     await world.run(1_000);
@@ -121,23 +116,18 @@ for (
 }
 
 Deno.test("an abandoned resource is removed while other deletions wait for a throttled provider", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     const [abandoned, ...rest] = await fleet(world, 100) as [string];
     const response = { ...API_ERRORS.throttled, retryAfterSeconds: 60 };
     world.cloud.faults.add({ fault: { response, effect: "none" } });
     for (const name of rest) world.cluster.delete("default", name);
     await world.run(5 * MINUTE);
-    world.cluster.annotate("default", abandoned, {
-      [ANNOTATION.abandon]: world.get(abandoned)!.metadata.uid,
-    });
-    world.cluster.delete("default", abandoned);
-    await world.waitFor(() => world.get(abandoned) === undefined, 5_000);
+    world.abandon(abandoned);
+    await world.delete(abandoned, 5_000);
   }));
 
 Deno.test("a backlog pauses while the API server throttles requests", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     await world.run(1_000);
     let requests = 0;
     world.cluster.latencyMs = 10;
@@ -153,8 +143,7 @@ Deno.test("a backlog pauses while the API server throttles requests", () =>
   }));
 
 Deno.test("a burst of creates shares its namespace reads", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     await world.run(1_000);
     let reads = 0;
     const read = world.cluster.namespace.bind(world.cluster);

@@ -10,15 +10,14 @@ import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { OperatorDeps } from "../../../src/controller/deps.ts";
 import type { ClassRequest } from "../../../src/providers/definition.ts";
 import type { CallOptions, Database, DatabaseProvider } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import type { CrashPoint } from "../../simulation/harness/plans/plan.ts";
 import { GOLD, OWN_NAMESPACE } from "../../support/accounts.ts";
 import { type JobFate, SimulatedCopies, SOURCE_BYTES } from "../../support/copies.ts";
-import { assertQuiet, databaseOf, message, MINUTE, provision } from "../../support/fleet.ts";
+import { assertQuiet, databaseOf, MINUTE, provision } from "../../support/fleet.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
 import { withFields } from "../../support/overlay.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 
 const FROM_SOURCE = { restoreFrom: { database: { name: "source", namespace: "default" } } };
@@ -33,10 +32,7 @@ async function setUp(world: World) {
   const createProvider = (
     { parameters: { name = "simulated", account, rebuilds } }: ClassRequest,
   ): DatabaseProvider => {
-    const inner = withFields(
-      copies.wrap(createSimulatedProvider(world.cloud, { clock: world.clock })),
-      fields,
-    );
+    const inner = withFields(copies.wrap(world.provider()), fields);
     const server = { address: "db", endpoint: "db", identity: String(rebuilds), reachable: true };
     const info = async (call: CallOptions) => ({
       ...await inner.info(call),
@@ -45,111 +41,94 @@ async function setUp(world: World) {
     });
     return { ...inner, name: String(name), info };
   };
-  const start = (crashPoint?: CrashPoint, jobs: Pick<OperatorDeps, "jobs"> = { jobs: copies.jobs }) => {
-    return world.start(
-      { ...jobs, classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } },
-      crashPoint,
-    );
-  };
+  const deps = { classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } };
+  const start = (crashPoint?: CrashPoint, jobs: Pick<OperatorDeps, "jobs"> = { jobs: copies.jobs }) =>
+    world.start({ ...deps, ...jobs }, crashPoint);
   const process = start();
-  world.cluster.create("default", "source");
-  await world.available("source");
+  await provision(world, "source");
   const copy = (name = "copy", spec: Partial<ExternalDatabaseSpec> = {}, namespace = "default") =>
     world.cluster.create(namespace, name, { connectionSecretRef: {}, ...FROM_SOURCE, ...spec });
-  const ready = (namespace: string, name: string) =>
-    world.cluster.read(namespace, name)?.status?.conditions?.find(({ type }) => type === "Ready");
   const untilRunning = () => world.waitFor(() => world.get("copy")?.status?.copy?.phase === "Running");
-  return { copies, classes, fields, start, process, copy, ready, untilRunning };
+  return { world, copies, classes, fields, start, process, copy, untilRunning };
 }
 
-const PREVIEW = { matchLabels: { "kubernetes.io/metadata.name": "preview" } };
-Deno.test("a copy shows its progress, gets its Secret when complete, and then needs no source", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy } = await setUp(world);
-    copy("copy", { restoreFrom: { database: { name: "source" } } });
-    await world.waitFor(() => world.get("copy")?.status?.copy?.copiedBytes === SOURCE_BYTES / 2);
-    assertEquals(world.condition("copy", "Ready"), "False/Copying");
-    assertStringIncludes(message(world, "copy"), "100Mi of about 200Mi");
-    assertEquals(world.secrets.read("copy-connection"), undefined);
-    await world.available("copy");
-    assert(
-      loginWorks(world.cloud, databaseOf(world, "copy").id, world.secrets.read("copy-connection")!.password!),
-    );
-    assertEquals([copies.started, copies.leftovers()], [1, []]);
-    assertEquals(world.events.filter(({ type }) => type === "Warning"), []);
+function test(name: string, body: (setup: Awaited<ReturnType<typeof setUp>>) => Promise<void>): void {
+  Deno.test(name, () => inWorld({}, async (world) => await body(await setUp(world))));
+}
 
-    await world.delete("source");
-    await assertQuiet(world, 2 * MINUTE);
-    world.cloud.remove(databaseOf(world, "copy").id);
-    await world.reaches("copy", "Ready", "False/ExternalMissing", 20 * MINUTE, 5_000);
-    await world.run(30 * MINUTE);
-    assertEquals([copies.started, world.cloud.databases()], [1, []]);
-  }));
+const selecting = (name: string) => ({ matchLabels: { "kubernetes.io/metadata.name": name } });
+const COPY_GRANTS = [{ namespace: "default", targetNamespaceSelector: selecting("preview") }];
+
+test("a copy shows its progress, gets its Secret when complete, and then needs no source", async ({ world, copies, copy }) => {
+  copy("copy", { restoreFrom: { database: { name: "source" } } });
+  await world.waitFor(() => world.get("copy")?.status?.copy?.copiedBytes === SOURCE_BYTES / 2);
+  assertEquals(world.condition("copy", "Ready"), "False/Copying");
+  assertStringIncludes(world.message("copy"), "100Mi of about 200Mi");
+  assertEquals(world.secrets.read("copy-connection"), undefined);
+  await world.available("copy");
+  assert(
+    loginWorks(world.cloud, databaseOf(world, "copy").id, world.secrets.read("copy-connection")!.password!),
+  );
+  assertEquals([copies.started, copies.leftovers()], [1, []]);
+  assertEquals(world.events.filter(({ type }) => type === "Warning"), []);
+
+  await world.delete("source");
+  await assertQuiet(world, 2 * MINUTE);
+  world.cloud.remove(databaseOf(world, "copy").id);
+  await world.reaches("copy", "Ready", "False/ExternalMissing", 20 * MINUTE, 5_000);
+  await world.run(30 * MINUTE);
+  assertEquals([copies.started, world.cloud.databases()], [1, []]);
+});
 
 Deno.test("a crash at any call gives one complete copy and leaves no Job or login", async () => {
-  const run = async (crashPoint?: CrashPoint) => {
-    let calls = 0;
+  for (let call = 0, crashed = true; crashed; call++) {
     await inWorld({}, async (world) => {
       const { copies, start, process, copy } = await setUp(world);
       copies.fate = () => ["succeeds", 1_000];
       await process.stop();
-      let current = start(crashPoint);
+      const first = start({ call, when: "sent" });
       copy();
-      await world.waitFor(
-        () => {
-          if (current.dead) current = start();
-          return world.condition("copy", "Ready") === "True/Available";
-        },
-        10 * MINUTE,
-        1_000,
-      );
-      calls = current.calls.length;
-      assertEquals([copies.leftovers(), world.cloud.databases().length], [[], 2], JSON.stringify(crashPoint));
+      await world.waitFor(() => first.dead || world.condition("copy", "Ready") === "True/Available");
+      crashed = first.dead;
+      if (crashed) start();
+      await world.reaches("copy", "Ready", "True/Available", 10 * MINUTE, 1_000);
+      assertEquals([copies.leftovers(), world.cloud.databases().length], [[], 2], `call ${call}`);
     });
-    return calls;
-  };
-  const calls = await run();
-  for (let call = 0; call < calls; call++) await run({ call, when: "sent" });
+  }
 });
 
 for (const fate of ["fails", "lost", "vanishes", "pending"] satisfies JobFate[]) {
-  Deno.test(`a copy is repeated after a Job that ${fate === "lost" || fate === "pending" ? "is " : ""}${fate}`, () =>
-    inWorld({}, async (world) => {
-      const { copies, copy } = await setUp(world);
-      copies.fate = () => [copies.started === 0 ? fate : "succeeds", 4_000];
-      copy();
-      await world.reaches("copy", "Ready", "False/CopyFailed", 15 * MINUTE, 1_000);
-      assertEquals([copies.leftovers(), world.condition("copy", "Stalled")], [[], "none"]);
-      await world.available("copy");
-      assertEquals([copies.started, copies.leftovers()], [2, []]);
-    }));
+  test(`a copy is repeated after a Job that ${fate === "lost" || fate === "pending" ? "is " : ""}${fate}`, async ({ world, copies, copy }) => {
+    copies.fate = () => [copies.started === 0 ? fate : "succeeds", 4_000];
+    copy();
+    await world.reaches("copy", "Ready", "False/CopyFailed", 15 * MINUTE, 1_000);
+    assertEquals([copies.leftovers(), world.condition("copy", "Stalled")], [[], "none"]);
+    await world.available("copy");
+    assertEquals([copies.started, copies.leftovers()], [2, []]);
+  });
 }
 
-Deno.test("attempts stop after five failures, show the tool's error and resume on request", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy } = await setUp(world);
-    copies.fate = () => ["fails", 4_000];
-    copy();
-    await world.run(60 * MINUTE);
-    assertEquals([copies.started, copies.leftovers()], [5, []]);
-    assertEquals(world.condition("copy", "Stalled"), "True/CopyFailed");
-    assertStringIncludes(message(world, "copy"), "pg_dump: error: connection lost");
-    copies.fate = () => ["succeeds", 4_000];
-    world.cluster.annotate("default", "copy", { [ANNOTATION.reconcile]: "1" });
-    await world.available("copy");
-  }));
+test("attempts stop after five failures, show the tool's error and resume on request", async ({ world, copies, copy }) => {
+  copies.fate = () => ["fails", 4_000];
+  copy();
+  await world.run(60 * MINUTE);
+  assertEquals([copies.started, copies.leftovers()], [5, []]);
+  assertEquals(world.condition("copy", "Stalled"), "True/CopyFailed");
+  assertStringIncludes(world.message("copy"), "pg_dump: error: connection lost");
+  copies.fate = () => ["succeeds", 4_000];
+  world.cluster.annotate("default", "copy", { [ANNOTATION.reconcile]: "1" });
+  await world.available("copy");
+});
 
-Deno.test("a failure that a fast clock recorded does not delay the next attempt", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy } = await setUp(world);
-    copies.fate = () => [copies.started === 0 ? "fails" : "succeeds", 4_000];
-    copy();
-    await world.reaches("copy", "Ready", "False/CopyFailed");
-    const status = world.get("copy")!.status!;
-    const time = new Date(world.clock.now() + 60 * MINUTE).toISOString();
-    world.cluster.setStatus("default", "copy", { ...status, copy: { ...status.copy!, time } });
-    await world.available("copy");
-  }));
+test("a failure that a fast clock recorded does not delay the next attempt", async ({ world, copies, copy }) => {
+  copies.fate = () => [copies.started === 0 ? "fails" : "succeeds", 4_000];
+  copy();
+  await world.reaches("copy", "Ready", "False/CopyFailed");
+  const status = world.get("copy")!.status!;
+  const time = new Date(world.clock.now() + 60 * MINUTE).toISOString();
+  world.cluster.setStatus("default", "copy", { ...status, copy: { ...status.copy!, time } });
+  await world.available("copy");
+});
 
 Deno.test("deleting the new resource midway removes its Job, logins and database", () =>
   inWorld({ recovery: true }, async (world) => {
@@ -161,208 +140,173 @@ Deno.test("deleting the new resource midway removes its Job, logins and database
     assertEquals([copies.leftovers(), world.cloud.databases().map(({ name }) => name)], [[], ["source"]]);
   }));
 
-Deno.test("a source that is deleted midway is not replaced by a new one of the same name", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy, untilRunning } = await setUp(world);
-    copy();
-    await untilRunning();
-    await world.delete("source");
-    world.cluster.create("default", "source");
-    await world.available("source");
-    await world.run(10 * MINUTE);
-    assertEquals(world.condition("copy", "Ready"), "False/NotAllowed");
-    assertEquals([copies.started, copies.leftovers(), world.secrets.read("copy-connection")], [
-      1,
-      [],
-      undefined,
-    ]);
-  }));
+test("a source that is deleted midway is not replaced by a new one of the same name", async ({ world, copies, copy, untilRunning }) => {
+  copy();
+  await untilRunning();
+  await world.delete("source");
+  await provision(world, "source");
+  await world.run(10 * MINUTE);
+  assertEquals(world.condition("copy", "Ready"), "False/NotAllowed");
+  assertEquals(copies.started, 1);
+  assertEquals(copies.leftovers(), []);
+  assertEquals(world.secrets.read("copy-connection"), undefined);
+});
 
-Deno.test("a source that is replaced before the create is not copied", () =>
-  inWorld({}, async (world) => {
-    const { copy } = await setUp(world);
-    world.cloud.faults.refuse("create", { status: 503, code: "Unavailable", message: "refused" });
-    copy();
-    await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 2, MINUTE, 10);
-    world.cluster.edit("default", "copy", { paused: true });
-    await world.delete("source");
-    await provision(world, "source");
-    world.cluster.edit("default", "copy", { paused: false });
-    await world.run(10 * MINUTE);
-    assertEquals([world.condition("copy", "Ready"), world.cloud.databases().length], ["False/NotAllowed", 1]);
-  }));
+test("a source that is replaced before the create is not copied", async ({ world, copy }) => {
+  world.cloud.faults.refuse("create", { status: 503, code: "Unavailable", message: "refused" });
+  copy();
+  await world.waitFor(() => world.cloud.ledger.calls({ verb: "create" }).length === 2, MINUTE, 10);
+  world.cluster.edit("default", "copy", { paused: true });
+  await world.delete("source");
+  await provision(world, "source");
+  world.cluster.edit("default", "copy", { paused: false });
+  await world.run(10 * MINUTE);
+  assertEquals([world.condition("copy", "Ready"), world.cloud.databases().length], ["False/NotAllowed", 1]);
+});
 
-Deno.test("a restored status does not complete a database that a later attempt emptied", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy, untilRunning, process, start } = await setUp(world);
-    copies.fate = () => [copies.started === 0 ? "fails" : "succeeds", 20_000];
-    copy();
-    await untilRunning();
-    const first = world.get("copy")!.status!;
-    await world.waitFor(() => copies.started === 2);
-    process.crash();
-    world.cluster.setStatus("default", "copy", { ...first, copy: { ...first.copy!, phase: "Succeeded" } });
-    start();
-    await world.available("copy");
-    assertEquals(copies.started, 3);
-  }));
+test("a restored status does not complete a database that a later attempt emptied", async ({ world, copies, copy, untilRunning, process, start }) => {
+  copies.fate = () => [copies.started === 0 ? "fails" : "succeeds", 20_000];
+  copy();
+  await untilRunning();
+  const first = world.get("copy")!.status!;
+  await world.waitFor(() => copies.started === 2);
+  process.crash();
+  world.cluster.setStatus("default", "copy", { ...first, copy: { ...first.copy!, phase: "Succeeded" } });
+  start();
+  await world.available("copy");
+  assertEquals(copies.started, 3);
+});
 
-Deno.test("copies wait for their turn on a server, and one namespace leaves room for another", () =>
-  inWorld({}, async (world) => {
-    const { copies, classes, copy, ready } = await setUp(world);
-    classes.apply("gold", {
-      ...GOLD,
-      copyGrants: [{ namespace: "default", targetNamespaceSelector: PREVIEW }],
-    });
-    copies.granted.add("preview");
-    copies.fate = () => ["succeeds", 5 * MINUTE];
-    const reasons = (namespace: string) =>
-      ["a", "b", "c"].map((name) => ready(namespace, name)?.reason).sort();
-    for (const namespace of ["default", "preview"]) {
-      for (const name of ["a", "b", "c"]) copy(name, {}, namespace);
-      await world.run(MINUTE);
-    }
-    assertEquals(reasons("default"), ["CopyQueued", "Copying", "Copying"]);
-    assertEquals(reasons("preview"), ["CopyQueued", "CopyQueued", "Copying"]);
-    await world.run(20 * MINUTE);
-    assertEquals([...reasons("default"), ...reasons("preview")], Array(6).fill("Available"));
-  }));
+test("copies wait for their turn on a server, and one namespace leaves room for another", async ({ world, copies, classes, copy }) => {
+  classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
+  copies.granted.add("preview");
+  copies.fate = () => ["succeeds", 5 * MINUTE];
+  const reasons = (namespace: string) =>
+    ["a", "b", "c"].map((name) => world.condition(`${namespace}/${name}`, "Ready").split("/")[1]).sort();
+  for (const namespace of ["default", "preview"]) {
+    for (const name of ["a", "b", "c"]) copy(name, {}, namespace);
+    await world.run(MINUTE);
+  }
+  assertEquals(reasons("default"), ["CopyQueued", "Copying", "Copying"]);
+  assertEquals(reasons("preview"), ["CopyQueued", "CopyQueued", "Copying"]);
+  await world.run(20 * MINUTE);
+  assertEquals([...reasons("default"), ...reasons("preview")], Array(6).fill("Available"));
+});
 
 for (const change of [{ paused: true }, { className: "other" }, { databaseName: "unsupported" }]) {
-  Deno.test(`a copy that is suspended by ${Object.keys(change)} gives up its Job, logins and turn`, () =>
-    inWorld({}, async (world) => {
-      const { copies, copy } = await setUp(world);
-      copies.fate = () => ["succeeds", 5 * MINUTE];
-      for (const name of ["a", "b", "queued"]) {
-        copy(name);
-        await world.run(MINUTE);
-      }
-      const { spec, metadata: { uid } } = world.get("a")!;
-      world.cluster.edit("default", "a", change);
+  test(`a copy that is suspended by ${Object.keys(change)} gives up its Job, logins and turn`, async ({ world, copies, copy }) => {
+    copies.fate = () => ["succeeds", 5 * MINUTE];
+    for (const name of ["a", "b", "queued"]) {
+      copy(name);
       await world.run(MINUTE);
-      assertEquals([copies.leftovers(uid), world.condition("queued", "Ready")], [[], "False/Copying"]);
-      world.cluster.replaceSpec("default", "a", spec);
-      await world.reaches("a", "Ready", "True/Available", 20 * MINUTE, 1_000);
-    }));
+    }
+    const { spec, metadata: { uid } } = world.get("a")!;
+    world.cluster.edit("default", "a", change);
+    await world.run(MINUTE);
+    assertEquals([copies.leftovers(uid), world.condition("queued", "Ready")], [[], "False/Copying"]);
+    world.cluster.replaceSpec("default", "a", spec);
+    await world.reaches("a", "Ready", "True/Available", 20 * MINUTE, 1_000);
+  });
 }
 
-Deno.test("a resource that takes over an unfinished copy also waits for its turn", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy, untilRunning } = await setUp(world);
-    copies.fate = () => ["succeeds", 5 * MINUTE];
-    copy("copy", { deletionPolicy: "Retain" });
-    await untilRunning();
-    const { id } = databaseOf(world, "copy");
-    await world.delete("copy");
-    for (const name of ["a", "b"]) copy(name);
-    await world.run(MINUTE);
-    copy("copy", { providerId: id });
-    await world.run(MINUTE);
-    assertEquals([world.condition("copy", "Ready"), copies.running.size], ["False/CopyQueued", 2]);
-    await world.reaches("copy", "Ready", "True/Available", 15 * MINUTE, 5_000);
-  }));
+test("a resource that takes over an unfinished copy also waits for its turn", async ({ world, copies, copy, untilRunning }) => {
+  copies.fate = () => ["succeeds", 5 * MINUTE];
+  copy("copy", { deletionPolicy: "Retain" });
+  await untilRunning();
+  const { id } = databaseOf(world, "copy");
+  await world.delete("copy");
+  for (const name of ["a", "b"]) copy(name);
+  await world.run(MINUTE);
+  copy("copy", { providerId: id });
+  await world.run(MINUTE);
+  assertEquals([world.condition("copy", "Ready"), copies.running.size], ["False/CopyQueued", 2]);
+  await world.reaches("copy", "Ready", "True/Available", 15 * MINUTE, 5_000);
+});
 
-Deno.test("a resource that has a database does not switch to an unfinished copy", () =>
-  inWorld({}, async (world) => {
-    const { copy, untilRunning } = await setUp(world);
-    copy("done");
-    await world.available("done");
-    copy("copy", { deletionPolicy: "Retain" });
-    await untilRunning();
-    const { id } = databaseOf(world, "copy");
-    await world.delete("copy");
-    const since = world.cloud.ledger.mark();
-    world.cluster.edit("default", "done", { providerId: id });
-    await world.run(MINUTE);
-    assertEquals(world.cloud.ledger.mutatingCalls(since), []);
-  }));
+test("a resource that has a database does not switch to an unfinished copy", async ({ world, copy, untilRunning }) => {
+  copy("done");
+  await world.available("done");
+  copy("copy", { deletionPolicy: "Retain" });
+  await untilRunning();
+  const { id } = databaseOf(world, "copy");
+  await world.delete("copy");
+  const since = world.cloud.ledger.mark();
+  world.cluster.edit("default", "done", { providerId: id });
+  await world.run(MINUTE);
+  assertEquals(world.cloud.ledger.mutatingCalls(since), []);
+});
 
-Deno.test("a resource with a source does not take over a failed database that is no copy", () =>
-  inWorld({}, async (world) => {
-    const { copy } = await setUp(world);
-    await provision(world, "old", { deletionPolicy: "Retain" });
-    const { id } = databaseOf(world, "old");
-    await world.delete("old");
-    world.cloud.edit(id, { state: "Failed" });
-    const since = world.cloud.ledger.mark();
-    copy("copy", { providerId: id });
-    await world.run(MINUTE);
-    assertEquals(world.cloud.ledger.mutatingCalls(since), []);
-  }));
+test("a resource with a source does not take over a failed database that is no copy", async ({ world, copy }) => {
+  const id = await provision(world, "old", { deletionPolicy: "Retain" });
+  await world.delete("old");
+  world.cloud.edit(id, { state: "Failed" });
+  const since = world.cloud.ledger.mark();
+  copy("copy", { providerId: id });
+  await world.run(MINUTE);
+  assertEquals(world.cloud.ledger.mutatingCalls(since), []);
+});
 
-Deno.test("another namespace needs a grant, and cannot tell a refused source from a missing one", () =>
-  inWorld({}, async (world) => {
-    const { copies, classes, copy, ready } = await setUp(world);
-    const selecting = (name: string) => ({ matchLabels: { "kubernetes.io/metadata.name": name } });
-    const grant = { namespace: "default", names: ["source"], targetNamespaceSelector: selecting("preview") };
-    copy("copy", {}, "preview");
-    const refusals: Partial<ClassSpec>[] = [
-      { adoption: [{ namespace: "preview", providerIds: [databaseOf(world, "source").id] }] },
-      { copyGrants: [{ ...grant, namespace: "preview" }] },
-      { copyGrants: [{ ...grant, names: ["other"] }] },
-      { copyGrants: [{ ...grant, targetNamespaceSelector: { matchLabels: {} } }] },
-      { copyGrants: [{ ...grant, targetNamespaceSelector: selecting("staging") }] },
-    ];
-    copy("probe", { restoreFrom: { database: { name: "absent", namespace: "default" } } }, "preview");
-    for (const spec of refusals) {
-      classes.apply("gold", { ...GOLD, ...spec });
-      await world.run(2 * MINUTE);
-      assertEquals(ready("preview", "copy")?.reason, "NotAllowed");
-      assertEquals(
-        ready("preview", "copy")?.message,
-        ready("preview", "probe")?.message.replace("absent", "source"),
-      );
-      assertEquals([world.cloud.databases().length, world.cluster.read("preview", "copy")?.status?.copy], [
-        1,
-        undefined,
-      ]);
-    }
-
-    copies.granted.add("preview");
-    copies.fate = () => ["fails", 4_000];
-    classes.apply("gold", { ...GOLD, copyGrants: [grant] });
-    await world.waitFor(() => copies.started === 1);
-    classes.apply("gold", GOLD);
-    await world.run(5 * MINUTE);
-    assertEquals([copies.started, ready("preview", "copy")?.reason], [1, "NotAllowed"]);
-    copies.fate = () => ["succeeds", 4_000];
-    classes.apply("gold", { ...GOLD, copyGrants: [grant] });
-    await world.waitFor(() => ready("preview", "copy")?.status === "True");
-  }));
-
-Deno.test("a copy into another class needs the grant of the source's class and must fit its own", () =>
-  inWorld({}, async (world) => {
-    const { copies, classes, copy, ready } = await setUp(world);
-    const copyGrants = [{ namespace: "default", targetNamespaceSelector: PREVIEW }];
-    classes.apply("silver", { ...GOLD, copyGrants });
-    copy("copy", { className: "silver", sizeGb: 10 }, "preview");
+test("another namespace needs a grant, and cannot tell a refused source from a missing one", async ({ world, copies, classes, copy }) => {
+  const grant = { namespace: "default", names: ["source"], targetNamespaceSelector: selecting("preview") };
+  copy("copy", {}, "preview");
+  const refusals: Partial<ClassSpec>[] = [
+    { adoption: [{ namespace: "preview", providerIds: [databaseOf(world, "source").id] }] },
+    { copyGrants: [{ ...grant, namespace: "preview" }] },
+    { copyGrants: [{ ...grant, names: ["other"] }] },
+    { copyGrants: [{ ...grant, targetNamespaceSelector: { matchLabels: {} } }] },
+    { copyGrants: [{ ...grant, targetNamespaceSelector: selecting("staging") }] },
+  ];
+  copy("probe", { restoreFrom: { database: { name: "absent", namespace: "default" } } }, "preview");
+  for (const spec of refusals) {
+    classes.apply("gold", { ...GOLD, ...spec });
     await world.run(2 * MINUTE);
-    assertEquals(ready("preview", "copy")?.reason, "NotAllowed");
-    classes.apply("silver", { ...GOLD, allowed: { sizeGb: { max: 10 } } });
-    classes.apply("gold", { ...GOLD, copyGrants });
-    copies.granted.add("preview");
-    await world.run(2 * MINUTE);
-    assertEquals([copies.started, ready("preview", "copy")?.reason], [0, "NotAllowed"]);
-    classes.apply("silver", GOLD);
-    await world.waitFor(() => ready("preview", "copy")?.status === "True");
-  }));
-
-Deno.test("an observed, newer or ambiguous source creates nothing", () =>
-  inWorld({}, async (world) => {
-    const { copy } = await setUp(world);
-    world.cluster.edit("default", "source", { managementPolicy: "ObserveOnly" });
-    copy("observed");
-    await world.reaches("observed", "Ready", "False/NotAllowed");
-    await world.delete("observed");
-    world.cluster.edit("default", "source", { managementPolicy: "Full" });
-    copy("older", { version: "13" });
-    copy("both", { restoreFrom: { ...FROM_SOURCE.restoreFrom, snapshot: "s" } });
-    copy("timed", { restoreFrom: { ...FROM_SOURCE.restoreFrom, time: "2026-03-01T09:30:00Z" } });
-    await world.run(MINUTE);
-    const reasons = ["older", "both", "timed"].map((name) => world.condition(name, "Ready"));
-    assertEquals(reasons, ["False/CreateFailed", "False/InvalidSpec", "False/InvalidSpec"]);
+    assertEquals(world.condition("preview/copy", "Ready"), "False/NotAllowed");
+    const missing = world.message("preview/probe", "Ready");
+    assertEquals(world.message("preview/copy", "Ready"), missing.replace("absent", "source"));
     assertEquals(world.cloud.databases().length, 1);
-  }));
+    assertEquals(world.cluster.read("preview", "copy")?.status?.copy, undefined);
+  }
+
+  copies.granted.add("preview");
+  copies.fate = () => ["fails", 4_000];
+  classes.apply("gold", { ...GOLD, copyGrants: [grant] });
+  await world.waitFor(() => copies.started === 1);
+  classes.apply("gold", GOLD);
+  await world.run(5 * MINUTE);
+  assertEquals([copies.started, world.condition("preview/copy", "Ready")], [1, "False/NotAllowed"]);
+  copies.fate = () => ["succeeds", 4_000];
+  classes.apply("gold", { ...GOLD, copyGrants: [grant] });
+  await world.reaches("preview/copy", "Ready", "True/Available");
+});
+
+test("a copy into another class needs the grant of the source's class and must fit its own", async ({ world, copies, classes, copy }) => {
+  classes.apply("silver", { ...GOLD, copyGrants: COPY_GRANTS });
+  copy("copy", { className: "silver", sizeGb: 10 }, "preview");
+  await world.run(2 * MINUTE);
+  assertEquals(world.condition("preview/copy", "Ready"), "False/NotAllowed");
+  classes.apply("silver", { ...GOLD, allowed: { sizeGb: { max: 10 } } });
+  classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
+  copies.granted.add("preview");
+  await world.run(2 * MINUTE);
+  assertEquals([copies.started, world.condition("preview/copy", "Ready")], [0, "False/NotAllowed"]);
+  classes.apply("silver", GOLD);
+  await world.reaches("preview/copy", "Ready", "True/Available");
+});
+
+test("an observed, newer or ambiguous source creates nothing", async ({ world, copy }) => {
+  world.cluster.edit("default", "source", { managementPolicy: "ObserveOnly" });
+  copy("observed");
+  await world.reaches("observed", "Ready", "False/NotAllowed");
+  await world.delete("observed");
+  world.cluster.edit("default", "source", { managementPolicy: "Full" });
+  copy("older", { version: "13" });
+  copy("both", { restoreFrom: { ...FROM_SOURCE.restoreFrom, snapshot: "s" } });
+  copy("timed", { restoreFrom: { ...FROM_SOURCE.restoreFrom, time: "2026-03-01T09:30:00Z" } });
+  await world.run(MINUTE);
+  const reasons = ["older", "both", "timed"].map((name) => world.condition(name, "Ready"));
+  assertEquals(reasons, ["False/CreateFailed", "False/InvalidSpec", "False/InvalidSpec"]);
+  assertEquals(world.cloud.databases().length, 1);
+});
 
 const retagged = (tags: Record<string, string>) => (old: Record<string, string>) => ({
   tags: { ...old, ...tags },
@@ -380,23 +324,16 @@ const UNUSABLE_SOURCES: Record<string, (tags: Record<string, string>) => Partial
   "uses more than spec.sizeGb": () => ({ usedBytes: 21 * 2 ** 30 }),
 };
 for (const [name, report] of Object.entries(UNUSABLE_SOURCES)) {
-  Deno.test(`a copy waits while its source ${name}`, () =>
-    inWorld({}, async (world) => {
-      const { fields, copy } = await setUp(world);
-      const { id, tags } = databaseOf(world, "source");
-      fields.set(id, report(tags));
-      copy();
-      await world.run(MINUTE);
-      assertEquals(world.cloud.databases().length, 1);
-      fields.clear();
-      await world.reaches("copy", "Ready", "True/Available", 10 * MINUTE, 1_000);
-    }));
+  test(`a copy waits while its source ${name}`, async ({ world, fields, copy }) => {
+    const { id, tags } = databaseOf(world, "source");
+    fields.set(id, report(tags));
+    copy();
+    await world.run(MINUTE);
+    assertEquals(world.cloud.databases().length, 1);
+    fields.clear();
+    await world.reaches("copy", "Ready", "True/Available", 10 * MINUTE, 1_000);
+  });
 }
-
-const COPY_GRANTS = [{
-  namespace: "default",
-  targetNamespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "preview" } },
-}];
 
 /** What happens to the source's resource that ends a grant's effect. */
 const DISOWNED: Record<string, (world: World) => unknown> = {
@@ -407,60 +344,51 @@ const DISOWNED: Record<string, (world: World) => unknown> = {
   "only observes": ({ cluster }) => cluster.edit("default", "source", { managementPolicy: "ObserveOnly" }),
 };
 for (const [name, change] of Object.entries(DISOWNED)) {
-  Deno.test(`a granted source that ${name} is not copied`, () =>
-    inWorld({}, async (world) => {
-      const { classes, copy, ready } = await setUp(world);
-      classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
-      change(world);
-      copy("copy", {}, "preview");
-      await world.run(MINUTE);
-      assertEquals([ready("preview", "copy")?.reason, world.cloud.databases().length], ["NotAllowed", 1]);
-    }));
+  test(`a granted source that ${name} is not copied`, async ({ world, classes, copy }) => {
+    classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
+    change(world);
+    copy("copy", {}, "preview");
+    await world.run(MINUTE);
+    assertEquals(world.condition("preview/copy", "Ready"), "False/NotAllowed");
+    assertEquals(world.cloud.databases().length, 1);
+  });
 }
 
 for (const [skip, step] of ["create", "Job"].entries()) {
-  Deno.test(`a grant that is withdrawn while the source is read prevents the ${step}`, () =>
-    inWorld({}, async (world) => {
-      const { copies, classes, copy } = await setUp(world);
-      classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
-      await world.run(MINUTE);
-      const { id } = databaseOf(world, "source");
-      world.cloud.faults.add({ verbs: ["get"], id, skip, times: 1, fault: { delayMs: 5_000 } });
-      copy("copy", {}, "preview");
-      await world.waitFor(() => world.cloud.faults.list().every(({ times }) => times === 0));
-      classes.apply("gold", GOLD);
-      await world.run(MINUTE);
-      assertEquals([world.cloud.databases().length, copies.started], [1 + skip, 0]);
-    }));
+  test(`a grant that is withdrawn while the source is read prevents the ${step}`, async ({ world, copies, classes, copy }) => {
+    classes.apply("gold", { ...GOLD, copyGrants: COPY_GRANTS });
+    await world.run(MINUTE);
+    const { id } = databaseOf(world, "source");
+    world.cloud.faults.add({ verbs: ["get"], id, skip, times: 1, fault: { delayMs: 5_000 } });
+    copy("copy", {}, "preview");
+    await world.waitFor(() => world.cloud.faults.list().every(({ times }) => times === 0));
+    classes.apply("gold", GOLD);
+    await world.run(MINUTE);
+    assertEquals([world.cloud.databases().length, copies.started], [1 + skip, 0]);
+  });
 }
 
 for (const parameters of [{ name: "another" }, { account: "another" }]) {
-  Deno.test(`a class with another provider ${Object.keys(parameters)} cannot copy the source`, () =>
-    inWorld({}, async (world) => {
-      const { classes, copy } = await setUp(world);
-      classes.apply("silver", { ...GOLD, parameters });
-      copy("copy", { className: "silver" });
-      await world.run(MINUTE);
-      assertEquals([world.condition("copy", "Ready"), world.cloud.databases().length], [
-        "False/NotAllowed",
-        1,
-      ]);
-    }));
+  test(`a class with another provider ${Object.keys(parameters)} cannot copy the source`, async ({ world, classes, copy }) => {
+    classes.apply("silver", { ...GOLD, parameters });
+    copy("copy", { className: "silver" });
+    await world.run(MINUTE);
+    assertEquals(world.condition("copy", "Ready"), "False/NotAllowed");
+    assertEquals(world.cloud.databases().length, 1);
+  });
 }
 
 for (const field of ["uid", "providerId"]) {
-  Deno.test(`a copy is not repeated from a source with another ${field}`, () =>
-    inWorld({}, async (world) => {
-      const { copies, copy } = await setUp(world);
-      copies.fate = () => ["fails", 4_000];
-      copy();
-      await world.reaches("copy", "Ready", "False/CopyFailed");
-      const status = world.get("copy")!.status!;
-      const source = { ...status.copy!.source, [field]: "earlier" };
-      world.cluster.setStatus("default", "copy", { ...status, copy: { ...status.copy!, source } });
-      await world.run(10 * MINUTE);
-      assertEquals([copies.started, world.condition("copy", "Ready")], [1, "False/NotAllowed"]);
-    }));
+  test(`a copy is not repeated from a source with another ${field}`, async ({ world, copies, copy }) => {
+    copies.fate = () => ["fails", 4_000];
+    copy();
+    await world.reaches("copy", "Ready", "False/CopyFailed");
+    const status = world.get("copy")!.status!;
+    const source = { ...status.copy!.source, [field]: "earlier" };
+    world.cluster.setStatus("default", "copy", { ...status, copy: { ...status.copy!, source } });
+    await world.run(10 * MINUTE);
+    assertEquals([copies.started, world.condition("copy", "Ready")], [1, "False/NotAllowed"]);
+  });
 }
 
 /** What the provider reports about the new database, given its tags, when the Job succeeds. */
@@ -469,64 +397,54 @@ const CHANGED_TARGETS: typeof UNUSABLE_SOURCES = {
   "a later attempt has emptied": () => ({ copy: { attempt: 2, bytes: 0 } }),
 };
 for (const [name, report] of Object.entries(CHANGED_TARGETS)) {
-  Deno.test(`a successful Job does not complete a database that ${name}`, () =>
-    inWorld({}, async (world) => {
-      const { copies, fields, copy, untilRunning } = await setUp(world);
-      copy();
-      await untilRunning();
-      const { id, tags } = databaseOf(world, "copy");
-      fields.set(id, report(tags));
-      await world.waitFor(() => world.get("copy")?.status?.copy?.phase === undefined);
-      assertEquals([copies.isIncomplete(id), world.get("copy")?.status?.copy?.failures], [true, 1]);
-    }));
+  test(`a successful Job does not complete a database that ${name}`, async ({ world, copies, fields, copy, untilRunning }) => {
+    copy();
+    await untilRunning();
+    const { id, tags } = databaseOf(world, "copy");
+    fields.set(id, report(tags));
+    await world.waitFor(() => world.get("copy")?.status?.copy?.phase === undefined);
+    assertEquals([copies.isIncomplete(id), world.get("copy")?.status?.copy?.failures], [true, 1]);
+  });
 }
 
-Deno.test("switching to ObserveOnly midway ends the attempt and reports an unfinished copy", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy, untilRunning } = await setUp(world);
-    copy();
-    await untilRunning();
-    const providerId = databaseOf(world, "copy").id;
-    const { restoreFrom: _, ...spec } = world.get("copy")!.spec;
-    world.cluster.replaceSpec("default", "copy", { ...spec, providerId, managementPolicy: "ObserveOnly" });
-    await world.run(5 * MINUTE);
-    assertEquals([world.condition("copy", "Ready"), copies.leftovers()], ["False/CopyFailed", []]);
-    assert(copies.isIncomplete(providerId));
-  }));
+test("switching to ObserveOnly midway ends the attempt and reports an unfinished copy", async ({ world, copies, copy, untilRunning }) => {
+  copy();
+  await untilRunning();
+  const providerId = databaseOf(world, "copy").id;
+  const { restoreFrom: _, ...spec } = world.get("copy")!.spec;
+  world.cluster.replaceSpec("default", "copy", { ...spec, providerId, managementPolicy: "ObserveOnly" });
+  await world.run(5 * MINUTE);
+  assertEquals([world.condition("copy", "Ready"), copies.leftovers()], ["False/CopyFailed", []]);
+  assert(copies.isIncomplete(providerId));
+});
 
-Deno.test("a copy whose finalizer is removed midway continues with the same Job", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy, untilRunning } = await setUp(world);
-    copy();
-    await untilRunning();
-    world.cluster.meta("default", "copy", { finalizers: [] });
-    await world.available("copy");
-    assertEquals([copies.started, world.get("copy")?.metadata.finalizers], [1, [FINALIZER]]);
-  }));
+test("a copy whose finalizer is removed midway continues with the same Job", async ({ world, copies, copy, untilRunning }) => {
+  copy();
+  await untilRunning();
+  world.cluster.meta("default", "copy", { finalizers: [] });
+  await world.available("copy");
+  assertEquals([copies.started, world.get("copy")?.metadata.finalizers], [1, [FINALIZER]]);
+});
 
-Deno.test("a restored status does not repeat a complete copy", () =>
-  inWorld({}, async (world) => {
-    const { copies, copy, untilRunning } = await setUp(world);
-    copy();
-    await untilRunning();
-    const running = world.get("copy")!.status!.copy!;
-    await world.available("copy");
-    world.cluster.setStatus("default", "copy", { ...world.get("copy")!.status, copy: running });
-    await world.run(5 * MINUTE);
-    assertEquals([copies.started, world.condition("copy", "Ready")], [1, "True/Available"]);
-  }));
+test("a restored status does not repeat a complete copy", async ({ world, copies, copy, untilRunning }) => {
+  copy();
+  await untilRunning();
+  const running = world.get("copy")!.status!.copy!;
+  await world.available("copy");
+  world.cluster.setStatus("default", "copy", { ...world.get("copy")!.status, copy: running });
+  await world.run(5 * MINUTE);
+  assertEquals([copies.started, world.condition("copy", "Ready")], [1, "True/Available"]);
+});
 
-Deno.test("a database that its server's backup turns back into an unfinished copy is not Ready", () =>
-  inWorld({}, async (world) => {
-    const { fields, copies, copy } = await setUp(world);
-    copy();
-    await world.available("copy");
-    for (const name of ["copy", "source"]) {
-      fields.set(databaseOf(world, name).id, { state: "Provisioning", copy: { attempt: 1, bytes: 0 } });
-      await world.reaches(name, "Ready", "False/CopyFailed", 10 * MINUTE, 5_000);
-    }
-    assertEquals([copies.started, world.get("copy")!.status!.copy!.attempt], [1, 1]);
-  }));
+test("a database that its server's backup turns back into an unfinished copy is not Ready", async ({ world, fields, copies, copy }) => {
+  copy();
+  await world.available("copy");
+  for (const name of ["copy", "source"]) {
+    fields.set(databaseOf(world, name).id, { state: "Provisioning", copy: { attempt: 1, bytes: 0 } });
+    await world.reaches(name, "Ready", "False/CopyFailed", 10 * MINUTE, 5_000);
+  }
+  assertEquals([copies.started, world.get("copy")!.status!.copy!.attempt], [1, 1]);
+});
 
 /** Copies the source, and releases the copy as `kubectl edb restore` does. */
 async function setUpRestore(world: World, spec: Partial<ExternalDatabaseSpec> = {}) {
@@ -566,12 +484,10 @@ for (
       world.cluster.replaceSpec("default", "source", before.spec);
       await world.run(2 * MINUTE);
       const { policies, adopted, observed } = world.get("source")!.status!;
-      assertEquals([fate(), policies, adopted, observed?.related], [
-        expected,
-        before.status!.policies,
-        undefined,
-        undefined,
-      ]);
+      assertEquals(fate(), expected);
+      assertEquals(policies, before.status!.policies);
+      assertEquals(adopted, undefined);
+      assertEquals(observed?.related, undefined);
     }));
 }
 
@@ -601,6 +517,9 @@ for (const isWithdrawn of [false, true]) {
   });
 }
 
+const switching = (world: World) =>
+  world.waitFor(() => world.get("source")?.status?.internal?.repointingTo !== undefined, MINUTE, 10);
+
 const INTERRUPTIONS: Record<string, (cluster: World["cluster"]) => unknown> = {
   "protecting the resource": (cluster) => cluster.edit("default", "source", { deletionProtection: true }),
   "deleting the resource": (cluster) => cluster.delete("default", "source"),
@@ -612,11 +531,7 @@ for (const [how, interrupt] of Object.entries(INTERRUPTIONS)) {
       classes.apply("gold", { ...GOLD, allowed: { deletionPolicies: ["Delete"] } });
       world.cloud.configure({ latencyMs: 500 });
       request();
-      await world.waitFor(
-        () => world.get("source")?.status?.internal?.repointingTo !== undefined,
-        MINUTE,
-        10,
-      );
+      await switching(world);
       interrupt(world.cluster);
       await world.run(10 * MINUTE);
       assertEquals([fate(), world.condition("source", "Synced")], [false, "False/NotAllowed"]);
@@ -628,31 +543,28 @@ Deno.test("a resource that was deleted during a restore returns with its own del
     const { request } = await setUpRestore(world);
     world.cloud.configure({ latencyMs: 500 });
     request();
-    await world.waitFor(() => world.get("source")?.status?.internal?.repointingTo !== undefined, MINUTE, 10);
+    await switching(world);
     await world.delete("source", 10 * MINUTE);
     await provision(world, "source");
     assertEquals(world.get("source")?.status?.policies?.deletionPolicy, "Delete");
   }));
 
-Deno.test("the lost record of an incomplete copy is not rebuilt", () =>
-  inWorld({}, async (world) => {
-    const { copies, classes, fields, copy } = await setUp(world);
-    copies.fate = () => ["fails", 4_000];
-    copy();
-    await world.run(60 * MINUTE);
-    const { id } = databaseOf(world, "copy");
-    world.cloud.edit(id, { tags: {} });
-    fields.set(id, { state: "Available", endpoint: "db:5432", copy: undefined });
-    classes.apply("gold", { ...GOLD, parameters: { rebuilds: id } });
-    await world.run(20 * MINUTE);
-    assertEquals([world.condition("copy", "Ready"), world.cloud.get(id)?.tags], ["False/Conflict", {}]);
-  }));
+test("the lost record of an incomplete copy is not rebuilt", async ({ world, copies, classes, fields, copy }) => {
+  copies.fate = () => ["fails", 4_000];
+  copy();
+  await world.run(60 * MINUTE);
+  const { id } = databaseOf(world, "copy");
+  world.cloud.edit(id, { tags: {} });
+  fields.set(id, { state: "Available", endpoint: "db:5432", copy: undefined });
+  classes.apply("gold", { ...GOLD, parameters: { rebuilds: id } });
+  await world.run(20 * MINUTE);
+  assertEquals([world.condition("copy", "Ready"), world.cloud.get(id)?.tags], ["False/Conflict", {}]);
+});
 
 Deno.test("a restore takes only a copy, and none of another namespace", () =>
   inWorld({ recovery: true }, async (world) => {
-    const { request, fate, ready } = await setUpRestore(world);
-    await provision(world, "plain");
-    const plain = databaseOf(world, "plain").id;
+    const { request, fate } = await setUpRestore(world);
+    const plain = await provision(world, "plain");
     await world.delete("plain");
     world.cluster.create("hostile", "source");
     await world.run(MINUTE);
@@ -661,23 +573,22 @@ Deno.test("a restore takes only a copy, and none of another namespace", () =>
     request("source", plain);
     request("source", undefined, "hostile");
     await world.run(5 * MINUTE);
-    assertEquals([ids(), fate(), ready("hostile", "source")?.status], [before, false, "True"]);
+    assertEquals(ids(), before);
+    assertEquals(fate(), false);
+    assertEquals(world.condition("hostile/source", "Ready"), "True/Available");
   }));
 
 Deno.test("a provider that cannot copy refuses the field", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     world.cluster.create("default", "copy", FROM_SOURCE);
     await world.reaches("copy", "Ready", "False/InvalidSpec");
     assertEquals(world.cloud.databases(), []);
   }));
 
-Deno.test("without a namespace for Jobs, no database is created", () =>
-  inWorld({}, async (world) => {
-    const { process, start, copy } = await setUp(world);
-    await process.stop();
-    start(undefined, {});
-    copy();
-    await world.reaches("copy", "Ready", "False/NotAllowed");
-    assertEquals(world.cloud.databases().length, 1);
-  }));
+test("without a namespace for Jobs, no database is created", async ({ world, process, start, copy }) => {
+  await process.stop();
+  start(undefined, {});
+  copy();
+  await world.reaches("copy", "Ready", "False/NotAllowed");
+  assertEquals(world.cloud.databases().length, 1);
+});

@@ -4,45 +4,22 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
-import { inWorld } from "../../support/world.ts";
-
-/**
- * Counts the calls needed to provision a database. With `recovering`, counts the calls after a crash during
- * the create.
- */
-async function callsOfOneCreate(settings: Partial<CloudSettings>, recovering = false): Promise<number> {
-  let length = 0;
-  await inWorld(settings, async (world) => {
-    if (recovering) world.cloud.faults.loseResponse("create");
-    let process = world.start();
-    world.cluster.create("default", "orders");
-    if (recovering) {
-      await world.waitFor(() => process.calls.includes("cloud.create"));
-      process.crash();
-      process = world.start();
-    }
-    await world.available("orders");
-    length = process.calls.length;
-  });
-  return length;
-}
+import { inWorld, withOperator } from "../../support/world.ts";
 
 for (const { label, settings } of CLOUDS) {
   Deno.test(`a crash before or after any call results in one database (${label})`, async () => {
-    const length = await callsOfOneCreate(settings);
-    assert(length > 8, `only ${length} calls`);
-    for (let at = 0; at < length; at++) {
+    for (let at = 0, crashed = true; crashed; at++) {
       for (const when of ["before", "sent"] as const) {
         await inWorld(settings, async (world) => {
           world.cluster.latencyMs = 10;
           const first = world.start({}, { call: at, when });
           world.cluster.create("default", "orders");
           await world.waitFor(() => first.dead || world.condition("orders", "Synced") === "True/Available");
+          crashed = first.dead;
+          assert(crashed || at > 8, `only ${at} calls`);
           const what = `killed ${when} call ${at} (${first.calls[at]})`;
           first.crash();
           await world.run(30);
@@ -59,21 +36,12 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
   Deno.test(`a crash after a create that takes effect late results in one database (${label})`, async () => {
     for (const delayMs of LONG ? [0, 900, 2_500, 5_000, 7_500, 9_800] : [0, 5_000, 9_800]) {
       for (const restartMs of [0, 3_000, 9_000]) {
-        await inWorld(settings, async (world) => {
-          const counting = world.start();
-          await provision(world, "other");
-          const at = counting.calls.indexOf("cloud.create");
-          counting.crash();
-          world.cluster.delete("default", "other");
-          world.start();
-          await world.gone("other");
-          world.end();
-          world.cloud.ledger.clear();
+        await withOperator(settings, async (world, first) => {
           world.cloud.faults.lateEffect("create", 1, delayMs);
-          const first = world.start({}, { call: at, when: "sent" });
           world.cluster.create("default", "orders");
-          await world.waitFor(() => first.dead);
-          assertEquals(first.calls[at], "cloud.create");
+          await world.waitFor(() => first.calls.includes("cloud.create"), 60_000, 5);
+          first.crash();
+          assertEquals(world.cloud.ledger.calls({ verb: "create" }).map((c) => c.outcome), ["pending"]);
           await world.run(restartMs);
           world.start();
           await assertCleanLifecycle(world, `effect after ${delayMs} ms, restart after ${restartMs} ms`);
@@ -83,9 +51,7 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
   });
 
   Deno.test(`a second crash at any call during recovery results in one database (${label})`, async () => {
-    const length = await callsOfOneCreate(settings, true);
-    assert(length > 5, `only ${length} calls`);
-    for (let at = 0; at < length; at++) {
+    for (let at = 0, crashed = true; crashed; at++) {
       await inWorld(settings, async (world) => {
         world.cloud.faults.loseResponse("create");
         const probe = world.start();
@@ -94,9 +60,10 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
         probe.crash();
         const second = world.start({}, { call: at, when: at % 2 === 0 ? "sent" : "before" });
         await world.waitFor(() => second.dead || world.condition("orders", "Synced") === "True/Available");
+        crashed = second.dead;
+        assert(crashed || at > 5, `only ${at} calls`);
         const what = `killed again at call ${at} (${second.calls[at]})`;
-        second.crash();
-        world.start();
+        second.restart();
         await assertCleanLifecycle(world, what);
         assertWithin(world, { writes: 16, calls: 120, mutations: 6 }, what);
       });
@@ -107,8 +74,7 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
     for (
       const [first, second] of [["done", 9_800], ["done", 5_000], [2_000, 9_800], [9_800, 9_800], [9_800, 0]]
     ) {
-      await inWorld(settings, async (world) => {
-        world.start();
+      await withOperator(settings, async (world) => {
         const { faults } = world.cloud;
         if (first === "done") faults.loseResponse("create");
         else faults.lateEffect("create", 1, first as number);
@@ -124,8 +90,7 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
 for (const { label, settings } of CLOUDS) {
   Deno.test(`a create that takes effect after the request timed out is discovered (${label})`, async () => {
     for (const delayMs of [31_000, 60_000, 115_000]) {
-      await inWorld({ ...settings, effectBoundMs: 120_000 }, async (world) => {
-        world.start();
+      await withOperator({ ...settings, effectBoundMs: 120_000 }, async (world) => {
         world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs } });
         world.cluster.create("default", "orders");
         await world.run(29_000);
@@ -141,8 +106,7 @@ for (const { label, settings } of CLOUDS) {
 
 Deno.test("a spec edit after a lost create response causes an update, not a second create", async () => {
   for (const clientTokens of [true, false]) {
-    await inWorld({ clientTokens, readLagMs: 5_000 }, async (world) => {
-      world.start();
+    await withOperator({ clientTokens, readLagMs: 5_000 }, async (world) => {
       world.cloud.faults.loseResponse("create");
       world.cluster.create("default", "orders");
       await world.run(300);
@@ -157,8 +121,7 @@ Deno.test("a spec edit after a lost create response causes an update, not a seco
 
 for (const sizeGb of [20, 50]) {
   Deno.test(`a client token whose database was deleted is replaced by starting a new incarnation (sizeGb 20 to ${sizeGb})`, () =>
-    inWorld({ readLagMs: 5_000 }, async (world) => {
-      const first = world.start();
+    withOperator({ readLagMs: 5_000 }, async (world, first) => {
       world.cloud.faults.loseResponse("create");
       world.cluster.create("default", "orders");
       await world.run(200);
@@ -174,8 +137,7 @@ for (const sizeGb of [20, 50]) {
 }
 
 Deno.test("a discovered database that is being deleted is not recorded", () =>
-  inWorld({ deleteMs: 60_000, clientTokens: true }, async (world) => {
-    const first = world.start();
+  withOperator({ deleteMs: 60_000, clientTokens: true }, async (world, first) => {
     world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "orders");
     await world.run(200);

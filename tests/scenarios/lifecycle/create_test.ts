@@ -10,12 +10,11 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { POLL_INTERVAL } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 
 Deno.test("the database ID is recorded despite repeated write conflicts", () =>
-  inWorld({ clientTokens: false }, async (world) => {
-    world.start();
+  withOperator({ clientTokens: false }, async (world) => {
     await world.run(500);
     let left = 5;
     world.cluster.fault = ({ verb, phase }) => {
@@ -34,8 +33,7 @@ Deno.test("the database ID is recorded despite repeated write conflicts", () =>
 Deno.test("the database ID survives two minutes of failed status writes", async () => {
   for (const kind of ["server", "network", "timeout", "forbidden", "throttled"] as const) {
     for (const phase of ["before", "after"] as const) {
-      await inWorld({ clientTokens: false, readLagMs: 20_000 }, async (world) => {
-        world.start();
+      await withOperator({ clientTokens: false, readLagMs: 20_000 }, async (world) => {
         await world.run(60_000);
         const until = world.clock.monotonic() + 120_000;
         let tries = 0;
@@ -55,14 +53,9 @@ Deno.test("the database ID survives two minutes of failed status writes", async 
 });
 
 Deno.test("a rejected create backs off even if the status cannot be written", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     world.refuse("patchStatus", new KubeError("server", "internal error"));
-    world.cloud.faults.refuse(
-      "create",
-      { status: 400, code: "InvalidParameter", message: "no such version" },
-      1e9,
-    );
+    world.cloud.faults.refuse("create", { status: 400, code: "InvalidParameter", message: "no" }, 1e9);
     world.cluster.create("default", "orders");
     await world.run(600_000);
     const creates = world.cloud.ledger.mutatingCalls().length;
@@ -70,8 +63,7 @@ Deno.test("a rejected create backs off even if the status cannot be written", ()
   }));
 
 Deno.test("a queued create uses the latest spec", () =>
-  inWorld({}, async (world) => {
-    world.start({ concurrency: 1 });
+  withOperator({ operator: { concurrency: 1 } }, async (world) => {
     await world.run(1_000);
     // The operator can send one request at a time. Delay the first create, so that the second has to wait.
     world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 8_000 } });
@@ -98,10 +90,9 @@ async function editDuringCreate(world: World, spec: Partial<ExternalDatabaseSpec
 
 for (const [reason, spec] of Object.entries({ Paused: { paused: true }, InvalidSpec: { sizeGb: -1 } })) {
   Deno.test(`an edit during a create that results in ${reason} still records the database ID`, () =>
-    inWorld({ latencyMs: 2_000 }, async (world) => {
-      world.start();
+    withOperator({ latencyMs: 2_000 }, async (world) => {
       await editDuringCreate(world, spec);
-      await recorded(world, "orders", 10_000);
+      await recorded(world, 10_000);
       await world.reaches("orders", "Synced", `False/${reason}`, 10_000);
       assertEquals(world.get("orders")?.status?.providerId, world.cloud.databases()[0]!.id);
       assertEquals(world.cloud.ledger.mutatingCalls().length, 1);
@@ -111,12 +102,10 @@ for (const [reason, spec] of Object.entries({ Paused: { paused: true }, InvalidS
 for (const end of ["resumed", "deleted"] as const) {
   Deno.test(`a paused create can be ${end} after a crash at any point`, async () => {
     for (let at = 0; at < 5_000; at += 500) {
-      await inWorld({ latencyMs: 2_000 }, async (world) => {
-        const first = world.start();
+      await withOperator({ latencyMs: 2_000 }, async (world, first) => {
         await editDuringCreate(world, { paused: true });
         await world.run(at);
-        first.crash();
-        world.start();
+        first.restart();
         await world.run(2 * POLL_INTERVAL);
         if (end === "deleted") world.cluster.delete("default", "orders");
         await world.run(60_000);
@@ -134,49 +123,37 @@ for (const end of ["resumed", "deleted"] as const) {
   });
 }
 
-async function recorded(world: World, name: string, limitMs: number): Promise<void> {
-  await world.waitFor(() => world.get(name)?.status?.providerId !== undefined, limitMs);
-  assertEquals(world.get(name)?.status?.account, "simulated");
+async function recorded(world: World, limitMs: number): Promise<void> {
+  await world.waitFor(() => world.get("orders")?.status?.providerId !== undefined, limitMs);
+  assertEquals(world.get("orders")?.status?.account, "simulated");
   assertEquals(world.cloud.databases().length, 1);
 }
 
-Deno.test("the ID is recorded within seconds even if the account is throttled", () =>
-  inWorld({ latencyMs: 500 }, async (world) => {
-    const { operator } = world.start({ pollIntervalMs: 60_000 });
-    await world.run(10_000);
-    world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 4_000 } });
-    world.cluster.create("default", "orders", {});
-    await world.run(1_000);
-    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 240 }, 1);
-    operator.shorthand!.poller.requestPoll();
-    await world.run(2_000);
-    assert(operator.shorthand!.limiter.pauses > 0, "the account must be paused during the create");
-    await recorded(world, "orders", 15_000);
-    await world.reaches("orders", "Ready", "True/Available", 300_000);
-    world.assertSafe();
-  }));
+for (const [when, delayMs] of [["within seconds", 4_000], ["during a graceful shutdown", 2_500]] as const) {
+  Deno.test(`the ID is recorded ${when} even if the account is throttled`, () =>
+    inWorld({ latencyMs: 500 }, async (world) => {
+      const { operator, stop } = world.start({ pollIntervalMs: 60_000 });
+      await world.run(10_000);
+      world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs } });
+      world.cluster.create("default", "orders", {});
+      await world.run(1_000);
+      world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 240 }, 1);
+      operator.shorthand!.poller.requestPoll();
+      await world.run(1_000);
+      assert(operator.shorthand!.limiter.pauses > 0, "the account must be paused during the create");
+      if (when !== "within seconds") return await stop().then(() => recorded(world, 0));
+      await recorded(world, 15_000);
+      await world.reaches("orders", "Ready", "True/Available", 300_000);
+      world.assertSafe();
+    }));
+}
 
 Deno.test("the ID is recorded within seconds even if the account identity check hangs", () =>
-  inWorld({ latencyMs: 500 }, async (world) => {
-    world.start({ pollIntervalMs: 60_000 });
+  withOperator({ latencyMs: 500, operator: { pollIntervalMs: 60_000 } }, async (world) => {
     await world.run(10_000);
     world.cloud.faults.add({ verbs: ["info"], fault: { response: "stall", effect: "none" } });
     world.cluster.create("default", "orders", {});
-    await recorded(world, "orders", 12_000);
-  }));
-
-Deno.test("graceful shutdown records the ID even if the account is throttled", () =>
-  inWorld({ latencyMs: 500 }, async (world) => {
-    const process = world.start({ pollIntervalMs: 60_000 });
-    await world.run(10_000);
-    world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { delayMs: 2_500 } });
-    world.cluster.create("default", "orders", {});
-    await world.run(1_000);
-    world.cloud.faults.refuse("list", { ...API_ERRORS.throttled, retryAfterSeconds: 240 }, 1);
-    process.operator.shorthand!.poller.requestPoll();
-    await world.run(1_000);
-    await process.stop();
-    await recorded(world, "orders", 0);
+    await recorded(world, 12_000);
   }));
 
 const CANCELLATIONS = [
@@ -206,8 +183,6 @@ for (const { what, refused } of CANCELLATIONS) {
       const finalized = (name: string) => world.get(name)?.metadata.finalizers !== undefined;
       await world.waitFor(() => finalized("first") && finalized("second"), 900, 10);
       const name = "second"; // Queued behind the first create.
-      const uid = world.get(name)?.metadata.uid;
-      assert(uid !== undefined);
       if (what === "paused") world.cluster.edit("default", name, { paused: true });
       else world.cluster.delete("default", name);
       const patchStatus = world.cluster.patchStatus.bind(world.cluster);
@@ -224,8 +199,7 @@ for (const { what, refused } of CANCELLATIONS) {
 }
 
 Deno.test("failed provisioning is attempted three times with backoff, and again only on request", () =>
-  inWorld({ provisionFailures: 1 }, async (world) => {
-    world.start();
+  withOperator({ provisionFailures: 1 }, async (world) => {
     world.cluster.create("default", "orders");
     await world.run(3 * 3_600_000);
     assertEquals(world.condition("orders", "Ready"), "False/ProvisioningFailed");

@@ -7,11 +7,10 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { FINALIZER } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { message, withOrders } from "../../support/fleet.ts";
+import { withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, CLOUDS } from "../../support/lifecycle.ts";
-import { inWorld } from "../../support/world.ts";
+import { inWorld, withOperator } from "../../support/world.ts";
 
 for (
   const [label, refusal] of [
@@ -22,8 +21,7 @@ for (
   ] as const
 ) {
   Deno.test(`the finalizer is removed immediately if every create was refused (${label})`, () =>
-    inWorld({}, async (world) => {
-      world.start();
+    withOperator({}, async (world) => {
       await world.run(500);
       world.cloud.faults.outage(refusal);
       world.cluster.create("default", "orders");
@@ -36,8 +34,7 @@ for (
 }
 
 Deno.test("after a restart, deletion waits until a lookup confirms that no database exists", () =>
-  inWorld({ readLagMs: 5_000 }, async (world) => {
-    const first = world.start();
+  withOperator({ readLagMs: 5_000 }, async (world, first) => {
     await world.run(500);
     const endFault = world.cloud.faults.add({
       verbs: ["create", "list", "get"],
@@ -45,8 +42,7 @@ Deno.test("after a restart, deletion waits until a lookup confirms that no datab
     });
     world.cluster.create("default", "orders");
     await world.run(5_000);
-    first.crash();
-    world.start();
+    first.restart();
     world.cluster.delete("default", "orders");
     await world.run(60_000);
     assert(world.get("orders") !== undefined, "the finalizer must stay while lookups fail");
@@ -57,24 +53,11 @@ Deno.test("after a restart, deletion waits until a lookup confirms that no datab
     assertWithin(world, { writes: 24, calls: 60, mutations: 6 });
   }));
 
-async function callsOfOneDeletion(settings: Partial<CloudSettings>): Promise<number> {
-  let length = 0;
-  await withOrders(settings, async (world, initial) => {
-    initial.crash();
-    world.cluster.delete("default", "orders");
-    const process = world.start();
-    await world.gone("orders");
-    length = process.calls.length;
-  });
-  return length;
-}
-
 for (const { label, settings } of CLOUDS) {
-  const { clientTokens = true, readLagMs = 0 } = settings;
+  const { readLagMs = 0 } = settings;
   Deno.test(`a create with a lost response keeps the finalizer for the consistency window (${label})`, async () => {
     for (const effect of ["none", "done", "late"] as const) {
-      await inWorld({ clientTokens, readLagMs }, async (world) => {
-        world.start();
+      await withOperator(settings, async (world) => {
         await world.run(60_000);
         world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
         world.cluster.create("default", "orders");
@@ -93,20 +76,14 @@ for (const { label, settings } of CLOUDS) {
   Deno.test(`deletion and a crash during a slow create leave no database (${label})`, async () => {
     for (const delayMs of [1_000, 29_000, 60_000, 110_000]) {
       for (const killAt of [500, 20_000, 45_000, 100_000]) {
-        await inWorld({ clientTokens, readLagMs, effectBoundMs: 120_000 }, async (world) => {
-          const first = world.start();
+        await withOperator({ ...settings, effectBoundMs: 120_000 }, async (world, first) => {
           await world.run(500);
-          world.cloud.faults.add({
-            verbs: ["create"],
-            times: 1,
-            fault: { response: "lost", effect: "late", delayMs },
-          });
+          world.cloud.faults.lateEffect("create", 1, delayMs);
           world.cluster.create("default", "orders");
           await world.run(100);
           world.cluster.delete("default", "orders");
           await world.run(killAt);
-          first.crash();
-          world.start();
+          first.restart();
           await world.gone("orders", 400_000);
           await assertNothingLeft(world, `effect after ${delayMs} ms, killed after ${killAt} ms`);
           assertWithin(world, { writes: 12, calls: 300, mutations: 4 });
@@ -116,18 +93,17 @@ for (const { label, settings } of CLOUDS) {
   });
 
   Deno.test(`a crash before or after any call of a deletion leaves no database (${label})`, async () => {
-    const length = await callsOfOneDeletion({ clientTokens, readLagMs });
-    assert(length > 8, `only ${length} calls`);
-    for (let at = 0; at < length; at++) {
+    for (let at = 0, crashed = true; crashed; at++) {
       for (const when of ["before", "sent"] as const) {
-        await withOrders({ clientTokens, readLagMs }, async (world, initial) => {
+        await withOrders(settings, async (world, initial) => {
           initial.crash();
           world.cluster.delete("default", "orders");
           const first = world.start({}, { call: at, when });
           await world.waitFor(() => first.dead || world.get("orders") === undefined);
+          crashed = first.dead;
+          assert(crashed || at > 8, `only ${at} calls`);
           const what = `killed ${when} call ${at} (${first.calls[at]})`;
-          first.crash();
-          world.start();
+          first.restart();
           await world.gone("orders");
           await assertNothingLeft(world, what);
           assertWithin(world, { writes: 14, calls: 100 + readLagMs / 300, mutations: 4 }, what);
@@ -148,8 +124,7 @@ Deno.test("a crash at any call while a new resource is being deleted leaves no d
           await world.run(350 + 50 * at);
           if (world.get("orders")) world.cluster.delete("default", "orders");
           await world.waitFor(() => first.dead || world.get("orders") === undefined);
-          first.crash();
-          world.start();
+          first.restart();
           await world.gone("orders");
           await assertNothingLeft(world, `killed ${when} call ${at} (${first.calls[at]})`);
         });
@@ -164,7 +139,7 @@ Deno.test("a failing delete keeps the finalizer and reports the error", () =>
     world.cluster.delete("default", "orders");
     await world.run(3_000);
     assertEquals(world.condition("orders", "Synced"), "False/DeleteFailed");
-    assertStringIncludes(message(world, "orders"), "InternalError");
+    assertStringIncludes(world.message("orders"), "InternalError");
     assert(world.get("orders")?.metadata.finalizers?.includes(FINALIZER));
     await world.gone("orders", 200_000);
     assertEquals(world.cloud.ledger.calls({ verb: "delete" }).length, 6);
@@ -184,8 +159,7 @@ Deno.test("deletion finishes despite repeated lost responses", async () => {
 });
 
 Deno.test("deletion polls an unrecorded, provisioning database with backoff", () =>
-  inWorld({ provisionMs: 1_200_000 }, async (world) => {
-    const first = world.start();
+  withOperator({ provisionMs: 1_200_000 }, async (world, first) => {
     world.cloud.faults.loseResponse("create");
     world.cluster.create("default", "orders");
     await world.run(100);

@@ -4,12 +4,12 @@
  * @module
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
+import { databaseOf, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 Deno.test("a deletion that the provider finishes at once waits for no timer", () =>
   withOrders({ deleteMs: 0, latencyMs: 5, readLagMs: 0 }, async (world) => {
@@ -65,7 +65,7 @@ for (const when of ["before", "after"] as const) {
       const mark = world.cloud.ledger.mark();
       await world.run(3_600_000);
       assertEquals(world.condition("orders", "Synced"), "False/Paused");
-      assertStringIncludes(message(world, "orders"), "spec.paused");
+      assertStringIncludes(world.message("orders"), "spec.paused");
       assert(world.events.some((e) => e.reason === "Paused"), "no Event");
       assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
       assert(
@@ -117,8 +117,7 @@ Deno.test("only the operator's finalizer is removed, regardless of order and wri
 });
 
 Deno.test("the correct finalizer is removed when the list changes concurrently", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     world.cluster.create("default", "orders", {}, { finalizers: ["a/a", "b/b"] });
     await world.available("orders");
     let once = true;
@@ -134,8 +133,7 @@ Deno.test("the correct finalizer is removed when the list changes concurrently",
   }));
 
 Deno.test("deletion waits for provisioning and proceeds within one poll", () =>
-  inWorld({ provisionMs: 1_200_000 }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: 1_200_000 }, async (world) => {
     world.cluster.create("default", "orders");
     await world.run(60_000);
     world.cluster.delete("default", "orders");
@@ -167,8 +165,7 @@ Deno.test("deletion protection is reported once for a database that is found by 
 Deno.test("a resource deleted just after a restart loses its finalizer within seconds of the database", async () => {
   for (const delayMs of [0, 100, 1_000]) {
     await withOrders({ deleteMs: 2_000 }, async (world, first) => {
-      first.crash();
-      world.start();
+      first.restart();
       await world.run(delayMs);
       world.cluster.delete("default", "orders");
       await world.waitFor(() => world.cloud.databases().length === 0);
@@ -277,20 +274,18 @@ function statusSummary(world: World): readonly (string | undefined)[] {
 
 for (const [what, spec] of [["deleted", {}], ["retained", { deletionPolicy: "Retain" }]] as const) {
   Deno.test(`a resource held by another finalizer reports once that its database was ${what}`, () =>
-    inWorld({}, async (world) => {
-      const process = world.start();
+    withOperator({}, async (world, process) => {
       world.cluster.create("default", "orders", spec, OTHER_FINALIZER);
       await world.available("orders");
       const id = databaseOf(world, "orders").id;
       world.cluster.delete("default", "orders");
       await world.waitFor(() => world.get("orders")?.status?.state === "Finalized", 120_000);
       assertEquals(statusSummary(world), ["Finalized", "False/Deleting"]);
-      for (const name of [id, "other/one"]) assertStringIncludes(message(world, "orders"), name);
+      for (const name of [id, "other/one"]) assertStringIncludes(world.message("orders"), name);
       const { resourceVersion } = world.get("orders")!.metadata;
       const calls = world.cloud.ledger.mutatingCalls().length;
       await world.run(600_000);
-      process.crash();
-      world.start();
+      process.restart();
       await world.run(120_000);
       assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
       assertEquals(world.cloud.ledger.mutatingCalls().length, calls);
@@ -300,21 +295,16 @@ for (const [what, spec] of [["deleted", {}], ["retained", { deletionPolicy: "Ret
 }
 
 Deno.test("the finalizer is removed even if the final status cannot be written", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     world.cluster.create("default", "orders", {}, OTHER_FINALIZER);
     await world.available("orders");
-    world.cluster.annotate("default", "orders", {
-      [ANNOTATION.abandon]: world.get("orders")!.metadata.uid,
-    });
+    world.abandon("orders");
     await world.run(1_000);
     world.refuse("patchStatus", new Error("not now"));
     world.cluster.delete("default", "orders");
     await world.run(60_000);
-    assertEquals([world.get("orders")?.metadata.finalizers, world.cloud.databases().length], [
-      ["other/one"],
-      1,
-    ]);
+    assertEquals(world.get("orders")?.metadata.finalizers, ["other/one"]);
+    assertEquals(world.cloud.databases().length, 1);
   }));
 
 Deno.test("protection that was enabled at the provider blocks a delete until the spec turns it off", () =>

@@ -9,13 +9,12 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import {
   assertQuiet,
   databaseOf,
-  message,
   POLL_INTERVAL,
   provision,
   updates,
   withOrders,
 } from "../../support/fleet.ts";
-import { inWorld } from "../../support/world.ts";
+import { withOperator } from "../../support/world.ts";
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
 
@@ -37,16 +36,18 @@ Deno.test("an engine mismatch is reported and blocks resizing", () =>
     assertEquals(databaseOf(world, "orders").sizeGb, 50);
   }));
 
-Deno.test("a database without its UID tag is not changed until the tag is restored", () =>
+Deno.test("a database without its UID tag is neither changed nor replaced by a copy until the tag is restored", () =>
   withOrders({}, async (world) => {
     const { id, tags } = databaseOf(world, "orders");
+    const copy = world.cloud.insert({ tags });
     const { [TAG.uid]: _, ...stripped } = tags;
     world.cloud.edit(id, { tags: stripped });
     await world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.run(60_000);
     await assertQuiet(world, TWENTY_POLLS);
-    assertEquals(updates(world), []);
+    assertEquals([databaseOf(world, "orders").id, world.cloud.ledger.mutatingCalls().length], [id, 1]);
+    world.cloud.remove(copy.id);
     world.cloud.edit(id, { tags });
     await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50, 2 * POLL_INTERVAL);
     await world.available("orders");
@@ -95,7 +96,7 @@ for (
       assertEquals(world.cloud.ledger.mutatingCalls(mark), []);
       assertEquals(world.condition("orders", "Ready"), expected);
       assertEquals(world.condition("orders", "Synced"), expected);
-      assertStringIncludes(message(world, "orders", "Ready"), word.toLowerCase());
+      assertStringIncludes(world.message("orders", "Ready"), word.toLowerCase());
       const { status } = world.get("orders")!;
       assertEquals([status?.providerState, status?.endpoint], [word, endpoint]);
       world.cloud.edit(id, { word: undefined });
@@ -126,14 +127,13 @@ Deno.test("a short pollInterval reads the database individually and detects drif
   }));
 
 Deno.test("a long pollInterval does not delay repairs, and the status says so", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     for (
       const [pollInterval, noted] of [["24h", true], ["6m", true], ["5m", false], ["1m", false]] as const
     ) {
       const name = `every-${pollInterval}`;
       await provision(world, name, { pollInterval });
-      assertEquals(message(world, name).includes("spec.pollInterval"), noted, pollInterval);
+      assertEquals(world.message(name).includes("spec.pollInterval"), noted, pollInterval);
       world.cloud.edit(databaseOf(world, name).id, { sizeGb: 10 });
       await world.waitFor(() => databaseOf(world, name).sizeGb === 20, 1.1 * POLL_INTERVAL);
     }

@@ -57,6 +57,7 @@ Deno.test("a resource is idle while paused and after it is resumed", () =>
     world.cluster.edit("default", "orders", { paused: true });
     await world.reaches("orders", "Synced", "False/Paused");
     assertEquals(world.condition("orders", "Ready"), "True/Available");
+    assertEquals(world.get("orders")?.status?.conditions?.map(({ type }) => type), ["Ready", "Synced"]);
     await assertQuiet(world, TWENTY_POLLS, "paused");
     world.cluster.edit("default", "orders", { paused: undefined });
     await world.available("orders");
@@ -114,20 +115,10 @@ Deno.test("slowly growing usage does not wake an idle actor", () =>
 const WAKE_TRIGGERS: Readonly<
   Record<string, readonly [(world: World) => void, (world: World) => boolean, number]>
 > = {
-  "an edit": [
-    (w) => w.cluster.edit("default", "orders", { sizeGb: 50 }),
-    (w) => databaseOf(w, "orders").sizeGb === 50,
-    5_000,
-  ],
   "an edit that needs no update": [
     (w) => w.cluster.edit("default", "orders", { driftPolicy: "Repair" }),
     (w) => w.get("orders")?.status?.observedGeneration === 2,
     2_000,
-  ],
-  "a deletion": [
-    (w) => w.cluster.delete("default", "orders"),
-    (w) => w.get("orders") === undefined,
-    20_000,
   ],
   "a reconcile request": [
     (w) => w.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" }),
@@ -193,7 +184,7 @@ for (const [what, [wake, acted, withinMs]] of Object.entries(WAKE_TRIGGERS)) {
     }));
 }
 
-Deno.test("labels and unrelated annotations do not wake an actor", () =>
+Deno.test("labels and unrelated annotations do not wake an actor, but an edit does", () =>
   inWorld({}, async (world) => {
     const { runner } = await hibernated(world);
     world.cluster.meta("default", "orders", { labels: { team: "a" } });
@@ -227,12 +218,11 @@ for (const [what, inject] of Object.entries(HIBERNATION_BLOCKERS)) {
 Deno.test("an actor does not hibernate while a status write is failing", () =>
   withOrders({}, async (world, { operator }) => {
     let rejected = false;
-    const refuse = () => {
+    world.cluster.fault = ({ verb, phase }) => {
+      if (verb !== "patchStatus" || phase !== "before") return;
       rejected = true;
       throw new KubeError("unavailable", "service unavailable", { status: 503 });
     };
-    world.cluster.fault = ({ verb, phase }) =>
-      verb === "patchStatus" && phase === "before" ? refuse() : undefined;
     world.cloud.edit(databaseOf(world, "orders").id, { endpoint: "other:5432" });
     await world.waitFor(() => rejected, 2 * POLL_INTERVAL);
     for (let n = 0; n < 1_200; n++) {
@@ -246,7 +236,7 @@ Deno.test("an actor does not hibernate while a status write is failing", () =>
 Deno.test("deleting a hibernating resource finishes promptly despite read lag", () =>
   inWorld({ readLagMs: 60_000, effectBoundMs: 60_000 }, async (world) => {
     await hibernated(world);
-    await world.delete("orders", 30_000);
+    await world.delete("orders", 20_000);
     assertEquals(world.cloud.databases(), []);
   }));
 

@@ -5,14 +5,13 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { MINUTE } from "../../support/fleet.ts";
-import { inWorld } from "../../support/world.ts";
+import { fleet, MINUTE } from "../../support/fleet.ts";
+import { withOperator } from "../../support/world.ts";
 
 const names = Array.from({ length: 40 }, (_, i) => `db-${i}`);
 
 Deno.test("many databases that are being provisioned are polled with one list", () =>
-  inWorld({ provisionMs: 10 * MINUTE }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: 10 * MINUTE }, async (world) => {
     for (const name of names) world.cluster.create("default", name);
     await world.run(10 * MINUTE + 40_000);
     for (const name of names) assertEquals(world.condition(name, "Ready"), "True/Available");
@@ -21,8 +20,7 @@ Deno.test("many databases that are being provisioned are polled with one list", 
   }));
 
 Deno.test("a database that changes alone is read by ID again after the others are ready", () =>
-  inWorld({ provisionMs: MINUTE }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: MINUTE }, async (world) => {
     for (const name of names) world.cluster.create("default", name);
     await world.run(55_000);
     world.cluster.create("default", "late");
@@ -34,8 +32,7 @@ Deno.test("a database that changes alone is read by ID again after the others ar
   }));
 
 Deno.test("provisioning is noticed while lists fail", () =>
-  inWorld({ provisionMs: MINUTE }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: MINUTE }, async (world) => {
     for (const name of names) world.cluster.create("default", name);
     await world.run(10_000);
     world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
@@ -44,10 +41,8 @@ Deno.test("provisioning is noticed while lists fail", () =>
   }));
 
 Deno.test("concurrent deletes share CRD reads, and nothing is written to a resource that is gone", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    for (const name of names) world.cluster.create("default", name);
-    await world.available(...names);
+  withOperator({}, async (world) => {
+    await fleet(world, names);
     let crdReads = 0, lateWrites = 0;
     world.cluster.latencyMs = 20;
     world.cluster.fault = ({ verb, key, phase }) => {

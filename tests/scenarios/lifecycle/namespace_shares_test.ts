@@ -7,21 +7,18 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import type { OperatorDeps } from "../../../src/controller/manager.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { Semaphore } from "../../../src/util/semaphore.ts";
 import { sleep } from "../../../src/util/wait.ts";
-import { MINUTE, provision } from "../../support/fleet.ts";
+import { HOUR, MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { aroundChanges } from "../../support/provider_calls.ts";
-
-const HOUR = 60 * MINUTE;
 
 /**
  * Starts the operator with a provider that has the connection pool of a SQL server. Changes to the databases of the
  * namespace `hostile` take `stallMs`.
  */
 function startOnServer(world: World, deps: Partial<OperatorDeps> = {}, pooled = true) {
-  const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+  const inner = world.provider();
   const pool = new Semaphore(pooled ? 6 : Infinity);
   const server = { stallMs: 0, stalled: 0, createMs: 0 };
   const provider: DatabaseProvider = {

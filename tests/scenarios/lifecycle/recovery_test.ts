@@ -10,11 +10,10 @@ import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/
 import { keptRows } from "../../../src/dashboard/server/operator/rows.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
-import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
-import { fleet, message, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { type Accounts, GOLD, SILVER, withAccounts } from "../../support/accounts.ts";
+import { fleet, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import type { Process, ProcessDeps, World } from "../../support/world.ts";
 
-const HOUR = 60 * MINUTE;
 type Spec = Partial<ExternalDatabaseSpec>;
 
 /** An operator whose default class can lock databases, and the resource `orders` with the database `id`. */
@@ -74,17 +73,12 @@ const tagRetained: Change = (s) => retag({ [TAG.retained]: s.cloud.get(s.id)!.ta
 
 const ONE_HOUR = { recoveryWindow: "1h" };
 
-test("a deletion that locks the database waits for no timer", { connectionSecretRef: {} }, async (s) => {
-  s.cloud.configure({ latencyMs: 5 });
-  await s.world.delete("orders", 200, 10);
-  assertEquals(s.state(), "Locked");
-});
-
 test("a deletion locks the database for seven days by default, and removes its Secret", {
   connectionSecretRef: {},
 }, async (s) => {
   assertNotEquals(s.world.secrets.read("orders-connection"), undefined);
-  await s.world.delete("orders");
+  s.cloud.configure({ latencyMs: 5 });
+  await s.world.delete("orders", 200, 10); // The deletion waits for no timer.
   assertEquals([s.state(), s.minutesLeft()], ["Locked", 7 * 24 * 60]);
   assertEquals(s.world.secrets.read("orders-connection"), undefined);
   assert(s.reasons().includes("Locked") && !s.reasons().includes("Deleted"));
@@ -97,14 +91,6 @@ test("a deletion locks the database for seven days by default, and removes its S
     "orders",
     "Locked",
   ]]);
-});
-
-test("a locked database is purged when its window ends, and not before", ONE_HOUR, async (s) => {
-  await s.world.delete("orders");
-  await s.world.run(59 * MINUTE);
-  assertEquals(s.state(), "Locked");
-  await s.world.run(2 * MINUTE);
-  assertEquals([s.state(), s.cloud.ledger.calls({ verb: "purge" }).length], ["gone", 1]);
 });
 
 for (const ifExists of [undefined, "Report", "Adopt"] as const) {
@@ -128,8 +114,8 @@ for (const ifExists of [undefined, "Report", "Adopt"] as const) {
 const MISFITS: Record<string, (setup: Setup) => Spec> = {
   "another major version": () => ({ version: "15" }),
   "another engine": () => ({ engine: "mysql" }),
-  "a recreated namespace": ({ cloud, id }) => {
-    cloud.edit(id, { tags: { ...cloud.get(id)!.tags, [TAG.namespaceUid]: "earlier" } });
+  "a recreated namespace": (s) => {
+    retag({ [TAG.namespaceUid]: "earlier" })(s);
     return {};
   },
   "another class": ({ accounts }) => {
@@ -144,7 +130,7 @@ for (const [name, misfit] of Object.entries(MISFITS)) {
     await s.world.run(2 * POLL_INTERVAL);
     s.world.cluster.create("default", "orders", spec);
     await s.world.reaches("orders", "Synced", "False/DatabaseExists");
-    assertStringIncludes(message(s.world, "orders"), new Date(s.cloud.get(s.id)!.purgeAt!).toISOString());
+    assertStringIncludes(s.world.message("orders"), new Date(s.cloud.get(s.id)!.purgeAt!).toISOString());
     await s.world.run(3 * HOUR);
     assertEquals([s.state(), s.cloud.databases().length], ["Locked", 1]);
     const warnings = s.world.events.filter((e) => e.reason === "PurgeBlocked");
@@ -218,8 +204,6 @@ const DEPARTURES: Record<string, Change> = {
   "left in use": ({ world }) => world.cluster.vanish("default", "orders"),
 };
 
-const SILVER = { ...GOLD, parameters: { cloud: "silver" } };
-
 /** Starts the operator again, with a default class in another account. */
 async function restart(s: Setup, deps: ProcessDeps = {}): Promise<Process> {
   s.process.crash();
@@ -281,7 +265,7 @@ test("a resource waits if its earlier class no longer allows its namespace", {},
   await restart(s);
   s.world.cluster.create("default", "orders");
   await s.world.reaches("orders", "Synced", "False/DatabaseExists");
-  assertStringIncludes(message(s.world, "orders"), "gold");
+  assertStringIncludes(s.world.message("orders"), "gold");
   s.world.cluster.edit("default", "orders", { ifExists: "Create" });
   await s.world.available("orders");
   assertEquals([s.state(), s.accounts.names("silver")], ["Locked", ["orders"]]);
@@ -329,14 +313,18 @@ test(
   },
 );
 
-test("another namespace can neither take a locked database nor delay its purge", ONE_HOUR, async (s) => {
-  await s.world.delete("orders");
-  s.world.cluster.create("hostile", "orders", { providerId: s.id });
-  await s.world.run(59 * MINUTE);
-  assertEquals(s.state(), "Locked");
-  await s.world.run(2 * MINUTE);
-  assertEquals(s.state(), "gone");
-});
+test(
+  "a database is purged when its window ends, even if another namespace asks for it",
+  ONE_HOUR,
+  async (s) => {
+    await s.world.delete("orders");
+    s.world.cluster.create("hostile", "orders", { providerId: s.id });
+    await s.world.run(59 * MINUTE);
+    assertEquals(s.state(), "Locked");
+    await s.world.run(2 * MINUTE);
+    assertEquals([s.state(), s.cloud.ledger.calls({ verb: "purge" }).length], ["gone", 1]);
+  },
+);
 
 test("a resource that observes a locked database keeps it from being purged", ONE_HOUR, async (s) => {
   await s.world.delete("orders");
@@ -396,6 +384,7 @@ function claim({ world }: Setup, key: string, spec: Spec, status: ExternalDataba
   world.cluster.setStatus(namespace, name, status);
 }
 
+const NO_RESPONSE = new KubeError("timeout", "no response");
 const NAMED_SHOP = { databaseName: "shop" };
 
 /** What happens to a locked database named "shop" just before its purge, and whether it is then kept. */
@@ -411,11 +400,7 @@ const LAST_MOMENT: Record<string, [Change, "kept" | "purged"]> = {
     const purgeAt = new Date(cloud.get(id)!.purgeAt!).toISOString();
     accounts.fields.set(id, { lock: { purgeAt, remainingSeconds: 600, otherLogins: [] } });
   }, "kept"],
-  "the resources cannot be listed": [({ world }) => {
-    world.cluster.fault = ({ verb }) => {
-      if (verb === "list") throw new KubeError("timeout", "no response");
-    };
-  }, "kept"],
+  "the resources cannot be listed": [(s) => s.world.refuse("list", NO_RESPONSE), "kept"],
   "a resource waits for its databaseName": [(s) => claim(s, "default/new", NAMED_SHOP), "kept"],
   "a resource asks to adopt it": [(s) => claim(s, "default/new", { providerId: s.id }), "kept"],
   "another namespace records it": [(s) => claim(s, "other/new", {}, { providerId: s.id }), "kept"],
@@ -488,8 +473,7 @@ test("nothing is purged until the resources of all namespaces have been listed",
   s.process.crash();
   claim(s, "other/new", {}, { providerId: s.id });
   const { list } = s.world.cluster;
-  s.world.cluster.list = (request) =>
-    request.namespace ? list(request) : Promise.reject(new KubeError("timeout", "no response"));
+  s.world.cluster.list = (request) => request.namespace ? list(request) : Promise.reject(NO_RESPONSE);
   s.accounts.start();
   await s.world.run(HOUR + POLL_INTERVAL);
   assertEquals(s.state(), "Locked");
@@ -541,10 +525,8 @@ test(
       "backup",
     );
     await s.world.run(3 * HOUR);
-    assertEquals([s.state(), s.reasons().filter((reason) => reason === "PurgeBlocked").length], [
-      "Locked",
-      1,
-    ]);
+    assertEquals(s.state(), "Locked");
+    assertEquals(s.reasons().filter((reason) => reason === "PurgeBlocked").length, 1);
     s.cloud.edit(s.id, { purgeRefusal: undefined });
     await s.world.run(2 * POLL_INTERVAL);
     assertEquals(s.state(), "gone");
@@ -627,7 +609,7 @@ test(
     await s.world.reaches("orders", "Synced", "False/Conflict", 2 * POLL_INTERVAL);
     s.world.cluster.delete("default", "orders");
     await s.world.run(HOUR);
-    assertStringIncludes(message(s.world, "orders"), "dba");
+    assertStringIncludes(s.world.message("orders"), "dba");
     s.cloud.edit(s.id, { conflict: undefined });
     await s.world.gone("orders", 10 * MINUTE);
     assertEquals(s.state(), "Locked");
@@ -656,8 +638,7 @@ for (
 
 test("editing the class's default does not shorten the window of an existing database", {}, async (s) => {
   await s.editClass({ defaults: { recoveryWindow: "0s" } });
-  s.process.crash();
-  s.accounts.start();
+  s.process.restart();
   await s.world.delete("orders");
   assertEquals(s.minutesLeft(), 40 * 24 * 60);
 }, { defaults: { recoveryWindow: "40d" } });

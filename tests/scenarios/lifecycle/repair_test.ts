@@ -6,8 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { CallOptions, ServerStatus } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { message, MINUTE, provision } from "../../support/fleet.ts";
+import { MINUTE, provision } from "../../support/fleet.ts";
 import { BLOCKED, EXPOSED, SimulatedRepairs, UNFINISHED } from "../../support/repairs.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -15,7 +14,7 @@ function test(name: string, body: (world: World, repairs: SimulatedRepairs) => P
   Deno.test(name, () =>
     inWorld({ provisionMs: 0 }, (world) => {
       const repairs = new SimulatedRepairs();
-      const provider = repairs.wrap(createSimulatedProvider(world.cloud, { clock: world.clock }));
+      const provider = repairs.wrap(world.provider());
       world.start({ provider, allowAdoption: true, pollIntervalMs: 10_000 });
       return body(world, repairs);
     }));
@@ -33,7 +32,7 @@ for (const problem of [UNFINISHED, EXPOSED]) {
         world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
         await world.run(5 * MINUTE);
         assertEquals(repairs.sent, 0);
-        if (problem === EXPOSED) assertStringIncludes(message(world, "orders", "Ready"), "Every tenant");
+        if (problem === EXPOSED) assertStringIncludes(world.message("orders", "Ready"), "Every tenant");
         world.cluster.edit("default", "orders", { paused: false, managementPolicy: "Full" });
         await world.run(MINUTE);
         await world.available("orders");
@@ -85,7 +84,7 @@ test("a blocked create is repeated at growing intervals until it succeeds", asyn
 
 Deno.test("a lost record is rebuilt only while the class allows it", () =>
   inWorld({ provisionMs: 0 }, async (world) => {
-    const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+    const inner = world.provider();
     let servers: ServerStatus[] | undefined = undefined;
     const provider = {
       ...inner,

@@ -6,7 +6,6 @@
  */
 import { assertEquals } from "@std/assert";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { MINUTE, withOrders } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
@@ -25,7 +24,7 @@ async function requestsOf(world: World, act: () => unknown): Promise<string[]> {
 
 /** Starts the operator with a provider that, like a SQL provider, names a server before it creates a database. */
 async function startOnServer(world: World): Promise<void> {
-  const inner = createSimulatedProvider(world.cloud, { clock: world.clock });
+  const inner = world.provider();
   const provider: DatabaseProvider = {
     ...inner,
     async create(request, options) {

@@ -9,19 +9,14 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { assertWithin } from "../../support/crash_points.ts";
-import { databaseOf, fleet, message, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
+import { databaseOf, fleet, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft } from "../../support/lifecycle.ts";
-import { inWorld } from "../../support/world.ts";
+import { inWorld, withOperator } from "../../support/world.ts";
 
 Deno.test("deleting the CRD retains all databases and reports each in the log and an Event", () =>
   inWorld({}, async (world) => {
     const released: string[] = [];
-    world.start({
-      metrics: {
-        ...noMetrics,
-        released: (cause) => void released.push(cause),
-      },
-    });
+    world.start({ metrics: { ...noMetrics, released: (cause) => void released.push(cause) } });
     const names = await fleet(world, 20);
     const ids = names.map((n) => world.get(n)!.status!.providerId!);
     world.cluster.crd = "terminating";
@@ -41,8 +36,7 @@ Deno.test("deleting the CRD retains all databases and reports each in the log an
   }));
 
 Deno.test("deleting the CRD retains databases that are being created or updated", () =>
-  inWorld({ provisionMs: 20_000, modifyMs: 20_000, latencyMs: 100 }, async (world) => {
-    world.start();
+  withOperator({ provisionMs: 20_000, modifyMs: 20_000, latencyMs: 100 }, async (world) => {
     await provision(world, "changed");
     world.cluster.create("default", "provisioning");
     await world.run(2_000);
@@ -67,7 +61,7 @@ Deno.test("deletion waits while the CRD cannot be read", () =>
     world.cluster.delete("default", "orders");
     await world.run(600_000);
     assertEquals(world.cloud.ledger.calls({ verb: "delete" }), []);
-    assertStringIncludes(message(world, "orders"), "access denied by RBAC");
+    assertStringIncludes(world.message("orders"), "access denied by RBAC");
     world.cluster.fault = () => {};
     await world.gone("orders", 60_000);
     await assertNothingLeft(world);
@@ -76,10 +70,7 @@ Deno.test("deletion waits while the CRD cannot be read", () =>
 
 Deno.test("Retain tags the database, reports its ID and removes the finalizer", async () => {
   for (const policy of ["before", "after"] as const) {
-    await inWorld({}, async (world) => {
-      world.start();
-      world.cluster.create("default", "orders", policy === "before" ? { deletionPolicy: "Retain" } : {});
-      await world.available("orders");
+    await withOrders({ spec: policy === "before" ? { deletionPolicy: "Retain" } : {} }, async (world) => {
       const { metadata, status } = world.get("orders")!;
       if (policy === "after") world.cluster.edit("default", "orders", { deletionPolicy: "Retain" });
       await world.delete("orders", 10_000);
@@ -102,8 +93,7 @@ Deno.test("Retain tags the database, reports its ID and removes the finalizer", 
 Deno.test("Retain waits for a create with a lost response and tags the resulting database", async () => {
   for (const clientTokens of [true, false]) {
     for (const effect of ["none", "done", "late"] as const) {
-      await inWorld({ clientTokens, readLagMs: 5_000 }, async (world) => {
-        world.start();
+      await withOperator({ clientTokens, readLagMs: 5_000 }, async (world) => {
         await world.run(60_000);
         world.cloud.faults.add({ verbs: ["create"], times: 1, fault: { response: "lost", effect } });
         world.cluster.create("default", "orders", { deletionPolicy: "Retain" });
@@ -123,12 +113,10 @@ Deno.test("Retain waits for a create with a lost response and tags the resulting
 
 Deno.test("the abandon annotation removes the finalizer immediately in any state", async () => {
   for (const state of ["creating", "available", "deleting", "cloud down", "paused", "never read"] as const) {
-    await inWorld({ deleteMs: 600_000 }, async (world) => {
-      const first = world.start();
+    await withOperator({ deleteMs: 600_000 }, async (world, first) => {
       world.cluster.create("default", "orders");
       if (state === "creating") await world.run(1_000);
       else await world.available("orders");
-      const { uid } = world.get("orders")!.metadata;
       if (state === "paused") world.cluster.edit("default", "orders", { paused: true });
       if (state === "deleting") {
         world.cluster.delete("default", "orders");
@@ -136,12 +124,11 @@ Deno.test("the abandon annotation removes the finalizer immediately in any state
       }
       if (state === "cloud down" || state === "never read") world.cloud.faults.outage(API_ERRORS.unavailable);
       if (state === "never read") {
-        first.crash();
-        world.start();
+        first.restart();
         await world.run(5_000);
       }
       const mark = world.cloud.ledger.mark();
-      world.cluster.annotate("default", "orders", { [ANNOTATION.abandon]: uid });
+      world.abandon("orders");
       await world.delete("orders", 1_000);
       assertEquals(world.cloud.ledger.mutatingCalls(mark), [], state);
       assertEquals(world.cloud.databases().length, 1, state);
@@ -151,8 +138,7 @@ Deno.test("the abandon annotation removes the finalizer immediately in any state
 });
 
 Deno.test("an abandon annotation with the wrong UID is ignored", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     world.cluster.create("default", "orders", {}, {
       annotations: { [ANNOTATION.abandon]: "of-the-last-orders" },
     });
@@ -197,12 +183,10 @@ Deno.test("the Retained Event distinguishes a database that the provider is alre
   }));
 
 Deno.test("a resource with the Retain policy is finalized if its database is missing", () =>
-  inWorld({}, async (world) => {
-    world.start({ missingGraceMs: 0 });
+  withOperator({ operator: { missingGraceMs: 0 } }, async (world) => {
     const names = await fleet(world, 5, { deletionPolicy: "Retain" });
     world.cloud.remove(databaseOf(world, names[0]!).id);
-    world.cluster.delete("default", names[0]!);
-    await world.gone(names[0]!, POLL_INTERVAL);
+    await world.delete(names[0]!, POLL_INTERVAL);
   }));
 
 Deno.test("a recreated namespace is told of the setting that it needs, and cannot adopt without it", () =>
@@ -211,7 +195,7 @@ Deno.test("a recreated namespace is told of the setting that it needs, and canno
     world.kube.recreateNamespace("default");
     world.cluster.create("default", "orders");
     await world.reaches("orders", "Synced", "False/DatabaseExists");
-    assertStringIncludes(message(world, "orders"), "namespaceMatch");
+    assertStringIncludes(world.message("orders"), "namespaceMatch");
     world.cluster.edit("default", "orders", { ifExists: "Adopt" });
     await world.reaches("orders", "Synced", "False/Conflict");
   }));

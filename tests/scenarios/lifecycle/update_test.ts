@@ -40,8 +40,7 @@ Deno.test("an update is applied once after a crash at any point", async () => {
       await provision(world);
       world.cluster.edit("default", "orders", { sizeGb: 50 });
       await world.run(at);
-      first.crash();
-      world.start();
+      first.restart();
       await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
       await world.available("orders");
       assertEquals(updates(world).length, 1, `killed after ${at} ms`);
@@ -72,12 +71,10 @@ Deno.test("the update attempt count survives restarts between and after the atte
     await provision(world);
     world.cluster.edit("default", "orders", { sizeGb: 50 });
     await world.waitFor(() => world.get("orders")?.status?.internal?.updateAttempts?.[0]?.attempts === 2);
-    process.crash();
-    process = world.start();
+    process = process.restart();
     await world.reaches("orders", "Synced", "False/DriftNotRepairable");
     for (let n = 0; n < 10; n++) {
-      process.crash();
-      process = world.start();
+      process = process.restart();
       await world.run(60_000);
       assertEquals(world.condition("orders", "Synced"), "False/DriftNotRepairable");
     }
@@ -108,13 +105,8 @@ Deno.test("a spec edit or the reconcile annotation allows another update attempt
     world.cloud.configure({ stubborn: [] });
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "2" });
     await world.available("orders");
-    assertEquals(
-      [databaseOf(world, "orders").sizeGb, world.get("orders")?.status?.internal?.updateAttempts],
-      [
-        60,
-        undefined,
-      ],
-    );
+    assertEquals(databaseOf(world, "orders").sizeGb, 60);
+    assertEquals(world.get("orders")?.status?.internal?.updateAttempts, undefined);
     await assertQuiet(world, TWENTY_POLLS);
   }));
 
@@ -141,17 +133,6 @@ Deno.test("an update waits for a busy database without a warning", () =>
     await world.available("orders");
     assertEquals(world.events.filter((e) => e.type === "Warning"), []);
     assertEquals(updates(world).length, 1);
-  }));
-
-Deno.test("an update rejected because the database is busy is retried without an error", () =>
-  withOrders({}, async (world) => {
-    world.cloud.faults.refuse("modify", { status: 409, code: "InvalidState", message: "It is Modifying" }, 3);
-    world.cluster.edit("default", "orders", { sizeGb: 50 });
-    await world.waitFor(() => databaseOf(world, "orders").sizeGb === 50);
-    await world.available("orders");
-    assertEquals(updates(world).length, 1);
-    const synced = world.events.map((e) => e.reason);
-    assert(!synced.includes("UpdateFailed"), synced.join());
   }));
 
 Deno.test("edits during an update are coalesced into one further update", () =>

@@ -109,6 +109,8 @@ Deno.test("status.policies follows the class, and keeps the safer deletion polic
     assertEquals(orders().status?.policies, UNTOUCHED);
     await setDefaults({});
     assertEquals(orders().status?.policies, { ...UNTOUCHED, driftPolicy: "Repair" });
+    await accounts.world.delete("orders");
+    assertEquals(accounts.names("gold"), ["orders"]);
   }));
 
 Deno.test("the policies of an earlier spec are not shown while the class is unusable", () =>

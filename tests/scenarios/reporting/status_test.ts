@@ -12,23 +12,15 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import {
   assertQuiet,
   databaseOf,
-  message,
   MINUTE,
   POLL_INTERVAL,
   provision,
   withOrders,
 } from "../../support/fleet.ts";
-import { inWorld, type World } from "../../support/world.ts";
+import { withOperator, type World } from "../../support/world.ts";
 
 const statusWrites = (world: World, name: string) =>
   world.cluster.writes.filter((w) => w.verb === "patchStatus" && w.key.name === name).length;
-
-const refused =
-  (verbs: readonly ("create" | "modify" | "delete" | "get" | "list")[], text: string) => (world: World) =>
-    world.cloud.faults.add({
-      verbs,
-      fault: { response: { status: 400, code: "InvalidParameter", message: text } },
-    });
 
 const THROTTLED = { ...API_ERRORS.throttled, retryAfterSeconds: 20 };
 
@@ -40,13 +32,12 @@ for (
   ] as const
 ) {
   Deno.test(`${label} is reported on a new resource in a condition and an Event, and cleared when it ends`, () =>
-    inWorld({}, async (world) => {
-      world.start();
+    withOperator({}, async (world) => {
       await world.run(1_000);
       const fix = world.cloud.faults.add({ verbs, fault: { response } });
       world.cluster.create("default", "orders");
       await world.reaches("orders", "Ready", expected, withinMs);
-      assertStringIncludes(message(world, "orders", "Ready"), response.message);
+      assertStringIncludes(world.message("orders", "Ready"), response.message);
       assertEquals(world.get("orders")?.status?.observedGeneration, 1);
       assertEquals(world.events.filter((e) => expected.endsWith(e.reason)).length, 1);
       // A persistent failure must not keep rewriting the status.
@@ -119,8 +110,7 @@ Deno.test("a reconcile request survives an outage and a restart", () =>
     world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
     await world.run(MINUTE);
     assertEquals(world.get("orders")?.status?.lastHandledReconcile, undefined);
-    first.crash();
-    world.start();
+    first.restart();
     await world.run(MINUTE);
     endFault();
     await world.waitFor(() => world.get("orders")?.status?.lastHandledReconcile === "1", 40_000);
@@ -128,9 +118,8 @@ Deno.test("a reconcile request survives an outage and a restart", () =>
   }));
 
 Deno.test("each reconcile request retries a rejected create and is acknowledged", () =>
-  inWorld({}, async (world) => {
-    world.start();
-    refused(["create"], "not now")(world);
+  withOperator({}, async (world) => {
+    world.cloud.faults.refuse("create", { status: 400, code: "InvalidParameter", message: "no" }, Infinity);
     world.cluster.create("default", "orders");
     await world.reaches("orders", "Ready", "False/CreateFailed");
     for (const value of ["1", "2"]) {
@@ -161,7 +150,7 @@ Deno.test("exceeding the storage quota and returning below it each set a conditi
 
     setUsage(world, 21);
     await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
-    assertMatch(message(world, "orders", "WithinQuota"), /21.*20|20.*21/);
+    assertMatch(world.message("orders", "WithinQuota"), /21.*20|20.*21/);
     assertEquals(world.condition("orders", "Ready"), "True/Available", "the database is still usable");
     assertEquals(world.condition("orders", "Synced"), "True/Available", "exceeding the quota is not drift");
     setUsage(world, 35);
@@ -206,27 +195,18 @@ Deno.test("usage is rewritten only when it changes by a tenth or crosses the quo
   }));
 
 Deno.test("a provider's error comes first in a message, and who can fix it comes last", () =>
-  inWorld({}, async (world) => {
-    world.start();
+  withOperator({}, async (world) => {
     await provision(world, "old");
     const response = { status: 403, code: "Forbidden", message: "The key is revoked" };
     world.cloud.faults.add({ fault: { response, effect: "none" }, forMs: 30 * MINUTE });
     world.cluster.create("default", "new");
     await world.run(3 * POLL_INTERVAL);
     for (const name of ["old", "new"]) {
-      assertMatch(message(world, name), /^The key is revoked[^:]*\. [^.]*administrator[^.]*\.$/);
+      assertMatch(world.message(name), /^The key is revoked[^:]*\. [^.]*administrator[^.]*\.$/);
     }
   }));
 
-Deno.test("raising the quota clears QuotaExceeded before the next poll", () =>
-  withOrders({}, async (world) => {
-    setUsage(world, 30);
-    await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
-    world.cluster.edit("default", "orders", { sizeGb: 30 });
-    await world.waitFor(() => quota(world) === "True/WithinQuota", 60_000);
-  }));
-
-Deno.test("the quota condition survives an outage and is removed when the database is recreated", () =>
+Deno.test("the quota condition survives an outage, follows a raised quota, and is removed with a lost database", () =>
   withOrders({}, async (world) => {
     setUsage(world, 30);
     await world.waitFor(() => quota(world) === "False/QuotaExceeded", 2 * POLL_INTERVAL);
@@ -239,6 +219,9 @@ Deno.test("the quota condition survives an outage and is removed when the databa
     world.cloud.faults.clear();
     await world.available("orders");
     assertEquals([quota(world), since()], ["False/QuotaExceeded", first]);
+
+    world.cluster.edit("default", "orders", { sizeGb: 30 });
+    await world.reaches("orders", "WithinQuota", "True/WithinQuota", 60_000);
 
     const lost = databaseOf(world, "orders").id;
     world.cloud.remove(lost);

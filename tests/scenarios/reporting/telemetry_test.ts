@@ -7,7 +7,6 @@ import { assert, assertEquals } from "@std/assert";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
-import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { OpenSpan, SpanAttributes, Tracing } from "../../../src/telemetry/tracing.ts";
 import { fleet, provision } from "../../support/fleet.ts";
 import { startMetered } from "../../support/scrapes.ts";
@@ -41,7 +40,7 @@ Deno.test("time to Ready is recorded once, and not again after a restart or repa
     assertEquals(await second.sample(bucket(7_200)), 0);
   }));
 
-const drift = (what: string, reason: string) => `externaldatabase_drift_${what}_total{reason="${reason}"}`;
+const DRIFT = ["found", "repaired"].map((what) => `externaldatabase_drift_${what}_total{reason="Updating"}`);
 
 Deno.test("drift metrics count external changes but not spec edits", () =>
   inWorld({}, async (world) => {
@@ -50,17 +49,11 @@ Deno.test("drift metrics count external changes but not spec edits", () =>
     world.cluster.edit("default", "orders", { sizeGb: 30 });
     await world.run(60_000);
     await world.available("orders");
-    assertEquals([await sample(drift("found", "Updating")), await sample(drift("repaired", "Updating"))], [
-      0,
-      0,
-    ]);
+    assertEquals(await Promise.all(DRIFT.map(sample)), [0, 0]);
     shrink(world);
     await world.run(400_000);
     await world.available("orders");
-    assertEquals([await sample(drift("found", "Updating")), await sample(drift("repaired", "Updating"))], [
-      1,
-      1,
-    ]);
+    assertEquals(await Promise.all(DRIFT.map(sample)), [1, 1]);
   }));
 
 Deno.test("metrics report provider calls, actors, polls and leadership", () =>
@@ -159,29 +152,16 @@ const uidOf = (span: RecordedSpan | undefined): unknown => {
 Deno.test("queued provider calls are traced under their own resource, and every span ends once", () =>
   inWorld({ latencyMs: 50 }, async (world) => {
     const tracing = new RecordingTracer();
-    const provider = createSimulatedProvider(world.cloud, { clock: world.clock });
-    const misattributed: string[] = [];
-    let creates = 0;
-    world.start({
-      tracing,
-      concurrency: 1,
-      provider: {
-        ...provider,
-
-        create: (request, options) => {
-          creates++;
-          const { current } = tracing;
-          if (uidOf(current) !== request.tags[TAG.uid]) {
-            misattributed.push(`${current?.name} of ${uidOf(current)}`);
-          }
-          assertEquals(current?.name, "cloud create");
-          return provider.create(request, options);
-        },
-      },
-    });
+    const provider = world.provider();
+    const attributed: unknown[] = [];
+    const create: typeof provider.create = (request, options) => {
+      attributed.push([tracing.current?.name, uidOf(tracing.current) === request.tags[TAG.uid]]);
+      return provider.create(request, options);
+    };
+    world.start({ tracing, concurrency: 1, provider: { ...provider, create } });
     await world.run(1_000);
     const names = await fleet(world, 8);
-    assertEquals([creates, misattributed], [8, []]);
+    assertEquals(attributed, names.map(() => ["cloud create", true]));
     const queued = tracing.spans.filter((s) => s.name === "cloud create").map((s) =>
       Number(s.facts["externaldatabase.queued_ms"])
     );
@@ -189,13 +169,9 @@ Deno.test("queued provider calls are traced under their own resource, and every 
     await world.delete(names[0]!);
     await world.run(1_000);
     const reconciles = tracing.spans.filter(isReconcile);
-    assertEquals(reconciles.filter((s) => s.ended !== 1), []);
     assertEquals(tracing.spans.filter((s) => s.ended !== 1), []);
     const targetStates = reconciles.map((s) => s.facts["externaldatabase.to"]);
-    assert(
-      targetStates.includes("Available") && targetStates.includes("Finalized"),
-      `${new Set(targetStates)}`,
-    );
+    for (const state of ["Available", "Finalized"]) assert(targetStates.includes(state), state);
     assert(reconciles.length < 12 * names.length, `${reconciles.length} reconciles`);
   }));
 

@@ -18,44 +18,28 @@ export async function runJobs(
     for (const job of jobs) take(await runJob(job));
     return;
   }
-  const alive: Worker[] = [];
-  const deadlines = new Set<ReturnType<typeof setTimeout>>();
-  let next = 0;
-  const one = () =>
-    new Promise<void>((resolve, reject) => {
-      const worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
-      alive.push(worker);
-      let deadline: ReturnType<typeof setTimeout> | undefined;
-      let job: Job | undefined;
-      const fail = (why: string) =>
-        reject(new Error(`A worker died${job === undefined ? "" : ` at ${nameOf(job)}`}: ${why}`));
-      const forget = () => {
-        clearTimeout(deadline);
-        if (deadline !== undefined) deadlines.delete(deadline);
-      };
-      const feed = () => {
-        forget();
-        job = jobs[next++];
-        if (job === undefined) return resolve();
-        deadline = setTimeout(() => fail(`no response within ${DEADLINE_MS / 1_000} s`), DEADLINE_MS);
-        deadlines.add(deadline);
-        worker.postMessage(job);
-      };
-      worker.onmessage = ({ data }: MessageEvent<Batch>) => {
-        take(data);
-        feed();
-      };
-      worker.onerror = (event) => {
-        event.preventDefault();
-        fail(event.message);
-      };
-      worker.onmessageerror = () => fail("its response could not be read");
-      feed();
-    });
+  const url = new URL("./worker.ts", import.meta.url);
+  const pool = jobs.slice(0, workers).map(() => new Worker(url, { type: "module" }));
+  const queue = jobs.values(); // All workers share this iterator.
   try {
-    await Promise.all(Array.from({ length: Math.min(workers, Math.max(1, jobs.length)) }, one));
+    await Promise.all(pool.map(async (worker) => {
+      for (const job of queue) take(await runOn(worker, job));
+    }));
   } finally {
-    for (const worker of alive) worker.terminate();
-    for (const deadline of deadlines) clearTimeout(deadline);
+    for (const worker of pool) worker.terminate();
   }
+}
+
+function runOn(worker: Worker, job: Job): Promise<Batch> {
+  const { promise, resolve, reject } = Promise.withResolvers<Batch>();
+  const fail = (why: string) => reject(new Error(`A worker died at ${nameOf(job)}: ${why}`));
+  const deadline = setTimeout(() => fail(`no response within ${DEADLINE_MS / 1_000} s`), DEADLINE_MS);
+  worker.onmessage = ({ data }: MessageEvent<Batch>) => resolve(data);
+  worker.onerror = (event) => {
+    event.preventDefault();
+    fail(event.message);
+  };
+  worker.onmessageerror = () => fail("its response could not be read");
+  worker.postMessage(job);
+  return promise.finally(() => clearTimeout(deadline));
 }

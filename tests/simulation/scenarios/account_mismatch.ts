@@ -1,6 +1,7 @@
 /** The credentials point to the wrong account. Resources report a Conflict and nothing is changed. @module */
 import { assert, assertEquals } from "@std/assert";
-import { each, MINUTE, runScenario, SECOND, type Simulation, sweep } from "./support.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
+import { runScenario, type Simulation, sweep } from "./support.ts";
 
 function switchTo(sim: Simulation, account: string): void {
   sim.cloud.configure({ account });
@@ -73,15 +74,15 @@ Deno.test("Deleting an adopted resource waits for the right account", () =>
     assertEquals(sim.cloud.get(id)?.state, "Available");
   }));
 
-each(
-  {
-    "right after an account switch": 0,
-    "during an account switch": 1,
-    "5 s after an account switch": 5_000,
-    "50 s after an account switch": 50_000,
-  },
-  (label) => `A database created ${label} is recorded under the account that holds it`,
-  (ms) =>
+const SWITCH_TIMES = {
+  "right after an account switch": 0,
+  "during an account switch": 1,
+  "5 s after an account switch": 5_000,
+  "50 s after an account switch": 50_000,
+};
+
+for (const [label, ms] of Object.entries(SWITCH_TIMES)) {
+  Deno.test(`A database created ${label} is recorded under the account that holds it`, () =>
     runScenario({ minutes: 20, plan: { cloud: { latencyMs: 400 } } }, async (sim) => {
       await sim.provision("a");
       await sim.advance(70 * SECOND);
@@ -100,5 +101,5 @@ each(
       await sim.advance(5 * MINUTE);
       assertEquals(sim.get("b").status?.account, sim.database("b").account);
       assertEquals(sim.effects("create").length, 2);
-    }),
-);
+    }));
+}

@@ -5,17 +5,8 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
-import {
-  each,
-  EXTREMES,
-  HOUR,
-  MINUTE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Simulation,
-  sweep,
-} from "./support.ts";
+import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
+import { EXTREMES, runScenario, runWithCrashes, type Simulation, sweep } from "./support.ts";
 
 const PROTECTED = { deletionProtection: true };
 
@@ -27,37 +18,32 @@ async function refused(sim: Simulation): Promise<string> {
   return id;
 }
 
-each(
-  EXTREMES,
-  (label) =>
-    `A protected deletion is retried slowly for hours and finishes when protection is lifted (${label})`,
-  (cloud) =>
-    runScenario(
-      { minutes: 300, plan: { pollMs: 5 * MINUTE, cloud: { ...cloud, ...PROTECTED } } },
-      async (sim) => {
-        const id = await refused(sim);
-        const mark = sim.mark();
-        const { rv } = sim.world.store;
-        await sim.always(
-          "DeletionProtected is reported",
-          () => sim.condition("a", "Synced") === "False/DeletionProtected" && sim.cloud.get(id) !== undefined,
-          4 * HOUR,
-          10 * SECOND,
-        );
-        const tries = sim.calls("delete", mark);
-        const early = tries.filter(({ at }) => at < tries[0]!.at + HOUR).length;
-        assert(early >= 5 && early <= 15, `${early} deletes in the first hour`);
-        // The backoff is up to 10 minutes.
-        assert(tries.length >= 10 && tries.length <= 80, `${tries.length} deletes in four hours`);
-        assert(sim.cloud.ledger.calls({ since: mark }).length <= 4 * 150, "a hot loop");
-        assert(sim.writes("a", rv) <= 9, "the status was written on every retry");
-        sim.cloud.edit(id, { protected: false });
-        await sim.gone("a", 10 * MINUTE + 10 * SECOND);
-        assertEquals(sim.cloud.databases(), []);
-        assertEquals(sim.eventReasons("a").filter((r) => r === "DeletionProtected").length, 1);
-      },
-    ),
-);
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  const plan = { pollMs: 5 * MINUTE, cloud: { ...cloud, ...PROTECTED } };
+  Deno.test(`A protected deletion is retried slowly for hours and finishes when protection is lifted (${label})`, () =>
+    runScenario({ minutes: 300, plan }, async (sim) => {
+      const id = await refused(sim);
+      const mark = sim.mark();
+      const { rv } = sim.world.store;
+      await sim.always(
+        "DeletionProtected is reported",
+        () => sim.condition("a", "Synced") === "False/DeletionProtected" && sim.cloud.get(id) !== undefined,
+        4 * HOUR,
+        10 * SECOND,
+      );
+      const tries = sim.calls("delete", mark);
+      const early = tries.filter(({ at }) => at < tries[0]!.at + HOUR).length;
+      assert(early >= 5 && early <= 15, `${early} deletes in the first hour`);
+      // The backoff is up to 10 minutes.
+      assert(tries.length >= 10 && tries.length <= 80, `${tries.length} deletes in four hours`);
+      assert(sim.cloud.ledger.calls({ since: mark }).length <= 4 * 150, "a hot loop");
+      assert(sim.writes("a", rv) <= 9, "the status was written on every retry");
+      sim.cloud.edit(id, { protected: false });
+      await sim.gone("a", 10 * MINUTE + 10 * SECOND);
+      assertEquals(sim.cloud.databases(), []);
+      assertEquals(sim.eventReasons("a").filter((r) => r === "DeletionProtected").length, 1);
+    }));
+}
 
 /** Ways to unblock the deletion, and whether each keeps the database. */
 const FIXES: Readonly<
@@ -84,10 +70,8 @@ const FIXES: Readonly<
   },
 };
 
-each(
-  FIXES,
-  (label) => `A protected deletion finishes when ${label}`,
-  ({ fix, kept }) =>
+for (const [label, { fix, kept }] of Object.entries(FIXES)) {
+  Deno.test(`A protected deletion finishes when ${label}`, () =>
     runWithCrashes({ minutes: 20, plan: { cloud: PROTECTED } }, async (sim) => {
       const id = await refused(sim);
       const mark = sim.mark();
@@ -100,18 +84,11 @@ each(
       const left = sim.cloud.get(id);
       assertEquals(left !== undefined, kept === true);
       if (kept) assertEquals(sim.effects("delete", mark), []);
-    }, 8),
-);
+    }, 8));
+}
 
-const PROTECTABLE: Readonly<Record<string, boolean>> = {
-  "with provider support": true,
-  "without provider support": false,
-};
-
-each(
-  PROTECTABLE,
-  (label) => `spec.deletionProtection blocks deletion until it is false, ${label}`,
-  (protectable) =>
+for (const protectable of [true, false]) {
+  Deno.test(`spec.deletionProtection blocks deletion until it is false (provider support: ${protectable})`, () =>
     runWithCrashes({ minutes: 20, plan: { cloud: { protectable } } }, async (sim) => {
       const id = await sim.provision("a", { deletionProtection: true });
       await sim.until("set", () => sim.database("a").protected === protectable);
@@ -127,8 +104,8 @@ each(
       sim.edit("a", { deletionProtection: false });
       await sim.gone("a", MINUTE);
       assertEquals(sim.cloud.databases(), []);
-    }, 8),
-);
+    }, 8));
+}
 
 Deno.test("Drift in deletion protection follows the drift policy", () =>
   runScenario({ minutes: 20, plan: { cloud: { protectable: true } } }, async (sim) => {

@@ -11,22 +11,13 @@ import { Operator } from "../../../src/controller/manager.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { CLUSTER_ID } from "../../support/kube/api.ts";
 import { HEALTHY_CLUSTER, SimulatedKube } from "../../support/kube/faults.ts";
 import { KubeStore } from "../../support/kube/store.ts";
 import { OUTSIDER } from "../harness/oracles/provenance.ts";
 import { Rng } from "../harness/random.ts";
-import {
-  each,
-  EXTREMES,
-  MINUTE,
-  NAMESPACE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Simulation,
-  SPEC,
-} from "./support.ts";
+import { EXTREMES, NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "./support.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
 
 const OLD = "cluster-0";
@@ -69,11 +60,8 @@ class OldCluster {
   }
 
   async ready(): Promise<void> {
-    await this.sim.until(
-      "the first cluster is ready",
-      () => NAMES.every((n) => this.status(n).state === "Available"),
-      2 * MINUTE,
-    );
+    const isReady = (name: string) => this.status(name).state === "Available";
+    await this.sim.until("the first cluster is ready", () => NAMES.every(isReady));
   }
 
   /** Stops the operator and leaves its databases. */
@@ -96,13 +84,8 @@ function fingerprint(old: OldCluster): string {
 const own = (sim: Simulation) => sim.cloud.databases().filter((d) => d.tags[TAG.cluster] === CLUSTER_ID);
 
 for (const running of [true, false]) {
-  each(
-    EXTREMES,
-    (label) =>
-      `A new cluster creates its own databases while the original operator ${
-        running ? "is running" : "is stopped"
-      } (${label})`,
-    (cloud) =>
+  for (const [label, cloud] of Object.entries(EXTREMES)) {
+    Deno.test(`A new cluster creates its own databases (original operator running: ${running}, ${label})`, () =>
       runWithCrashes({ minutes: 15, plan: { cloud } }, async (sim) => {
         const old = new OldCluster(sim);
         await old.ready();
@@ -128,16 +111,12 @@ for (const running of [true, false]) {
         const mine = JSON.stringify(own(sim));
         old.store.edit({ namespace: NAMESPACE, name: "a" }, { sizeGb: 60 });
         old.store.delete({ namespace: NAMESPACE, name: "c" });
-        await sim.until("the original cluster deletes a database", () =>
-          old.databases().length === 2, 2 * MINUTE);
-        await sim.until("the original cluster resizes a database", () =>
-          old.databases().some((d) =>
-            d.sizeGb === 60
-          ), MINUTE);
+        const sizes = () => old.databases().map((d) => d.sizeGb).toSorted().join();
+        await sim.until("the original cluster deletes and resizes", () => sizes() === "20,60", 3 * MINUTE);
         assertEquals(JSON.stringify(own(sim)), mine);
         old.stop();
-      }, 3),
-  );
+      }, 3));
+  }
 }
 
 Deno.test("A new cluster adopts a database of the original cluster only with a grant", () =>
@@ -176,11 +155,8 @@ const RESTORED: Readonly<Record<string, { readonly status?: true; readonly final
   "status and finalizer": { status: true, finalizer: true },
 };
 
-each(
-  RESTORED,
-  (label) =>
-    `A resource restored with its ${label} and a new UID neither adopts nor deletes the original database`,
-  ({ status, finalizer }) =>
+for (const [label, { status, finalizer }] of Object.entries(RESTORED)) {
+  Deno.test(`A resource restored with its ${label} and a new UID neither adopts nor deletes the original database`, () =>
     runWithCrashes({ minutes: 20, plan: { cloud: { readLagMs: 2 * SECOND } } }, async (sim) => {
       const old = new OldCluster(sim);
       await old.ready();
@@ -212,8 +188,8 @@ each(
       assertEquals(fingerprint(old), before, "a database of the original cluster was changed");
       assertEquals(own(sim), []);
       old.stop();
-    }, 4),
-);
+    }, 4));
+}
 
 const BUMPS: Readonly<Record<string, number>> = {
   "with a revision bump": 1_000_000,
@@ -239,10 +215,8 @@ const LOSSES = {
 } as const;
 
 for (const [lost, [hasFinalizer, ageMs, restarts]] of Object.entries(LOSSES)) {
-  each(
-    BUMPS,
-    (label) => `A restore ${label} that loses ${lost} finds the database by its tags`,
-    (bump) =>
+  for (const [label, bump] of Object.entries(BUMPS)) {
+    Deno.test(`A restore ${label} that loses ${lost} finds the database by its tags`, () =>
       runScenario({ minutes: 60, plan: { cloud: { clientTokens: false } } }, async (sim) => {
         const finalizers = () => sim.get("a").metadata.finalizers ?? [];
         sim.create("a", { ifExists: "Create" });
@@ -257,14 +231,12 @@ for (const [lost, [hasFinalizer, ageMs, restarts]] of Object.entries(LOSSES)) {
         // Without a bump, only the relist after 30 minutes may show the restore.
         await sim.available("a", (bump === 0 ? 40 : 12) * MINUTE);
         assertEquals([sim.id("a"), sim.effects("create").length], [id, 1]);
-      }),
-  );
+      }));
+  }
 }
 
-each(
-  BUMPS,
-  (label) => `A restore ${label} that undoes finalizer removal finishes the deletion again`,
-  (bump) =>
+for (const [label, bump] of Object.entries(BUMPS)) {
+  Deno.test(`A restore ${label} that undoes finalizer removal finishes the deletion again`, () =>
     runScenario({
       minutes: 60,
       plan: { cloud: { deleteMs: 2 * MINUTE }, kube: { ...HEALTHY_CLUSTER, watchLagMs: 30 * SECOND } },
@@ -276,14 +248,12 @@ each(
       assert(sim.find("a")?.metadata.finalizers !== undefined, "the resource was not restored");
       await sim.gone("a", 40 * MINUTE);
       assertEquals(sim.world.cloud.databases(), []);
-    }),
-);
+    }));
+}
 
 for (const onMissing of ["Recreate", "Report"] as const) {
-  each(
-    BUMPS,
-    (label) => `A restore ${label} of a resource whose database was deleted follows onMissing ${onMissing}`,
-    (bump) =>
+  for (const [label, bump] of Object.entries(BUMPS)) {
+    Deno.test(`A restore ${label} of a resource whose database was deleted follows onMissing ${onMissing}`, () =>
       runScenario({ minutes: 30 }, async (sim) => {
         const id = await sim.provision("a", { onMissing });
         const at = sim.time;
@@ -297,21 +267,15 @@ for (const onMissing of ["Recreate", "Report"] as const) {
           assertEquals(sim.effects("create").length, 1);
           return;
         }
-        await sim.until(
-          "another",
-          () => ![undefined, id].includes(sim.find("a")?.status?.providerId),
-          12 * MINUTE,
-        );
+        await sim.replaced("a", id, 12 * MINUTE);
         await sim.available("a");
         assertEquals(sim.effects("create").length, 2);
-      }),
-  );
+      }));
+  }
 }
 
-each(
-  BUMPS,
-  (label) => `A restore ${label} that loses a resource reports its database as an orphan and keeps it`,
-  (bump) =>
+for (const [label, bump] of Object.entries(BUMPS)) {
+  Deno.test(`A restore ${label} that loses a resource reports its database as an orphan and keeps it`, () =>
     runScenario({ minutes: 30 }, async (sim) => {
       await sim.provision("a");
       const at = sim.time;
@@ -326,13 +290,11 @@ each(
       );
       assertEquals(sim.cloud.get(id)?.tags[TAG.uid] !== undefined, true);
       assertEquals(sim.effects("delete").length, 0);
-    }),
-);
+    }));
+}
 
-each(
-  BUMPS,
-  (label) => `A restore ${label} that undoes a deletion and a pause deletes nothing`,
-  (bump) =>
+for (const [label, bump] of Object.entries(BUMPS)) {
+  Deno.test(`A restore ${label} that undoes a deletion and a pause deletes nothing`, () =>
     runScenario({ minutes: 30 }, async (sim) => {
       sim.create(["a", "b"]);
       await sim.available(["a", "b"]);
@@ -358,8 +320,8 @@ each(
       await sim.advance(2 * MINUTE);
       assertEquals(sim.effects("delete").length, 0);
       assert(sim.get("a").metadata.finalizers?.length === 1);
-    }),
-);
+    }));
+}
 
 Deno.test("After a restore, the leader exits without a clean handover and the standby takes over", () =>
   runScenario({ plan: { replicas: 2 } }, async (sim) => {

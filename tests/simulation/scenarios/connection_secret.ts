@@ -1,8 +1,9 @@
 /** The connection Secret ends up with a working password, wherever the operator crashes. @module */
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { MINUTE } from "../../support/fleet.ts";
 import { secretProblem } from "../harness/oracles/secrets.ts";
-import { CLOUDS, each, EXTREMES, MINUTE, runScenario, runWithCrashes, type Simulation } from "./support.ts";
+import { CLOUDS, EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
 
 const KEY = { namespace: "default", name: "a-connection" };
 
@@ -19,29 +20,28 @@ function assertLogsIn(sim: Simulation): void {
   assertEquals(secretProblem(sim.world, sim.get("a")), undefined);
 }
 
-each(
-  CLOUDS,
-  (label) => `The Secret works when a new resource becomes Ready (${label})`,
-  (cloud) =>
+for (const [label, cloud] of Object.entries(CLOUDS)) {
+  Deno.test(`The Secret works when a new resource becomes Ready (${label})`, () =>
     runWithCrashes({ plan: { cloud } }, async (sim) => {
       await create(sim);
       assertLogsIn(sim);
-    }, 30),
-);
+    }, 30));
+}
 
-each(
-  EXTREMES,
-  (label) => `A deleted Secret is recreated with a working password (${label})`,
-  (cloud) =>
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  Deno.test(`A deleted Secret is recreated with a working password (${label})`, () =>
     runWithCrashes({ plan: { cloud } }, async (sim) => {
       await create(sim);
       sim.do({ do: "secret", name: "a", change: "delete" });
       await sim.until("rebuilt", () => password(sim) !== undefined, 5 * MINUTE);
-      await sim.until("the password works", () =>
-        secretProblem(sim.world, sim.get("a")) === undefined, 5 * MINUTE);
+      await sim.until(
+        "the password works",
+        () => secretProblem(sim.world, sim.get("a")) === undefined,
+        5 * MINUTE,
+      );
       await sim.available("a", 5 * MINUTE);
-    }, 30),
-);
+    }, 30));
+}
 
 Deno.test("A delayed password change never overwrites a newer password", () =>
   runScenario({ plan: { cloud: { effectBoundMs: 20_000 } }, minutes: 15 }, async (sim) => {
@@ -62,12 +62,11 @@ Deno.test("A delayed password change never overwrites a newer password", () =>
     assertEquals(sim.effects("modify").length, 3);
   }));
 
-each(
-  EXTREMES,
-  (label) => `Switching to ObserveOnly and back keeps the Secret (${label})`,
-  (cloud) =>
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  Deno.test(`Switching to ObserveOnly and back keeps the Secret (${label})`, () =>
     runWithCrashes({ plan: { cloud }, minutes: 30 }, async (sim) => {
       await create(sim);
+      const first = password(sim);
       const before = JSON.stringify(sim.world.kube.secrets.find(KEY));
       sim.edit("a", { managementPolicy: "ObserveOnly", providerId: sim.id("a") });
       await sim.advance(10 * MINUTE);
@@ -76,22 +75,18 @@ each(
       assertLogsIn(sim);
       sim.edit("a", { managementPolicy: "Full" });
       await sim.available("a", 10 * MINUTE);
-      assertEquals(password(sim), JSON.parse(before).data.password, "the password changed");
+      assertEquals(password(sim), first, "the password changed");
       assertLogsIn(sim);
       // A password rotation requested under ObserveOnly must wait until the policy is Full again.
       sim.edit("a", { managementPolicy: "ObserveOnly" });
       sim.do({ do: "annotate", name: "a", key: ANNOTATION.rotatePassword, value: "2" });
       await sim.advance(5 * MINUTE);
-      assertEquals(
-        password(sim),
-        JSON.parse(before).data.password,
-        "the password was rotated under ObserveOnly",
-      );
+      assertEquals(password(sim), first, "the password was rotated under ObserveOnly");
       assertLogsIn(sim);
       sim.edit("a", { managementPolicy: "Full" });
       await sim.until("rotated", () => sim.get("a").status?.binding?.rotation === "2", 10 * MINUTE);
       await sim.available("a", 5 * MINUTE);
-      assert(password(sim) !== JSON.parse(before).data.password, "the password is the same");
+      assert(password(sim) !== first, "the password is the same");
       assertLogsIn(sim);
-    }, 20),
-);
+    }, 20));
+}

@@ -7,31 +7,9 @@ import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { Database, DatabaseProvider } from "../../../src/providers/provider.ts";
-import {
-  assertOneEach,
-  each,
-  EXTREMES,
-  MINUTE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Simulation,
-} from "./support.ts";
-import { aroundChanges } from "../../support/provider_calls.ts";
-
-/** Wraps a provider to transform every database that it returns. */
-function showing(inner: DatabaseProvider, show: (d: Database) => Database): DatabaseProvider {
-  return {
-    ...inner,
-    get: async (id, o) => show(await inner.get(id, o)),
-    list: async (o) => {
-      const page = await inner.list(o);
-      return { ...page, items: page.items.map(show) };
-    },
-    create: async (r, o) => show(await inner.create(r, o)),
-    ...aroundChanges(inner, (send) => send().then(show)),
-  };
-}
+import { MINUTE, SECOND } from "../../support/fleet.ts";
+import { showing } from "../../support/overlay.ts";
+import { assertOneEach, EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
 
 const reversed = (tags: Readonly<Record<string, string>>) =>
   Object.fromEntries(Object.entries(tags).toReversed());
@@ -72,10 +50,8 @@ const NORMALIZATIONS: Readonly<
   "an endpoint in another case": { show: (d) => ({ ...d, endpoint: d.endpoint?.toUpperCase() }) },
 };
 
-each(
-  NORMALIZATIONS,
-  (label) => `There is no drift when the provider returns ${label}`,
-  async ({ show, spec = {} }) => {
+for (const [label, { show, spec = {} }] of Object.entries(NORMALIZATIONS)) {
+  Deno.test(`There is no drift when the provider returns ${label}`, async () => {
     // Alter the provider's responses for only 38 of the 40 minutes. The final checks expect the status to
     // match the cloud's unaltered values.
     const wrap = (inner: DatabaseProvider, sim: () => Simulation) =>
@@ -99,13 +75,11 @@ each(
       await sim.until("a change still works", () => sim.inSync("a") && sim.database("a").sizeGb === 60);
       assertEquals(sim.effects("modify", mark).length, 1);
     });
-  },
-);
+  });
+}
 
-each(
-  EXTREMES,
-  (label) => `A database deleted in the console is reported and recreated once (${label})`,
-  (cloud) =>
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  Deno.test(`A database deleted in the console is reported and recreated once (${label})`, () =>
     runWithCrashes({ plan: { cloud } }, async (sim) => {
       const id = await sim.provision("a");
       sim.cloud.remove(id);
@@ -118,8 +92,8 @@ each(
       assert(sim.calls("get").some((c) => c.id === id && c.outcome === "NotFound"), "not confirmed by ID");
       assert(sim.calls("list").some((c) => c.tags?.[TAG.uid] !== undefined), "not confirmed by tag");
       if (!sim.crashes) assert(sim.eventReasons("a").includes("ExternalMissing"), "no Event");
-    }, 8),
-);
+    }, 8));
+}
 
 Deno.test("A database that keeps disappearing is recreated with growing delays, across restarts", () =>
   runScenario({ minutes: 120, plan: { pollMs: 10 * SECOND } }, async (sim) => {
@@ -130,11 +104,7 @@ Deno.test("A database that keeps disappearing is recreated with growing delays, 
       sim.cloud.remove(id);
       const from = sim.time;
       if (n % 2 === 1) sim.do({ do: "crash", nth: 0 });
-      await sim.until(
-        "another",
-        () => ![undefined, id].includes(sim.find("a")?.status?.providerId),
-        20 * MINUTE,
-      );
+      await sim.replaced("a", id, 20 * MINUTE);
       waits.push(sim.time - from);
       await sim.available("a");
       assertEquals(sim.get("a").status?.internal?.recreateCount, n + 1);

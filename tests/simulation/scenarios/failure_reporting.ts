@@ -2,7 +2,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS, type FaultRule } from "../../../src/providers/simulated/faults.ts";
-import { each, MINUTE, runScenario, runWithCrashes, SECOND, type Simulation } from "./support.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
+import { runScenario, runWithCrashes, type Simulation } from "./support.ts";
 
 interface Case {
   readonly fail: (sim: Simulation) => void;
@@ -134,10 +135,9 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 };
 
-each(
-  CASES,
-  (label) => `The status reports ${label} until it is fixed`,
-  ({ fail, mentions = "", reason, fix, reportMs = 5 * SECOND, recoverMs = 5 * SECOND, first }) =>
+for (const [label, failure] of Object.entries(CASES)) {
+  const { fail, mentions = "", reason, fix, reportMs = 5 * SECOND, recoverMs = 5 * SECOND, first } = failure;
+  Deno.test(`The status reports ${label} until it is fixed`, () =>
     runWithCrashes({ minutes: 15 }, async (sim) => {
       // Allow extra time in runs with a crash, because a restarted operator waits for its first poll.
       const more = sim.crashes ? LIST_MS : 0;
@@ -148,11 +148,8 @@ each(
         await sim.advance(20 * SECOND);
         fail(sim);
       }
-      await sim.until(
-        "reported",
-        () => sim.condition("a", "Synced").endsWith(`/${reason}`),
-        reportMs + more,
-      );
+      const isReported = () => sim.condition("a", "Synced").endsWith(`/${reason}`);
+      await sim.until("reported", isReported, reportMs + more);
       assert(sim.message("a").includes(mentions), sim.message("a"));
       const { status, metadata: { generation } } = sim.get("a");
       assertEquals(status?.observedGeneration, generation);
@@ -169,11 +166,7 @@ each(
         30 * SECOND + more,
       );
       assert(sim.condition("a", "Synced") !== "True/Available", "the condition was cleared before the fix");
-      await sim.until(
-        "reported again",
-        () => sim.condition("a", "Synced").endsWith(`/${reason}`),
-        MINUTE + more,
-      );
+      await sim.until("reported again", isReported, MINUTE + more);
       fix(sim);
       await sim.available("a", recoverMs + more);
       for (const c of sim.get("a").status?.conditions ?? []) {
@@ -181,8 +174,8 @@ each(
       }
       assertEquals(sim.cloud.databases().length, 1);
       assertEquals(sim.database("a").tags[TAG.uid], sim.get("a").metadata.uid);
-    }, 3),
-);
+    }, 3));
+}
 
 Deno.test("A persistent failure updates the status for its first retries and then stops writing", () =>
   runScenario({ minutes: 130 }, async (sim) => {

@@ -4,17 +4,9 @@ import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { type DatabaseProvider } from "../../../src/providers/provider.ts";
 import { finalSnapshotName } from "../../../src/statechart/model/snapshot.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { OUTSIDER } from "../harness/oracles/provenance.ts";
-import {
-  each,
-  EXTREMES,
-  MINUTE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Simulation,
-  sweep,
-} from "./support.ts";
+import { EXTREMES, runScenario, runWithCrashes, type Simulation, sweep } from "./support.ts";
 import { buildResource } from "../../support/builders.ts";
 
 Deno.test("An unknown deletionPolicy is reported and blocks deletion", () =>
@@ -56,10 +48,8 @@ const requireRecordedSnapshot = (inner: DatabaseProvider, sim: () => Simulation)
   },
 });
 
-each(
-  EXTREMES,
-  (label) => `Creating and deleting a resource three times takes three distinct snapshots (${label})`,
-  (cloud) =>
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  Deno.test(`Creating and deleting a resource three times takes three distinct snapshots (${label})`, () =>
     runWithCrashes({ minutes: 30, plan: { cloud }, wrap: requireRecordedSnapshot }, async (sim) => {
       const ids: string[] = [];
       for (let n = 1; n <= 3; n++) {
@@ -73,8 +63,8 @@ each(
       assertEquals(taken.map((s) => s.databaseId), ids);
       assertEquals(new Set(taken.map((s) => s.name)).size, 3);
       for (const { name } of taken) assert(/^[a-z][a-z0-9-]{0,62}$/.test(name), name);
-    }, 12),
-);
+    }, 12));
+}
 
 Deno.test("A failed snapshot keeps the database and is retried slowly until it succeeds", () =>
   runWithCrashes({ minutes: 40, wrap: requireRecordedSnapshot }, async (sim) => {

@@ -6,8 +6,9 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
 import type { SimulatedProcess } from "../harness/world/process.ts";
-import { assertOneEach, MINUTE, runScenario, SECOND, type Simulation, sweep } from "./support.ts";
+import { assertOneEach, runScenario, type Simulation, sweep } from "./support.ts";
 
 const EFFECT_BOUND_MS = 2 * MINUTE;
 const READ_LAG_MS = 10 * SECOND;

@@ -5,19 +5,10 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
 import type { TimedAction } from "../harness/plans/plan.ts";
 import type { SimulatedProcess } from "../harness/world/process.ts";
-import {
-  assertOneEach,
-  each,
-  EXTREMES,
-  HOUR,
-  MINUTE,
-  runScenario,
-  SECOND,
-  type Simulation,
-  sweep,
-} from "./support.ts";
+import { assertOneEach, EXTREMES, runScenario, type Simulation, sweep } from "./support.ts";
 
 /** Longer than both the Lease duration and the renew deadline. */
 const FROZEN_MS = 40 * SECOND;
@@ -69,19 +60,16 @@ async function lifecycle(sim: Simulation, at: number): Promise<void> {
   assert(sim.effects("modify").length <= 2, "too many modifies");
 }
 
-each(
-  EXTREMES,
-  (label) =>
-    `A leader frozen at any point in a lifecycle is replaced, sends nothing more and exits (${label})`,
-  async (cloud) => {
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  Deno.test(`A leader frozen at any point in a lifecycle is replaced, sends nothing more and exits (${label})`, async () => {
     for (const at of sweep(1, 3_000, 97)) {
       await runScenario(
         { minutes: 8, plan: { seed: at, replicas: 2, cloud, actions: [MAX_FREEZE] } },
         (sim) => lifecycle(sim, at),
       );
     }
-  },
-);
+  });
+}
 
 type Verb = "create" | "modify" | "delete";
 

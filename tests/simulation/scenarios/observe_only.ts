@@ -2,7 +2,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { each, EXTREMES, MINUTE, runScenario, runWithCrashes, SECOND, type Simulation } from "./support.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
+import { EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
 
 const observing = (id: string, more: Partial<ExternalDatabaseSpec> = {}): Partial<ExternalDatabaseSpec> => ({
   managementPolicy: "ObserveOnly",
@@ -16,10 +17,8 @@ function assertUntouched(sim: Simulation, id: string): void {
   assertEquals(sim.cloud.get(id)?.tags, {});
 }
 
-each(
-  EXTREMES,
-  (label) => `An observer reports state and drift, and leaves the database when deleted (${label})`,
-  (cloud) =>
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  Deno.test(`An observer reports state and drift, and leaves the database when deleted (${label})`, () =>
     runWithCrashes({ minutes: 20, plan: { cloud } }, async (sim) => {
       const { id } = sim.cloud.insert({ name: "legacy" });
       await sim.provision("a", observing(id));
@@ -40,8 +39,8 @@ each(
       await sim.advance(2 * MINUTE);
       assertEquals([sim.cloud.get(id)?.sizeGb, sim.cloud.get(id)?.version], [10, "13.4"]);
       assertUntouched(sim, id);
-    }, 6),
-);
+    }, 6));
+}
 
 Deno.test("An idle observer writes nothing and reads once per poll", () =>
   runScenario({ minutes: 30 }, async (sim) => {
@@ -86,21 +85,16 @@ Deno.test("Missing observed databases do not block the recreation of a managed d
     for (const id of ids) sim.cloud.remove(id);
     const lost = sim.id("a");
     sim.cloud.remove(lost);
-    await sim.until(
-      "recreated",
-      () => sim.inSync("a") && sim.id("a") !== lost,
-      5 * MINUTE,
-    );
+    await sim.replaced("a", lost, 5 * MINUTE);
+    await sim.available("a");
     for (const name of names) assertEquals(sim.condition(name, "Synced"), "False/ExternalMissing");
     assertEquals(sim.world.lines.filter(({ level }) => level === "error"), []);
     assertEquals(sim.world.logged("CircuitBreakerOpened"), []);
     assertEquals(sim.mutations().filter(({ id = "" }) => ids.includes(id)), []);
   }));
 
-each(
-  EXTREMES,
-  (label) => `Switching from ObserveOnly to Full adopts the database and changes only its tags (${label})`,
-  (cloud) =>
+for (const [label, cloud] of Object.entries(EXTREMES)) {
+  Deno.test(`Switching from ObserveOnly to Full adopts the database and changes only its tags (${label})`, () =>
     runWithCrashes({ minutes: 20, plan: { cloud } }, async (sim) => {
       const { id } = sim.cloud.insert({ name: "legacy", sizeGb: 10 });
       sim.create("a", observing(id));
@@ -124,8 +118,8 @@ each(
       sim.remove("a");
       await sim.gone("a");
       assertEquals(sim.cloud.get(id)?.tags[TAG.retained], uid);
-    }, 8),
-);
+    }, 8));
+}
 
 Deno.test("Switching to ObserveOnly during an update stops all changes, including deletion", () =>
   runWithCrashes({ minutes: 20 }, async (sim) => {
@@ -163,11 +157,7 @@ Deno.test("Only the managing resource changes a database that others observe", (
   runScenario({ minutes: 30 }, async (sim) => {
     const { id } = sim.cloud.insert({ name: "legacy", sizeGb: 10 });
     sim.create(["a", "b"], observing(id));
-    await sim.until(
-      "both report drift",
-      () => ["a", "b"].every((n) => sim.condition(n, "Synced") === "False/DriftReported"),
-      3 * MINUTE,
-    );
+    await sim.world.reaches(["a", "b"], "Synced", "False/DriftReported", 3 * MINUTE);
     sim.create("c", { providerId: id, driftPolicy: "Repair", deletionPolicy: "Delete" });
     await sim.available("c", 5 * MINUTE);
     await sim.reports("b", "False/Conflict", 3 * MINUTE);

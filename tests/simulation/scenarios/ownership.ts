@@ -1,39 +1,16 @@
 /** Resources compete for one database, or are repointed to another database. @module */
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { MINUTE, runScenario, runWithCrashes, SECOND, type Simulation, sweep } from "./support.ts";
-
-function legacy(sim: Simulation): string {
-  return sim.cloud.insert({ name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20 }).id;
-}
-
-async function lost(sim: Simulation, loser: string, owner: string): Promise<void> {
-  await sim.reports(loser, "False/Conflict", 3 * MINUTE);
-  assertEquals(sim.condition(loser, "Ready"), "False/Conflict");
-  assert(!sim.message(loser).includes(`default/${owner}`), `reveals the owner: ${sim.message(loser)}`);
-}
-
-Deno.test("If the owner deletes the database, the refused resource reports that it is gone", () =>
-  runWithCrashes({ minutes: 25 }, async (sim) => {
-    const id = legacy(sim);
-    await sim.provision("a", { providerId: id, deletionPolicy: "Delete" });
-    sim.create("b", { providerId: id });
-    await lost(sim, "b", "a");
-    sim.remove("a");
-    await sim.gone("a", MINUTE);
-    assertEquals(sim.cloud.get(id), undefined);
-    await sim.reports("b", "False/CreateFailed", 11 * MINUTE);
-    assert(sim.message("b").includes(id));
-    sim.remove("b");
-    await sim.gone("b", MINUTE);
-    assertEquals([sim.effects("create").length, sim.effects("delete").length], [0, 1]);
-  }, 5));
+import { MINUTE, SECOND } from "../../support/fleet.ts";
+import { runScenario, runWithCrashes, sweep } from "./support.ts";
 
 Deno.test("A database cannot be adopted while its owner exists or is deleting it", () =>
-  runScenario({ minutes: 20, plan: { cloud: { deleteMs: 30 * SECOND } } }, async (sim) => {
+  runWithCrashes({ minutes: 25, plan: { cloud: { deleteMs: 30 * SECOND } } }, async (sim) => {
     const id = await sim.provision("a");
     sim.create("b", { providerId: id });
-    await lost(sim, "b", "a");
+    await sim.reports("b", "False/Conflict", 3 * MINUTE);
+    assertEquals(sim.condition("b", "Ready"), "False/Conflict");
+    assert(!sim.message("b").includes("default/a"), `reveals the owner: ${sim.message("b")}`);
     sim.remove("a");
     await sim.until("deleting", () => sim.cloud.get(id)?.state === "Deleting");
     sim.create("c", { providerId: id });
@@ -42,16 +19,17 @@ Deno.test("A database cannot be adopted while its owner exists or is deleting it
     await sim.gone("a", 2 * MINUTE);
     for (const name of ["b", "c"]) {
       await sim.reports(name, "False/CreateFailed", 11 * MINUTE);
+      assert(sim.message(name).includes(id));
       sim.remove(name);
     }
     await sim.gone(["b", "c"], MINUTE);
-    assertEquals(sim.effects("create").length, 1);
-  }));
+    assertEquals([sim.effects("create").length, sim.effects("delete").length], [1, 1]);
+  }, 5));
 
 Deno.test("Deleting a competing resource during adoption leaves the owner's tags unchanged", async () => {
   for (const ms of sweep(0, 500, 20)) {
     await runScenario({ minutes: 8, plan: { seed: 1 + ms } }, async (sim) => {
-      const id = legacy(sim);
+      const id = sim.cloud.insert({ name: "legacy" }).id;
       sim.create("a", { providerId: id });
       sim.create("b", { providerId: id, deletionPolicy: "Delete" });
       await sim.advance(ms);

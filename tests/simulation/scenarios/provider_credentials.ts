@@ -6,17 +6,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { createCloudHandler } from "../../../src/providers/simulated/server.ts";
-import {
-  each,
-  EXTREMES,
-  HOUR,
-  MINUTE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Setup,
-  type Simulation,
-} from "./support.ts";
+import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
+import { EXTREMES, runScenario, runWithCrashes, type Setup, type Simulation } from "./support.ts";
 
 /** The content of the token file, and the tokens that the cloud accepts. */
 interface Keys {
@@ -56,10 +47,8 @@ const ONE_BACKOFF = 40 * SECOND;
 const LATE: Readonly<Record<string, number>> = { "1 s": SECOND, "1 min": MINUTE, "1 h": HOUR };
 
 for (const [label, ms] of Object.entries(LATE)) {
-  each(
-    EXTREMES,
-    (cloud) => `A token file that appears after ${label} is used within one backoff (${cloud})`,
-    (cloud) =>
+  for (const [name, cloud] of Object.entries(EXTREMES)) {
+    Deno.test(`A token file that appears after ${label} is used within one backoff (${name})`, () =>
       runWithCrashes({ minutes: 75, wrap, plan: { cloud, pollMs: 5 * MINUTE } }, async (sim) => {
         sim.create(["a", "b"]);
         await sim.advance(ms / 2);
@@ -80,8 +69,8 @@ for (const [label, ms] of Object.entries(LATE)) {
         const lag = (cloud?.readLagMs ?? 0) + 5 * SECOND;
         await sim.available(["a", "b", "c"], ONE_BACKOFF + lag);
         assertEquals(sim.effects("create").length, 3);
-      }, 2),
-  );
+      }, 2));
+  }
 }
 
 Deno.test("An edit and a deletion wait for a revoked token to be replaced", () =>

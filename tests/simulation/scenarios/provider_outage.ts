@@ -6,8 +6,9 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
 import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
-import { each, MINUTE, runScenario, runWithCrashes, SECOND, type Setup, type Simulation } from "./support.ts";
+import { runScenario, runWithCrashes, type Setup, type Simulation } from "./support.ts";
 
 const NAMES = ["a", "b", "c"];
 
@@ -68,50 +69,40 @@ async function outage(sim: Simulation, fault: Fault, reason: string): Promise<vo
   assertEquals(sim.mutations(mark), []);
 }
 
-each(
-  OUTAGES,
-  (label) => `A ten-minute outage (${label}) is reported, keeps the endpoints and changes nothing`,
-  ({ fault, reason }) => runScenario({ minutes: 20 }, (sim) => outage(sim, fault, reason)),
-);
-
-/** Ways in which a list can be wrong while reads by ID stay correct. */
-const BAD_LISTS: Readonly<Record<string, Setup["wrap"]>> = {
-  "no items": (inner, sim) => withBadLists(inner, sim, () => ({ items: [] })),
-  "only the first page": (inner, sim) => withBadLists(inner, sim, (items) => ({ items: items.slice(0, 1) })),
-  "the first page, and then 500": (inner, sim) =>
-    withBadLists(inner, sim, (items, token) => {
-      if (token !== undefined) throw new ProviderError("retryable", "Listing databases: InternalError");
-      return { items: items.slice(0, 1), nextPageToken: "2" };
-    }),
-  "endless pages": (inner, sim) =>
-    withBadLists(inner, sim, (items, token) => ({ items, nextPageToken: String(Number(token ?? 0) + 1) })),
-  "the same page repeatedly": (inner, sim) =>
-    withBadLists(inner, sim, (items) => ({ items, nextPageToken: "again" })),
-};
-
-type Items = Awaited<ReturnType<DatabaseProvider["list"]>>["items"];
-
-function withBadLists(
-  inner: DatabaseProvider,
-  sim: () => Simulation,
-  answer: (items: Items, token: string | undefined) => Awaited<ReturnType<DatabaseProvider["list"]>>,
-): DatabaseProvider {
-  return {
-    ...inner,
-    list: async ({ pageToken, ...options }) => {
-      const page = await inner.list(options);
-      const now = sim().time;
-      return now > 3 * MINUTE && now < 13 * MINUTE ? answer(page.items, pageToken) : page;
-    },
-  };
+for (const [label, { fault, reason }] of Object.entries(OUTAGES)) {
+  Deno.test(`A ten-minute outage (${label}) is reported, keeps the endpoints and changes nothing`, () =>
+    runScenario({ minutes: 20 }, (sim) => outage(sim, fault, reason)));
 }
 
-for (const [label, wrap] of Object.entries(BAD_LISTS)) {
-  each(
-    { "": {}, ...(LONG ? { ", with 20 s read lag": { readLagMs: 20 * SECOND } } : {}) },
-    (more) => `Lists that return ${label} change nothing${more}`,
-    (cloud) =>
-      runScenario({ minutes: 20, wrap, plan: { cloud } }, async (sim) => {
+type Page = Awaited<ReturnType<DatabaseProvider["list"]>>;
+type Answer = (items: Page["items"], token: string | undefined) => Page;
+
+/** Ways in which a list can be wrong while reads by ID stay correct. */
+const BAD_LISTS: Readonly<Record<string, Answer>> = {
+  "no items": () => ({ items: [] }),
+  "only the first page": (items) => ({ items: items.slice(0, 1) }),
+  "the first page, and then 500": (items, token) => {
+    if (token !== undefined) throw new ProviderError("retryable", "Listing databases: InternalError");
+    return { items: items.slice(0, 1), nextPageToken: "2" };
+  },
+  "endless pages": (items, token) => ({ items, nextPageToken: String(Number(token ?? 0) + 1) }),
+  "the same page repeatedly": (items) => ({ items, nextPageToken: "again" }),
+};
+
+const withBadLists = (answer: Answer): Setup["wrap"] => (inner, sim) => ({
+  ...inner,
+  list: async ({ pageToken, ...options }) => {
+    const page = await inner.list(options);
+    const now = sim().time;
+    return now > 3 * MINUTE && now < 13 * MINUTE ? answer(page.items, pageToken) : page;
+  },
+});
+
+for (const [label, answer] of Object.entries(BAD_LISTS)) {
+  const wrap = withBadLists(answer);
+  for (const readLagMs of LONG ? [0, 20 * SECOND] : [0]) {
+    Deno.test(`Lists that return ${label} change nothing (read lag: ${readLagMs} ms)`, () =>
+      runScenario({ minutes: 20, wrap, plan: { cloud: { readLagMs } } }, async (sim) => {
         const names = ["a", "b", "c", "d", "e", "f"];
         sim.create(names);
         await sim.available(names, 2.9 * MINUTE);
@@ -126,8 +117,8 @@ for (const [label, wrap] of Object.entries(BAD_LISTS)) {
         );
         await sim.available(names, 95 * SECOND);
         assertEquals(sim.mutations(mark), []);
-      }),
-  );
+      }));
+  }
 }
 
 Deno.test("An edit and a deletion during an outage complete within one backoff after it", async () => {

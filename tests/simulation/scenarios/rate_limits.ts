@@ -1,93 +1,45 @@
 /** The operator respects throttling and rate limits, and handles edits first under load. @module */
 import { assert, assertEquals } from "@std/assert";
-import { FINALIZER, OPERATOR_NAME, TAG } from "../../../src/api/constants.ts";
+import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
-import { httpError } from "../../../src/providers/classify.ts";
-import type { DatabaseProvider } from "../../../src/providers/provider.ts";
-import { CLUSTER_ID } from "../../support/kube/api.ts";
+import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
+import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
+import { OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
-import {
-  HOUR,
-  MINUTE,
-  NAMESPACE,
-  runScenario,
-  runWithCrashes,
-  SECOND,
-  type Setup,
-  type Simulation,
-  SPEC,
-} from "./support.ts";
-import { aroundChanges } from "../../support/provider_calls.ts";
+import { NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "./support.ts";
 
 const NAMES = Array.from({ length: 30 }, (_, n) => `db-${n}`);
 
-/**
- * Throttles every call from `at` for `forMs` milliseconds, with the given Retry-After header. `callTimes`
- * receives the time of each call, throttled or not.
- */
-function throttling(
-  retryAfter: string | null,
-  at: number,
-  forMs: number,
-  callTimes: number[],
-): Setup["wrap"] {
-  return (inner, sim): DatabaseProvider => {
-    const check = (verb: "info" | "get" | "list" | "create" | "modify" | "delete") => {
-      const { time, world } = sim();
-      callTimes.push(time);
-      if (time < at || time >= at + forMs) return;
-      const now = world.clock.now();
-
-      throw httpError({ verb, status: 429, code: "Throttled", message: "Too many", retryAfter, now });
-    };
-    return {
-      name: inner.name,
-      info: async (o) => (check("info"), await inner.info(o)),
-      get: async (id, o) => (check("get"), await inner.get(id, o)),
-      list: async (o) => (check("list"), await inner.list(o)),
-      create: async (r, o) => (check("create"), await inner.create(r, o)),
-      ...aroundChanges(inner, async (send) => (check("modify"), await send())),
-      delete: async (id, o) => (check("delete"), await inner.delete(id, o)),
-    };
-  };
-}
-
 /** Retry-After values and the pause that each must cause. */
 const HEADERS = {
-  "30 s": { header: "30", pauseMs: 30 * SECOND },
-  "ten minutes, clamped to five": { header: "600", pauseMs: 5 * MINUTE },
-  "absent": { header: null, pauseMs: SECOND },
+  "30 s": { retryAfterSeconds: 30, pauseMs: 30 * SECOND },
+  "ten minutes, clamped to five": { retryAfterSeconds: 600, pauseMs: 5 * MINUTE },
+  "absent": { retryAfterSeconds: undefined, pauseMs: SECOND },
 };
 
-for (const [label, { header, pauseMs }] of Object.entries(HEADERS)) {
-  Deno.test(`A 429 pauses the whole account and no burst follows (Retry-After: ${label})`, async () => {
-    const at = 60_500;
-    const callTimes: number[] = [];
-    await runScenario({ minutes: 15, wrap: throttling(header, at, 200, callTimes) }, async (sim) => {
+for (const [label, { retryAfterSeconds, pauseMs }] of Object.entries(HEADERS)) {
+  Deno.test(`A 429 pauses the whole account and no burst follows (Retry-After: ${label})`, () =>
+    runScenario({ minutes: 15 }, async (sim) => {
       sim.create(NAMES);
       await sim.available(NAMES, 50 * SECOND);
-      await sim.advance(at - sim.time + 10);
+      await sim.advance(60_500 - sim.time);
+      const since = sim.mark();
+      sim.cloud.faults.outage({ ...API_ERRORS.throttled, retryAfterSeconds }, 200);
       sim.edit("db-0", { sizeGb: 40 }); // Triggers the first 429.
       await sim.advance(100);
       for (const name of NAMES.slice(1, 10)) sim.edit(name, { sizeGb: 40 });
       sim.remove("db-29");
       sim.create("new");
-      await sim.advance(1_500);
-      const first = callTimes.find((t) => t >= at) ?? 0;
-      assert(first < at + 200, `no call was throttled; the first came at ${first}`);
       await sim.until(
         "all is done",
         () => sim.inSync(...NAMES.slice(0, 29), "new") && sim.find("db-29") === undefined,
         pauseMs + 2 * MINUTE,
       );
-      const early = callTimes.filter((t) => t > first + 1 && t < first + pauseMs - 1);
-      // Ignore calls that started before the first 429 arrived.
-      assertEquals(
-        early.filter((t) => t > at + 200),
-        [],
-        `calls were sent during the ${pauseMs} ms pause from ${first}`,
-      );
-      const after = callTimes.filter((t) => t >= first + pauseMs && t < first + pauseMs + 100);
+      const calls = sim.cloud.ledger.calls({ since });
+      const from = calls.find(({ outcome }) => outcome === "Throttled")!.answeredAt!;
+      const early = calls.filter(({ at }) => at > from + 1 && at < from + pauseMs - 1);
+      assertEquals(early, [], `calls were sent during the ${pauseMs} ms pause`);
+      const after = calls.filter(({ at }) => at >= from + pauseMs && at < from + pauseMs + 100);
       // Allow one call per existing resource, one for the new resource, one list of all databases, and one
       // call that verifies the cloud account.
       assert(after.length <= NAMES.length + 1 + 2, `a burst of ${after.length} calls after the pause`);
@@ -95,8 +47,7 @@ for (const [label, { header, pauseMs }] of Object.entries(HEADERS)) {
       assertEquals(sim.effects("modify").length, 10);
       assertEquals(sim.effects("create").length, 31);
       assertEquals(sim.effects("delete").length, 1);
-    });
-  });
+    }));
 }
 
 Deno.test("Creates, edits and deletes all finish under a limit of 5 calls per second", async () => {
@@ -169,9 +120,8 @@ function seedFleet(sim: Simulation, count: number, state: "Available" | "Drifted
       [TAG.crName]: name,
       [TAG.uid]: uid,
       [TAG.namespace]: NAMESPACE,
-      [TAG.cluster]: CLUSTER_ID,
       [TAG.incarnation]: "1",
-      [TAG.managedBy]: OPERATOR_NAME,
+      ...OPERATOR_TAGS,
     };
     const { id, endpoint = "" } = sim.cloud.insert({ name, ...SPEC, tags, clientToken: `${uid}-1` });
     const conditions = template.conditions!.map((c) => ({
@@ -235,9 +185,7 @@ Deno.test("Edits reach the cloud within 2 s despite a backlog of polls and creat
     assertEquals(sim.effects("delete"), []);
   }));
 
-const STATES = ["Available", "Drifted"] as const;
-
-for (const state of STATES) {
+for (const state of ["Available", "Drifted"] as const) {
   const count = LONG && state === "Available" ? 5_000 : FLEET_SIZE;
   Deno.test(`A restart with ${count} ${state} resources respects rate limits and handles edits first`, () =>
     runScenario({

@@ -10,16 +10,13 @@ import type { OperatorDeps } from "../../../src/controller/manager.ts";
 import type { DatabaseProvider } from "../../../src/providers/provider.ts";
 import type { CallEntry, Effect } from "../../../src/providers/simulated/ledger.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
-import { message } from "../../support/fleet.ts";
+import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
 import { type Action, CRASH_MOMENTS, type CrashPoint, EMPTY_PLAN, type Plan } from "../harness/plans/plan.ts";
 import { runPlan, type RunResult } from "../harness/run.ts";
 import { perform } from "../harness/world/actions.ts";
 import type { PlannedWorld } from "../harness/world/planned_world.ts";
 
-export const SECOND = 1_000;
-export const MINUTE = 60_000;
-export const HOUR = 3_600_000;
 export const NAMESPACE = "default";
 export const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
@@ -146,7 +143,7 @@ export class Simulation {
   }
 
   message(name: string, type: "Ready" | "Synced" = "Synced"): string {
-    return message(this.world, name, type);
+    return this.world.message(name, type);
   }
 
   inSync(...names: readonly string[]): boolean {
@@ -169,6 +166,11 @@ export class Simulation {
   gone(names: string | readonly string[], limitMs = 3 * MINUTE): Promise<number> {
     const all = [names].flat();
     return this.until(`${all.join(", ")} gone`, () => all.every((n) => this.find(n) === undefined), limitMs);
+  }
+
+  /** Waits until the resource records a database other than `id`. */
+  replaced(name: string, id: string, limitMs: number): Promise<number> {
+    return this.until(`${name} has another database`, () => !["", id].includes(this.id(name)), limitMs);
   }
 
   /** Returns the resource's `status.providerId`. */
@@ -300,15 +302,6 @@ export async function runWithCrashes(setup: Setup, body: Script, points = 25): P
 export function sweep(first: number, last: number, step = 1): number[] {
   const values = Array.from({ length: Math.floor((last - first) / step) + 1 }, (_, n) => first + n * step);
   return values.filter((_, n) => LONG || n % 4 === 0);
-}
-
-/** Registers one test per variant. */
-export function each<T>(
-  variants: Readonly<Record<string, T>>,
-  title: (label: string) => string,
-  body: (variant: T) => Promise<void>,
-): void {
-  for (const [label, variant] of Object.entries(variants)) Deno.test(title(label), () => body(variant));
 }
 
 /** Asserts that each named resource has one database, and that no others exist. */
