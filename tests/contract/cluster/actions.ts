@@ -1,88 +1,112 @@
 /**
- * Generates random user and operator actions as plain data, so that they can be replayed on any cluster.
+ * The user and operator actions that the clusters under comparison must answer alike.
  *
  * @module
  */
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { Rng } from "../../simulation/harness/random.ts";
+import { MANAGED_BY, OPERATOR_NAME } from "../../../src/api/constants.ts";
+import type { ExternalDatabase, ObjectKey } from "../../../src/api/schema.ts";
+import {
+  addFinalizer,
+  annotate,
+  patchStatus,
+  removeFinalizer,
+  testUid,
+  testVersion,
+} from "../../../src/kube/patches.ts";
+import type { JsonPatchOperation, Watched } from "../../../src/kube/port.ts";
+import type { StoredSecret } from "../../../src/kube/secrets_port.ts";
+import type { Rng } from "../../simulation/harness/random.ts";
+import { CALL } from "../../support/provider_calls.ts";
+import type { ClusterSubject } from "./subjects.ts";
 
-/** How stale a write is: 0 bases it on the latest read of the object, and 1 on the read before that. */
-export type Age = 0 | 1;
+/** What an action works with. It acts on the resource or the Secret at `key`. */
+export interface Step extends ClusterSubject {
+  readonly rng: Rng;
+  readonly key: ObjectKey;
+  /** The copies that writes are based on, if the objects were ever read. They can be stale. */
+  readonly resource: ExternalDatabase | undefined;
+  readonly secret: StoredSecret | undefined;
+  /** Adds a response or a list to the transcript. */
+  record(response: Promise<ExternalDatabase>): Promise<void>;
+  recordSecret(response: Promise<StoredSecret>): Promise<void>;
+  list(kind: "resources" | "secrets", limit: number): Promise<void>;
+}
 
-/** An action on the resource or Secret called `name`. */
-export type ClusterAction =
-  | { readonly do: "create"; readonly name: string; readonly finalizers: readonly string[] }
-  | { readonly do: "edit"; readonly name: string; readonly spec: Partial<ExternalDatabaseSpec> }
-  | { readonly do: "annotate"; readonly name: string; readonly value: string }
-  | { readonly do: "finalizers"; readonly name: string; readonly finalizers: readonly string[] }
-  | { readonly do: "wipe status" | "delete" | "get"; readonly name: string }
-  | { readonly do: "list"; readonly limit: number }
-  | { readonly do: "add finalizer" | "remove finalizer"; readonly name: string; readonly age: Age }
-  | { readonly do: "annotate patch"; readonly name: string; readonly age: Age; readonly value: string }
-  | { readonly do: "patch both"; readonly name: string; readonly through: "status" | "object" }
-  | {
-    readonly do: "status";
-    readonly name: string;
-    readonly age: Age;
-    readonly version: boolean;
-    readonly id: string | undefined;
+const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
+const NOTE = "example.com/note";
+const MANAGED = { [MANAGED_BY]: OPERATOR_NAME };
+
+const someFinalizers = (rng: Rng) =>
+  ["db.my.domain/finalizer", "example.com/other"].filter(() => rng.chance(0.4));
+const unchanged = ({ metadata }: Watched) => [testUid(metadata.uid), testVersion(metadata.resourceVersion)];
+
+function patch(s: Step, operations: readonly JsonPatchOperation[] | undefined) {
+  return operations && s.record(s.cluster.patch(s.key, operations, CALL));
+}
+
+function patchSecret(s: Step, path: string, value: unknown) {
+  const operations = s.secret && [...unchanged(s.secret), { op: "add", path, value } as const];
+  return operations && s.recordSecret(s.secrets.patch(s.key, operations, CALL));
+}
+
+/** A status patch must not change the main resource, and vice versa. */
+function patchBoth(s: Step) {
+  const status = { op: "add", path: "/status/account", value: "mine" } as const;
+  if (s.rng.chance(0.5)) {
+    return s.record(s.cluster.patchStatus(s.key, [
+      { op: "add", path: "/metadata/annotations", value: { [NOTE]: "ignored" } },
+      { op: "replace", path: "/spec/sizeGb", value: 99 },
+      status,
+    ], CALL));
   }
-  | { readonly do: "secret create"; readonly name: string; readonly labeled: boolean }
-  | { readonly do: "secret patch"; readonly name: string; readonly age: Age; readonly key: string }
-  | { readonly do: "secret label"; readonly name: string; readonly age: Age; readonly labeled: boolean }
-  | { readonly do: "secret delete"; readonly name: string; readonly age: Age }
-  | { readonly do: "secret get"; readonly name: string }
-  | { readonly do: "secret list" };
-
-const NAMES = ["a", "b"] as const;
-const FINALIZERS = ["db.my.domain/finalizer", "example.com/other"] as const;
-const SIZES = [10, 20, 30] as const;
-
-/** Action generators with their relative weights. */
-const GENERATORS: readonly (readonly [number, (rng: Rng, name: string, age: Age) => ClusterAction])[] = [
-  [10, (rng, name) => ({ do: "create", name, finalizers: someFinalizers(rng) })],
-  [8, (rng, name) => ({ do: "edit", name, spec: { sizeGb: rng.pick(SIZES) } })],
-  [2, (rng, name) => ({ do: "edit", name, spec: { engine: rng.pick(["postgres", "mysql", "POSTGRES"]) } })],
-  [2, (rng, name) => ({ do: "edit", name, spec: { providerId: rng.pick(["db-1", "db-2"]) } })],
-  [2, (rng, name) => ({ do: "edit", name, spec: { version: rng.pick(["14.2", "15"]) } })],
-  [4, (rng, name) => ({ do: "annotate", name, value: rng.pick(["x", "y"]) })],
-  [5, (rng, name) => ({ do: "finalizers", name, finalizers: someFinalizers(rng) })],
-  [2, (_, name) => ({ do: "wipe status", name })],
-  [8, (_, name) => ({ do: "delete", name })],
-  [4, (_, name) => ({ do: "get", name })],
-  [3, (rng) => ({ do: "list", limit: rng.int(1, 3) })],
-  [8, (_, name, age) => ({ do: "add finalizer", name, age })],
-  [8, (_, name, age) => ({ do: "remove finalizer", name, age })],
-  [3, (rng, name, age) => ({ do: "annotate patch", name, age, value: rng.pick(["", "x", "z"]) })],
-  [4, (rng, name) => ({ do: "patch both", name, through: rng.pick(["status", "object"]) })],
-  [14, (rng, name, age) => ({
-    do: "status",
-    ...{
-      name,
-      age,
-      version: rng.chance(0.3),
-      id: rng.chance(0.3) ? undefined : rng.pick(["db-1", "db-2"]),
-    },
-  })],
-  [6, (rng, name) => ({ do: "secret create", name, labeled: rng.chance(0.8) })],
-  [6, (rng, name, age) => ({ do: "secret patch", name, age, key: rng.pick(["host", "port"]) })],
-  [3, (rng, name, age) => ({ do: "secret label", name, age, labeled: rng.chance(0.5) })],
-  [4, (_, name, age) => ({ do: "secret delete", name, age })],
-  [2, (_, name) => ({ do: "secret get", name })],
-  [2, () => ({ do: "secret list" })],
-];
-const SUM = GENERATORS.reduce((sum, [weight]) => sum + weight, 0);
-
-function someFinalizers(rng: Rng): readonly string[] {
-  return FINALIZERS.filter(() => rng.chance(0.4));
+  const labels = { op: "add", path: "/metadata/labels", value: { own: "x" } } as const;
+  return patch(s, [{ ...status, value: "ignored" }, labels]);
 }
 
-/** Generates `count` actions from a seed. */
-export function generateActions(seed: number, count: number): ClusterAction[] {
-  const rng = new Rng(seed, "cluster contract");
-  return Array.from({ length: count }, () => {
-    let at = rng.next() * SUM;
-    const [, draw] = GENERATORS.find(([weight]) => (at -= weight) < 0) ?? GENERATORS[0]!;
-    return draw(rng, rng.pick(NAMES), rng.chance(0.25) ? 1 : 0);
-  });
+function writeStatus({ cluster, key, record, resource, rng }: Step) {
+  const resourceVersion = rng.chance(0.3);
+  const providerId = rng.chance(0.3) ? undefined : rng.pick(["db-1", "db-2"]);
+  if (resource === undefined) return;
+  const { engine, sizeGb } = resource.spec;
+  const observed = providerId === undefined ? undefined : { engine, sizeGb };
+  const operations = patchStatus(resource, { state: "Available", providerId, observed }, { resourceVersion });
+  return operations && record(cluster.patchStatus(key, operations, CALL));
 }
+
+/** The actions with their relative weights. */
+export const ACTIONS: Readonly<Record<string, readonly [weight: number, run: (s: Step) => unknown]>> = {
+  "create": [10, (s) => s.users.create(s.key.name, SPEC, someFinalizers(s.rng))],
+  "edit size": [8, (s) => s.users.edit(s.key.name, { sizeGb: s.rng.pick([10, 20, 30]) })],
+  "edit engine": [
+    2,
+    (s) => s.users.edit(s.key.name, { engine: s.rng.pick(["postgres", "mysql", "POSTGRES"]) }),
+  ],
+  "edit ID": [2, (s) => s.users.edit(s.key.name, { providerId: s.rng.pick(["db-1", "db-2"]) })],
+  "edit version": [2, (s) => s.users.edit(s.key.name, { version: s.rng.pick(["14.2", "15"]) })],
+  "annotate": [4, (s) => s.users.annotate(s.key.name, { [NOTE]: s.rng.pick(["x", "y"]) })],
+  "set finalizers": [5, (s) => s.users.finalizers(s.key.name, someFinalizers(s.rng))],
+  "wipe status": [2, (s) => s.users.wipeStatus(s.key.name)],
+  "delete": [8, (s) => s.users.delete(s.key.name)],
+  "get": [4, (s) => s.record(s.cluster.get(s.key, CALL))],
+  "list": [3, (s) => s.list("resources", s.rng.int(1, 3))],
+  "add finalizer": [8, (s) => patch(s, s.resource && addFinalizer(s.resource))],
+  "remove finalizer": [8, (s) => patch(s, s.resource && removeFinalizer(s.resource.metadata))],
+  "patch annotation": [3, (s) => {
+    const value = s.rng.pick(["", "x", "z"]);
+    return patch(s, s.resource && [...unchanged(s.resource), ...annotate(s.resource.metadata, NOTE, value)!]);
+  }],
+  "patch both": [4, patchBoth],
+  "write status": [14, writeStatus],
+  "create Secret": [6, (s) => {
+    const metadata = { ...s.key, labels: s.rng.chance(0.8) ? MANAGED : { other: "x" } };
+    return s.recordSecret(s.secrets.create({ metadata, type: "Opaque", data: { host: btoa("h") } }, CALL));
+  }],
+  "patch Secret": [6, (s) => {
+    const value = btoa(`${Object.keys(s.secret?.data ?? {}).length}`);
+    return patchSecret(s, `/data/${s.rng.pick(["host", "port"])}`, value);
+  }],
+  "label Secret": [3, (s) => patchSecret(s, "/metadata/labels", s.rng.chance(0.5) ? MANAGED : {})],
+  "delete Secret": [4, (s) => s.secret && s.secrets.delete(s.key, s.secret.metadata.uid, CALL)],
+  "get Secret": [2, (s) => s.recordSecret(s.secrets.get(s.key, CALL))],
+  "list Secrets": [2, (s) => s.list("secrets", 10)],
+};

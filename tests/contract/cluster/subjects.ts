@@ -5,16 +5,31 @@
  */
 import { API_VERSION, GROUP, KIND, PLURAL, VERSION } from "../../../src/api/constants.ts";
 import { createCluster } from "../../../src/kube/client/cluster.ts";
-import { KubeError, type KubeErrorKind } from "../../../src/kube/port.ts";
+import { type Cluster, KubeError, type KubeErrorKind } from "../../../src/kube/port.ts";
 import { createSecrets } from "../../../src/kube/client/secrets.ts";
 import type { Transport } from "../../../src/kube/transport/transport.ts";
 import { FakeKube } from "../../support/kube/api.ts";
 import { KubeStore } from "../../support/kube/store.ts";
-import { ManualClock } from "../../support/manual_clock.ts";
-import type { ClusterSubject } from "./transcript.ts";
+import type { ManualClock } from "../../support/manual_clock.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import type { Secrets } from "../../../src/kube/secrets_port.ts";
+import type { Fetch } from "../kube/suite.ts";
 
-/** Sends a request as an administrator. The path starts with `/`. */
-export type Fetch = (path: string, init?: RequestInit) => Promise<Response>;
+/** One cluster under test. */
+export interface ClusterSubject {
+  readonly cluster: Cluster;
+  readonly secrets: Secrets;
+  readonly namespace: string;
+  /** User actions that the operator's client does not offer. Failures are {@linkcode KubeError}s. */
+  readonly users: {
+    create(name: string, spec: ExternalDatabaseSpec, finalizers: readonly string[]): unknown;
+    edit(name: string, spec: Partial<ExternalDatabaseSpec>): unknown;
+    annotate(name: string, annotations: Readonly<Record<string, string>>): unknown;
+    finalizers(name: string, finalizers: readonly string[]): unknown;
+    wipeStatus(name: string): unknown;
+    delete(name: string): unknown;
+  };
+}
 
 const KINDS: Readonly<Record<number, KubeErrorKind>> = {
   403: "forbidden",
@@ -50,13 +65,11 @@ export function httpSubject(transport: Transport, fetch: Fetch, namespace: strin
       wipeStatus: (name) => send("PATCH", `${all}/${name}/status`, { status: null }),
       delete: (name) => send("DELETE", `${all}/${name}`),
     },
-    run: (work) => work(),
   };
 }
 
 /** Returns a cluster under test that is backed by the in-memory fake of the Kubernetes API. */
-export function fakeSubject(): ClusterSubject {
-  const clock = new ManualClock();
+export function fakeSubject(clock: ManualClock): ClusterSubject {
   const store = new KubeStore(clock);
   const kube = new FakeKube(store, clock);
   const namespace = "contract";
@@ -72,6 +85,5 @@ export function fakeSubject(): ClusterSubject {
       wipeStatus: (name) => store.setStatus({ namespace, name }, { observedGeneration: 0 }),
       delete: (name) => store.delete({ namespace, name }),
     },
-    run: (work) => clock.resolve(work()),
   };
 }

@@ -4,12 +4,9 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { generateActions } from "./actions.ts";
-import { fakeSubject } from "./subjects.ts";
-import { type ClusterSubject, transcribe } from "./transcript.ts";
-
-/** Number of actions per seed. */
-const ACTIONS = 60;
+import { ManualClock } from "../../support/manual_clock.ts";
+import { type ClusterSubject, fakeSubject } from "./subjects.ts";
+import { transcribe } from "./transcript.ts";
 
 /**
  * Runs the same random actions on the fake API and on a reference cluster, and asserts equal results. `open`
@@ -19,15 +16,10 @@ export async function assertFakeMatches(
   seeds: number,
   open: (seed: number) => Promise<ClusterSubject>,
 ): Promise<void> {
-  const drawn = Array.from(
-    { length: seeds },
-    (_, i) => ({ seed: i + 1, actions: generateActions(i + 1, ACTIONS) }),
-  );
   // Run the seeds concurrently, because each waits in real time for its watches to end.
-  const real = await Promise.all(
-    drawn.map(async ({ seed, actions }) => await transcribe(await open(seed), actions)),
-  );
-  for (const [i, { seed, actions }] of drawn.entries()) {
-    assertEquals(await transcribe(fakeSubject(), actions), real[i], `seed ${seed}`);
-  }
+  await Promise.all(Array.from({ length: seeds }, async (_, index) => {
+    const [seed, clock] = [index + 1, new ManualClock()];
+    const reference = await transcribe(await open(seed), seed);
+    assertEquals(await clock.resolve(transcribe(fakeSubject(clock), seed)), reference, `seed ${seed}`);
+  }));
 }
