@@ -178,10 +178,6 @@ export const mergePatch: fc.Arbitrary<Record<string, unknown>> = fc.oneof(
   }, {}),
 );
 
-/** A merge patch of the status. */
-export const statusPatch: fc.Arbitrary<Record<string, unknown>> = mixedObject({ ...STATUS, required: [] })
-  .map((status) => ({ status }));
-
 /** A batch of resources, about half of them valid. */
 export const resources: fc.Arbitrary<Record<string, unknown>[]> = fc.array(
   fc.tuple(manifest, validSpec, fc.boolean(), fc.uuid()).map(([object, spec, valid, name]) =>

@@ -16,43 +16,16 @@ import { createSecrets } from "../../src/kube/client/secrets.ts";
 import { createEventsPort, EventQueue } from "../../src/kube/events.ts";
 import { Transport } from "../../src/kube/transport/transport.ts";
 import { Operator } from "../../src/controller/manager.ts";
-import { SimulatedCloud } from "../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../src/providers/simulated/provider.ts";
 import { createLogger } from "../../src/telemetry/logger.ts";
 import { viewOf } from "../support/fleet_view.ts";
 import { serveView } from "../support/operator_server.ts";
 import { loopbackConfig } from "../unit/kube/support.ts";
 import { NO_CLASS_CRD } from "../support/kube/classes.ts";
+import { fastCloud } from "../e2e/support/operator.ts";
 
 /** A running operator and its environment. */
-export interface FuzzRig {
-  readonly operator: Operator;
-  readonly cloud: SimulatedCloud;
-  /** The raw log output. Every entry appears twice: once as JSON and once as text. */
-  readonly lines: readonly string[];
-  /** API path of the resource collection. */
-  readonly path: string;
-  /** Lists the resources. */
-  readonly resources: () => Promise<ExternalDatabase[]>;
-  /** Sends a request to the API; the body is a JSON value. */
-  readonly request: (method: string, path: string, body?: unknown, type?: string) => Promise<ApiResponse>;
-  /** Returns the dashboard's JSON and the Event notes. */
-  readonly output: () => Promise<Output>;
-  readonly close: () => Promise<void>;
-}
-
-/** A parsed API response. */
-export interface ApiResponse {
-  readonly status: number;
-  // deno-lint-ignore no-explicit-any
-  readonly body: any;
-}
-
-/** Output that users see. */
-export interface Output {
-  readonly json: string;
-  readonly notes: readonly string[];
-}
+export type FuzzRig = ReturnType<typeof startFuzzRig>;
 
 /** The engines and versions that a cloud offers. `null` allows all. */
 export type Engines = Record<string, string[]> | null;
@@ -89,20 +62,12 @@ export async function embeddedApi(crd: unknown): Promise<FuzzApi> {
 }
 
 /** Starts the operator and a simulated cloud. */
-export function startFuzzRig(api: FuzzApi, engines: Engines): FuzzRig {
+export function startFuzzRig(api: FuzzApi, engines: Engines) {
   const clock = systemClock;
-  const cloud = new SimulatedCloud({
-    clock,
-    random: seededRandom(2),
-    engines,
-    latencyMs: 1,
-    provisionMs: 30,
-    modifyMs: 30,
-    deleteMs: 30,
-    readLagMs: 0,
-    effectBoundMs: 100,
-  });
-  const request: FuzzRig["request"] = async (method, path, body, type = "application/json") => {
+  const times = { latencyMs: 1, provisionMs: 30, modifyMs: 30, deleteMs: 30, effectBoundMs: 100 };
+  const cloud = fastCloud({ ...times, random: seededRandom(2), engines });
+  /** Sends a request to the API. The body is a JSON value. */
+  const request = async (method: string, path: string, body?: unknown, type = "application/json") => {
     const init = body === undefined
       ? { method }
       : { method, headers: { "content-type": type }, body: JSON.stringify(body) };
@@ -149,11 +114,14 @@ export function startFuzzRig(api: FuzzApi, engines: Engines): FuzzRig {
   return {
     operator,
     cloud,
+    /** The raw log output. Every entry appears twice: once as JSON and once as text. */
     lines,
     request,
+    /** API path of the resource collection. */
     path,
-    resources: async () => (await request("GET", path)).body.items,
-    output: async () => {
+    resources: async (): Promise<ExternalDatabase[]> => (await request("GET", path)).body.items,
+    /** Returns the dashboard's JSON and the Event notes. */
+    output: async (): Promise<{ json: string; notes: string[] }> => {
       await recorder.flush(2_000);
       const get = async (path: string) => await (await fetch(server.url + path)).text();
       const events = await request("GET", `/apis/events.k8s.io/v1/namespaces/${api.namespace}/events`);

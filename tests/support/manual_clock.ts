@@ -7,7 +7,6 @@ import { setImmediate } from "node:timers";
 import { type Clock, MAX_TIMER_MS, type TimerId } from "../../src/util/clock.ts";
 
 interface Timer {
-  readonly order: number;
   readonly due: number;
   /** Unset once the timer has fired or been canceled. */
   fn: (() => void) | undefined;
@@ -22,9 +21,9 @@ export function settle(): Promise<void> {
 export class ManualClock implements Clock {
   #monotonic: number;
   #wallOffset: number;
-  #order = 0;
   #pending = 0;
-  readonly #heap: Timer[] = [];
+  /** The last one fires first. */
+  readonly #timers: Timer[] = [];
 
   /** Takes the initial wall and monotonic times, in milliseconds. */
   constructor({ now = 1_760_000_000_000, monotonic = 1_000 } = {}) {
@@ -47,8 +46,8 @@ export class ManualClock implements Clock {
 
   setTimeout(fn: () => void, ms: number): TimerId {
     const wait = Math.min(Math.max(0, Number.isNaN(ms) ? 0 : ms), MAX_TIMER_MS);
-    const timer: Timer = { order: this.#order++, due: this.#monotonic + wait, fn };
-    this.#push(timer);
+    const timer: Timer = { due: this.#monotonic + wait, fn };
+    this.#timers.splice(this.#indexFor(timer.due), 0, timer);
     this.#pending++;
     return timer;
   }
@@ -87,15 +86,6 @@ export class ManualClock implements Clock {
     do await settle(); while (this.fireNext(end));
   }
 
-  /** Advances to the next timer. Returns false if there is none. */
-  async step(): Promise<boolean> {
-    await settle();
-    const next = this.#peek();
-    if (next === undefined) return false;
-    await this.advance(Math.max(0, next.due - this.#monotonic));
-    return true;
-  }
-
   /** Advances in steps of `stepMs` until `condition` holds. Throws after `limitMs`. */
   async until(what: string, condition: () => boolean, limitMs = 600_000, stepMs = 100): Promise<void> {
     const end = this.#monotonic + limitMs;
@@ -117,41 +107,20 @@ export class ManualClock implements Clock {
   }
 
   #peek(): Timer | undefined {
-    while (this.#heap.length > 0 && this.#heap[0]!.fn === undefined) this.#pop();
-    return this.#heap[0];
+    while (this.#timers.length > 0 && this.#timers.at(-1)!.fn === undefined) this.#timers.pop();
+    return this.#timers.at(-1);
   }
 
-  #push(timer: Timer): void {
-    const heap = this.#heap;
-    let i = heap.push(timer) - 1;
-    while (i > 0) {
-      const parent = (i - 1) >> 1;
-      if (before(heap[parent]!, timer)) break;
-      heap[i] = heap[parent]!;
-      i = parent;
+  /** Returns the number of timers that are due after `due`, by binary search. */
+  #indexFor(due: number): number {
+    let [low, high] = [0, this.#timers.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.#timers[middle]!.due > due) low = middle + 1;
+      else high = middle;
     }
-    heap[i] = timer;
+    return low;
   }
-
-  #pop(): void {
-    const heap = this.#heap;
-    const last = heap.pop()!;
-    if (heap.length === 0) return;
-    let i = 0;
-    for (;;) {
-      let child = 2 * i + 1;
-      if (child >= heap.length) break;
-      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++;
-      if (before(last, heap[child]!)) break;
-      heap[i] = heap[child]!;
-      i = child;
-    }
-    heap[i] = last;
-  }
-}
-
-function before(a: Timer, b: Timer): boolean {
-  return a.due < b.due || (a.due === b.due && a.order < b.order);
 }
 
 function timeout(what: string, limitMs: number): Error {

@@ -23,15 +23,6 @@ export function serveView(
   return Object.assign(server, { url, [Symbol.asyncDispose]: () => server.close() });
 }
 
-/** Runs a server for the duration of `work`. */
-export async function withOperatorServer(
-  options: Parameters<typeof serveView>[0],
-  work: (url: string) => Promise<void>,
-): Promise<void> {
-  await using server = serveView(options);
-  await work(server.url);
-}
-
 /**
  * Sends a GET with exactly the given path and headers, which `fetch` would normalize. The body of the
  * returned Response is the raw HTTP response, including the status line and headers.

@@ -24,16 +24,11 @@ export class Leases {
   port(name: string): LeasePort {
     const lease = this.#leases.get(name) ?? new SimulatedLease();
     this.#leases.set(name, lease);
-    const send = async <T>(request: () => T) => {
+    return lease.client(async (_verb, request) => {
       await this.latency();
       if (this.fails(name)) throw new KubeError("network", "unreachable");
       return request();
-    };
-    return {
-      get: () => send(() => lease.get()),
-      create: (write) => send(() => lease.create(write)),
-      update: (version, write) => send(() => lease.update(version, write)),
-    };
+    });
   }
 
   /** Returns the dependencies of a shard that uses these Leases. */

@@ -129,12 +129,9 @@ export class FakeKube {
 
   /** Returns a client for `lease`. */
   leasePort(lease: SimulatedLease): LeasePort {
-    const write = { verb: "lease", write: true } as const;
-    return {
-      get: (signal) => this.send({ verb: "lease" }, signal, () => lease.get()),
-      create: (record, signal) => this.send(write, signal, () => lease.create(record)),
-      update: (version, record, signal) => this.send(write, signal, () => lease.update(version, record)),
-    };
+    return lease.client((verb, apply, signal) =>
+      this.send({ verb: "lease", write: verb !== "get" }, signal, apply)
+    );
   }
 
   /**

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { LeaseRecord, LeaseWrite } from "../../../src/kube/client/lease.ts";
+import type { LeasePort, LeaseRecord, LeaseWrite } from "../../../src/kube/client/lease.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 
 /** Stores one Lease with optimistic concurrency. */
@@ -17,8 +17,13 @@ export class SimulatedLease {
     return this.record?.holderIdentity || undefined;
   }
 
-  get(): LeaseRecord | undefined {
-    return this.record;
+  /** Returns a client that makes each request through `send`. */
+  client(send: <T>(verb: keyof LeasePort, apply: () => T, signal: AbortSignal) => Promise<T>): LeasePort {
+    return {
+      get: (signal) => send("get", () => this.record, signal),
+      create: (write, signal) => send("create", () => this.create(write), signal),
+      update: (version, write, signal) => send("update", () => this.update(version, write), signal),
+    };
   }
 
   /** Throws `conflict` if the Lease exists. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { applyPatch } from "./apply_patch.ts";
+import jsonpatch from "fast-json-patch";
 import type { ObjectMeta } from "../../../src/api/schema.ts";
 import { type JsonPatchOperation, KubeError } from "../../../src/kube/port.ts";
 
@@ -27,10 +27,19 @@ function copy<T>(value: T): T {
   return result as T;
 }
 
-/** Returns a patched copy. Throws `invalid` if a test fails or a path is missing. */
-export function apply<T>(before: T, operations: readonly JsonPatchOperation[]): T {
+/**
+ * Returns a patched copy. Throws `invalid` if a test fails or a path is missing. As on an API server, a test
+ * for `null` also matches an absent field.
+ */
+export function apply<T>(before: T, operations: readonly JsonPatchOperation[] = []): T {
   try {
-    return applyPatch(copy(before), copy(operations));
+    const after = copy(before);
+    for (const operation of copy(operations)) {
+      const absent = operation.op === "test" && operation.value === null &&
+        jsonpatch.getValueByPointer(after, operation.path) === undefined;
+      if (!absent) jsonpatch.applyOperation(after, operation, true);
+    }
+    return after;
   } catch (cause) {
     throw new KubeError("invalid", "the server rejected our request due to an error in our request", {
       status: 422,

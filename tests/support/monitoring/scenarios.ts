@@ -12,6 +12,7 @@ import { createMetrics, type PrometheusMetrics } from "../../../src/telemetry/pr
 import type { OperatorDeps } from "../../../src/controller/manager.ts";
 import type { SimulatedCloudOptions } from "../../../src/providers/simulated/cloud.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { fleet, MINUTE } from "../fleet.ts";
 import { Leases } from "../shards.ts";
 import { inWorld, type World } from "../world.ts";
 import { Scrapes, type Series } from "./series.ts";
@@ -25,8 +26,10 @@ export interface Scenario {
   readonly deps?: Partial<OperatorDeps>;
   /** The scraped instances. The first is the leader. Defaults to one instance. */
   readonly instances?: readonly string[];
+  /** The number of resources to provision in minute 1. They are named `db-000`, `db-001` and so on. */
+  readonly fleet?: number;
   /** Called before each minute. */
-  minute?(context: ScenarioContext, minute: number): Promise<void> | void;
+  minute?(context: ScenarioContext, minute: number): unknown;
   /** Edits the scraped text, for problems that cannot be simulated, such as high memory use. */
   editScrape?(text: string, minute: number): string;
 }
@@ -35,11 +38,7 @@ export interface ScenarioContext {
   readonly world: World;
   readonly metrics: PrometheusMetrics;
   phase: Phase;
-  /** Creates resources named `db-0`, `db-1` and so on, and waits until they are available. */
-  fleet(count: number): Promise<void>;
 }
-
-const MINUTE = 60_000;
 
 /** Runs a scenario and scrapes the metrics in `wanted` once per minute. */
 export async function runScenario(
@@ -54,21 +53,13 @@ export async function runScenario(
     const metrics = createMetrics({ loop, lostLogLines: () => 0 });
     const standby = createMetrics({ lostLogLines: () => 0 });
     const { operator } = world.start({ metrics, ...scenario.deps });
-    const context: ScenarioContext = {
-      world,
-      metrics,
-      phase: "working",
-      async fleet(count) {
-        const names = Array.from({ length: count }, (_, i) => `db-${i}`);
-        for (const name of names) world.cluster.create("default", name);
-        await world.available(...names);
-      },
-    };
+    const context: ScenarioContext = { world, metrics, phase: "working" };
     metrics.attach(() => readOperator(operator, context.phase, world.clock));
     standby.attach(() => ({ leading: false, synced: false, actors: [], accounts: [] }));
     const end = world.clock.monotonic() + minutes * MINUTE;
     for (let minute = 0; world.clock.monotonic() < end; minute++) {
       const due = world.clock.monotonic() + MINUTE;
+      if (minute === 1 && scenario.fleet) await fleet(world, scenario.fleet);
       await scenario.minute?.(context, minute);
       await world.run(Math.max(0, due - world.clock.monotonic()));
       const texts: Record<string, string> = {};
@@ -85,9 +76,9 @@ export async function runScenario(
   return { series: result, minutes };
 }
 
-const at =
-  (when: number, act: (context: ScenarioContext) => Promise<void> | void) =>
-  (context: ScenarioContext, minute: number) => minute === when ? act(context) : undefined;
+function at(when: number, act: (context: ScenarioContext) => unknown) {
+  return (context: ScenarioContext, minute: number) => minute === when && act(context);
+}
 
 export const SCENARIOS: readonly Scenario[] = [
   {
@@ -95,9 +86,9 @@ export const SCENARIOS: readonly Scenario[] = [
     fires: [],
     minutes: 180,
     instances: ["a", "b"],
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(20);
-      if (minute === 20) world.cluster.edit("default", "db-1", { sizeGb: 40 });
+    fleet: 20,
+    minute({ world }, minute) {
+      if (minute === 20) world.cluster.edit("default", "db-001", { sizeGb: 40 });
       if (minute === 30) world.cloud.edit(world.cloud.databases()[3]!.id, { sizeGb: 5 });
       if (minute === 50) {
         world.cloud.faults.add({ fault: { response: API_ERRORS.unavailable }, forMs: 4 * MINUTE });
@@ -105,7 +96,7 @@ export const SCENARIOS: readonly Scenario[] = [
       if (minute === 80) {
         world.cloud.faults.add({ fault: { response: API_ERRORS.throttled }, forMs: 2 * MINUTE });
       }
-      if (minute === 110) { for (const i of [7, 8]) world.cluster.delete("default", `db-${i}`); }
+      if (minute === 110) { for (const i of [7, 8]) world.cluster.delete("default", `db-00${i}`); }
       if (minute % 25 === 0) world.cluster.create("default", `late-${minute}`);
     },
   },
@@ -115,42 +106,35 @@ export const SCENARIOS: readonly Scenario[] = [
     fires: ["ExternalDatabaseNotLeading"],
     minutes: 60,
     instances: ["a", "b"],
-    minute: at(20, (context) => void (context.phase = "standby")),
+    minute: at(20, (context) => context.phase = "standby"),
   },
   { name: "no replica is running", fires: ["ExternalDatabaseOperatorDown"], minutes: 20, instances: [] },
   {
     name: "the Kubernetes API is unreachable",
     fires: ["ExternalDatabaseKubernetesUnreachable"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(2);
-      if (minute !== 10) return;
+    fleet: 2,
+    minute: at(10, ({ world }) => {
       world.cluster.fault = () => {
         throw new KubeError("network", "no route");
       };
       world.cluster.breakWatches();
-    },
+    }),
   },
   {
     name: "the resources cannot be listed",
     fires: ["ExternalDatabaseKubernetesUnreachable"],
     minutes: 30,
-    minute: at(0, ({ world }) => {
-      world.cluster.fault = ({ verb }) => {
-        if (verb === "list") throw new KubeError("forbidden", "permission denied");
-      };
-    }),
+    minute: at(0, ({ world }) => world.refuse("list", new KubeError("forbidden", "permission denied"))),
   },
   {
     name: "polls start failing",
     fires: ["ExternalDatabaseUnreachable"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(3);
-      if (minute === 10) {
-        world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
-      }
-    },
+    fleet: 3,
+    minute: at(10, ({ world }) => {
+      world.cloud.faults.add({ verbs: ["list"], fault: { response: API_ERRORS.unavailable } });
+    }),
   },
   {
     name: "no poll ever succeeds",
@@ -167,19 +151,15 @@ export const SCENARIOS: readonly Scenario[] = [
     name: `the provider of ${count} databases rejects the credentials`,
     fires: [alert],
     minutes: 60,
-    minute: at(1, async ({ world, fleet }) => {
-      await fleet(count);
-      world.cloud.faults.add({
-        fault: { response: API_ERRORS.unauthenticated },
-      });
-    }),
+    fleet: count,
+    minute: at(1, ({ world }) => world.cloud.faults.add({ fault: { response: API_ERRORS.unauthenticated } })),
   })),
   {
     name: "the account is throttled most of the time",
     fires: ["ExternalDatabaseThrottled"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(5);
+    fleet: 5,
+    minute({ world }, minute) {
       if (minute < 5) return;
       const answer = { ...API_ERRORS.throttled, retryAfterSeconds: 45 };
       world.cloud.faults.add({ fault: { response: answer }, times: 1 });
@@ -191,10 +171,10 @@ export const SCENARIOS: readonly Scenario[] = [
     minutes: 90,
     deps: { ratePerSecond: 0.3 },
     cloud: { modifyMs: 100 },
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(10);
+    fleet: 10,
+    minute({ world }, minute) {
       if (minute >= 5) {
-        for (let i = 0; i < 10; i++) world.cluster.edit("default", `db-${i}`, { sizeGb: 20 + minute });
+        for (let i = 0; i < 10; i++) world.cluster.edit("default", `db-00${i}`, { sizeGb: 20 + minute });
       }
     },
   },
@@ -202,41 +182,38 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "the provider rejects a new database",
     fires: ["ExternalDatabaseNeverReady"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(30);
-      if (minute !== 5) return;
+    fleet: 30,
+    minute: at(5, ({ world }) => {
       const answer = { status: 422, code: "Invalid", message: "No such version" };
       world.cloud.faults.add({ verbs: ["create"], fault: { response: answer } });
       world.cluster.create("default", "new");
-    },
+    }),
   },
   {
     name: "drift needs manual action",
     fires: ["ExternalDatabaseNeedsAttention"],
     minutes: 90,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(3);
-      if (minute === 5) world.cluster.edit("default", "db-1", { driftPolicy: "Report" });
-      if (minute === 10) world.cloud.edit(world.get("db-1")!.status!.providerId!, { sizeGb: 5 });
+    fleet: 3,
+    minute({ world }, minute) {
+      if (minute === 5) world.cluster.edit("default", "db-001", { driftPolicy: "Report" });
+      if (minute === 10) world.cloud.edit(world.get("db-001")!.status!.providerId!, { sizeGb: 5 });
     },
   },
   {
     name: "a database exceeds its quota",
     fires: ["ExternalDatabaseOverQuota"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(3);
-      if (minute === 5) world.cloud.edit(world.get("db-1")!.status!.providerId!, { usedGb: 21 });
-    },
+    fleet: 3,
+    minute: at(5, ({ world }) => world.cloud.edit(world.get("db-001")!.status!.providerId!, { usedGb: 21 })),
   },
   ...(["Recreate", "Report"] as const).map((onMissing): Scenario => ({
     name: `many databases with onMissing: ${onMissing} go missing at once`,
     fires: ["ExternalDatabaseMassAbsence"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(10);
+    fleet: 10,
+    minute({ world }, minute) {
       if (minute === 10) {
-        for (let i = 0; i < 10; i++) world.cluster.edit("default", `db-${i}`, { onMissing });
+        for (let i = 0; i < 10; i++) world.cluster.edit("default", `db-00${i}`, { onMissing });
       }
       if (minute === 20) { for (const { id } of world.cloud.databases()) world.cloud.remove(id); }
     },
@@ -245,19 +222,15 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "a missing database is replaced",
     fires: ["ExternalDatabaseNotReady", "ExternalDatabaseReplaced"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(10);
-      if (minute === 10) world.cloud.remove(world.get("db-5")!.status!.providerId!);
-    },
+    fleet: 10,
+    minute: at(10, ({ world }) => world.cloud.remove(world.get("db-005")!.status!.providerId!)),
   },
   {
     name: "a resource is force-deleted",
     fires: ["ExternalDatabaseOrphans"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(3);
-      if (minute === 10) world.cluster.vanish("default", "db-1");
-    },
+    fleet: 3,
+    minute: at(10, ({ world }) => world.cluster.vanish("default", "db-001")),
   },
   {
     name: "another login's session blocks a purge",
@@ -285,38 +258,35 @@ export const SCENARIOS: readonly Scenario[] = [
     fires: ["ExternalDatabaseCreatingLong"],
     minutes: 90,
     cloud: { provisionMs: 180 * MINUTE },
-    minute: at(5, ({ world }) => void world.cluster.create("default", "slow")),
+    minute: at(5, ({ world }) => world.cluster.create("default", "slow")),
   },
   {
     name: "most operations fail",
     fires: ["ExternalDatabaseReconcileErrors"],
     minutes: 60,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(5);
-      if (minute === 10) {
-        world.cluster.fault = ({ verb }) => {
-          if (verb === "patch" || verb === "patchStatus") {
-            throw new KubeError("server", "the webhook is down");
-          }
-        };
-        for (let i = 0; i < 5; i++) world.cluster.edit("default", `db-${i}`, { sizeGb: 30 });
-      }
-    },
+    fleet: 5,
+    minute: at(10, ({ world }) => {
+      world.cluster.fault = ({ verb }) => {
+        if (verb === "patch" || verb === "patchStatus") {
+          throw new KubeError("server", "the webhook is down");
+        }
+      };
+      for (let i = 0; i < 5; i++) world.cluster.edit("default", `db-00${i}`, { sizeGb: 30 });
+    }),
   },
   {
     name: "an actor crashes",
     fires: ["ExternalDatabaseActorCrashes"],
     minutes: 40,
-    async minute({ world, fleet }, minute) {
-      if (minute === 1) await fleet(2);
-      if (minute !== 10) return;
+    fleet: 2,
+    minute: at(10, async ({ world }) => {
       world.waive("operator-bug", "The test crashes an actor");
-      const { status } = world.get("db-1")!;
-      world.cluster.setStatus("default", "db-1", { ...status, conditions: 7 } as never);
-      world.cluster.edit("default", "db-1", { sizeGb: 50 });
+      const { status } = world.get("db-001")!;
+      world.cluster.setStatus("default", "db-001", { ...status, conditions: 7 } as never);
+      world.cluster.edit("default", "db-001", { sizeGb: 50 });
       await world.run(20_000);
-      world.cluster.setStatus("default", "db-1", status!);
-    },
+      world.cluster.setStatus("default", "db-001", status!);
+    }),
   },
   {
     name: "the event loop is blocked",

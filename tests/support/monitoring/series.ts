@@ -18,10 +18,6 @@ export class Scrapes {
   /** `startedAt` (Unix seconds) is subtracted from timestamps, because promtool's clock starts at zero. */
   constructor(private readonly startedAt: number, private readonly wanted: ReadonlySet<string>) {}
 
-  get ticks(): number {
-    return this.#ticks;
-  }
-
   /** Records one scrape of every instance. `texts` is keyed by instance name. */
   add(texts: Readonly<Record<string, string>>): void {
     for (const [instance, text] of Object.entries(texts)) {

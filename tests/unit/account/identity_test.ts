@@ -18,12 +18,8 @@ Deno.test("the account is checked every minute and on request, and a change is r
     assertEquals(fixture.infos.length, n + 1);
     const seen = fixture.account.infoAt;
     assertEquals(seen, fixture.infos.at(-1));
-    fixture.info = () => ({
-      account: "other",
-      clientTokens: true,
-      readLagSeconds: 1,
-      effectBoundSeconds: 10,
-    });
+    const response = await fixture.info();
+    fixture.info = () => ({ ...response, account: "other" });
     fixture.account.requestRefresh();
     await fixture.clock.advance(1_100);
     assertEquals([fixture.account.info?.account, fixture.changes], ["other", 2]);
@@ -58,7 +54,7 @@ Deno.test("failed checks keep the last response, and neither requests nor waitin
       [300, at],
       "a failed check resumes its callers and confirms nothing",
     );
-    assertEquals(fixture.fields.filter((f) => f["code"] === "ProviderUnreachable").length, 1);
+    assertEquals(fixture.log.lines.filter(({ fields }) => fields.code === "ProviderUnreachable").length, 1);
   }));
 
 Deno.test("before the first response, each new error is reported once", () =>
@@ -96,7 +92,8 @@ Deno.test("a change of account resets the confirmations and records the previous
     assertEquals(account.previous, { account: "acct", sentAt: second });
     for (let n = 0; n < 2_050; n++) await check("other");
     assertEquals([account.confirmations.length, account.changedAt], [2_048, third + 30]);
-    assertEquals(fixture.fields.map((f) => f["account"]), ["acct", "other"], "only a change is logged");
+    const logged = fixture.log.lines.map(({ fields }) => fields["account"]);
+    assertEquals(logged, ["acct", "other"], "only a change is logged");
   }));
 
 Deno.test("concurrent callers share a check, which continues if the first of them aborts", () =>
@@ -135,11 +132,8 @@ Deno.test("an aborted check sends nothing, and a defect in a provider counts as 
   withFixture("account", async (fixture) => {
     const { account, clock } = fixture;
     await account.confirmSince(clock.monotonic(), AbortSignal.abort());
-    assertEquals([await account.refresh(AbortSignal.abort()), fixture.infos, fixture.fields], [
-      false,
-      [],
-      [],
-    ]);
+    assertEquals(await account.refresh(AbortSignal.abort()), false);
+    assertEquals([fixture.infos, fixture.log.lines], [[], []]);
     fixture.info = () => Promise.reject(new Error("no such thing"));
     assertEquals(await account.refresh(new AbortController().signal), false);
     assertEquals([account.failure?.message, account.infoAt], ["Error: no such thing", -Infinity]);

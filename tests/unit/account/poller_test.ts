@@ -141,7 +141,7 @@ Deno.test("an error in the sink is logged and polling continues", () =>
     assert(fixture.results.length >= 3);
     fixture.onList = () => {};
     await fixture.clock.advance(60_000);
-    assert(fixture.lines.length >= 2);
+    assert(fixture.log.lines.length >= 2);
   }));
 
 Deno.test("stopping the poller cancels the list in flight", async () => {

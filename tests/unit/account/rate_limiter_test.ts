@@ -147,7 +147,9 @@ Deno.test("a rate below one call per second works without busy waiting", async (
   const { clock, started, add } = busy(0, { ratePerSecond: 0.5 });
   for (let i = 0; i < 4; i++) add("poll");
   let fired = 0;
-  for (; await clock.step(); fired++) assert(fired < 20, "timers spin");
+  const end = clock.monotonic() + 60_000;
+  do await settle(); while (clock.fireNext(end) && ++fired < 20);
+  assert(fired < 20, "timers spin");
   assertEquals(started.map((s) => Math.round(s.at / 1_000)), [0, 2, 4, 6]);
 });
 

@@ -5,7 +5,6 @@
  */
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import type { LogFields } from "../../../src/telemetry/log.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { AccountIdentity } from "../../../src/account/identity.ts";
@@ -22,6 +21,7 @@ import {
 } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { buildDatabase } from "../../support/builders.ts";
+import { recordingLogger } from "../kube/support.ts";
 
 /** Poll interval in milliseconds. */
 export const PERIOD = 300_000;
@@ -37,9 +37,7 @@ export class AccountFixture {
   readonly infos: number[] = [];
   readonly results: ListResult[] = [];
   readonly unreadable: ProviderError[] = [];
-  readonly lines: string[] = [];
-  /** The fields of each log line. */
-  readonly fields: LogFields[] = [];
+  readonly log = recordingLogger();
   changes = 0;
   page: (options: ListOptions) => DatabasePage | Promise<DatabasePage> = () => ({ items: [] });
   info: () => ProviderInfo | Promise<ProviderInfo> = () => ({
@@ -55,14 +53,8 @@ export class AccountFixture {
   readonly #running: Promise<unknown>[] = [];
 
   constructor(readonly part: "poller" | "account") {
-    const { clock } = this;
+    const { clock, log } = this;
     const random = seededRandom(1);
-    const log = {
-      log: (_: string, message: string, fields: LogFields = {}) => {
-        this.lines.push(message);
-        this.fields.push(fields);
-      },
-    };
     const none = () => Promise.reject(new Error("unexpected call"));
     const provider: DatabaseProvider = {
       name: "test",

@@ -12,10 +12,8 @@ import {
 } from "../../support/invalid_specs.ts";
 import { CRD_FILES } from "../../../tools/crds.ts";
 import { API_VERSION, CLASS_KIND, CLASS_PLURAL, KIND, PLURAL } from "../../../src/api/constants.ts";
-import { createEmbeddedApi } from "../../../src/demo/kube_api/api.ts";
-import { seededRandom } from "../../../src/util/random.ts";
-import { ManualClock } from "../../support/manual_clock.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
+import { embeddedApi } from "../../fuzz/rig.ts";
 
 Deno.test("the generated CRD files are up to date", async () => {
   for (const { file, yaml } of CRD_FILES) {
@@ -54,54 +52,34 @@ for (
   });
 }
 
+// deno-lint-ignore no-explicit-any
+type Schema = Record<string, any>;
+
+/** Returns a schema and all that it contains, each with its path. */
+function flatten(path: string, schema: Schema): [string, Schema][] {
+  const children: Schema = { ...schema.properties, "[]": schema.items, "*": schema.additionalProperties };
+  const nested = Object.entries(children).filter(([, child]) => child);
+  return [[path, schema], ...nested.flatMap(([name, child]) => flatten(`${path}.${name}`, child))];
+}
+
+const SCHEMAS = ([customResourceDefinition(), classResourceDefinition(PROVIDERS)] as Schema[])
+  .flatMap(({ spec }) => flatten(spec.names.kind, spec.versions[0].schema.openAPIV3Schema));
+
 Deno.test("every field has a description for kubectl explain", () => {
-  interface Schema {
-    readonly description?: string;
-    readonly properties?: Readonly<Record<string, Schema>>;
-    readonly items?: Schema;
-    readonly additionalProperties?: Schema | boolean;
-  }
-  const undescribed: string[] = [];
-  let fields = 0;
-  const visit = (path: string, schema: Schema) => {
-    for (const [name, field] of Object.entries(schema.properties ?? {})) {
-      const at = `${path}.${name}`;
-      if (/^\w+\.(apiVersion|kind|metadata)$/.test(at)) continue; // The API server documents these fields.
-      fields++;
-      if (!/^[A-Z].{8,}[.]$/s.test(field.description ?? "")) undescribed.push(`${at}: ${field.description}`);
-      visit(at, field);
-      if (field.items !== undefined) visit(at, field.items);
-      if (typeof field.additionalProperties === "object") visit(at, field.additionalProperties);
-    }
-  };
-  for (const crd of [customResourceDefinition(), classResourceDefinition(PROVIDERS)]) {
-    const { names, versions } = crd.spec as {
-      readonly names: { readonly kind: string };
-      readonly versions: readonly { readonly schema: { readonly openAPIV3Schema: Schema } }[];
-    };
-    for (const { schema } of versions) visit(names.kind, schema.openAPIV3Schema);
-  }
-  assert(fields > 50, `${fields} fields`);
-  assertEquals(undescribed, []);
+  // The API server documents apiVersion, kind and metadata. Entries of lists and maps are not fields.
+  const fields = SCHEMAS.filter(([path]) => !/^\w+(\.(apiVersion|kind|metadata))?$|[\]*]$/.test(path));
+  assert(fields.length > 50, `${fields.length} fields`);
+  assertEquals(fields.filter(([, { description = "" }]) => !/^[A-Z].{8,}[.]$/s.test(description)), []);
 });
 
 Deno.test("every string, list and map of both CRDs is bounded, and every list has a list type", () => {
-  // deno-lint-ignore no-explicit-any
-  type Schema = Record<string, any>;
-  function faults(path: string, schema: Schema): string[] {
+  for (const [path, schema] of SCHEMAS) {
     const needed = [
       ...(schema.type === "string" && !schema.enum ? ["maxLength"] : []),
       ...(schema.type === "array" ? ["maxItems", "x-kubernetes-list-type"] : []),
       ...(schema.type === "object" && !schema.properties ? ["maxProperties"] : []),
     ];
-    const children: Schema = { ...schema.properties, "[]": schema.items, "*": schema.additionalProperties };
-    return [
-      ...needed.filter((keyword) => !(keyword in schema)).map((keyword) => `${path} has no ${keyword}`),
-      ...Object.entries(children).flatMap(([name, child]) => child ? faults(`${path}.${name}`, child) : []),
-    ];
-  }
-  for (const { spec } of [customResourceDefinition(), classResourceDefinition(PROVIDERS)] as Schema[]) {
-    assertEquals(faults(spec.names.kind, spec.versions[0].schema.openAPIV3Schema), []);
+    for (const keyword of needed) assert(keyword in schema, `${path} has no ${keyword}`);
   }
 });
 
@@ -109,18 +87,16 @@ const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
 /** Installs one CRD in the embedded API. Requests assert their HTTP status and return the response body. */
 async function install(kind: typeof KIND | typeof CLASS_KIND) {
-  const api = createEmbeddedApi({ clock: new ManualClock(), random: seededRandom(1) });
+  const api = await embeddedApi(kind === KIND ? customResourceDefinition() : classResourceDefinition(PROVIDERS));
   const send = async (method: string, path: string, object: unknown, status: number) => {
     const headers = {
       "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json",
     };
     const body = JSON.stringify(object);
-    const response = await api.fetch(new Request(`http://embedded/apis/${path}`, { method, headers, body }));
+    const response = await api.fetch(`/apis/${path}`, { method, headers, body });
     assertEquals(response.status, status, body);
     return await response.text();
   };
-  const crd = kind === KIND ? customResourceDefinition() : classResourceDefinition(PROVIDERS);
-  await send("POST", "apiextensions.k8s.io/v1/customresourcedefinitions", crd, 201);
   const path = `${API_VERSION}/${kind === KIND ? `namespaces/default/${PLURAL}` : CLASS_PLURAL}`;
   return {
     create: (name: string, spec: object, status = 201) =>

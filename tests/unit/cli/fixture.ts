@@ -3,12 +3,10 @@ import { API_VERSION, CLASS_PLURAL, KIND } from "../../../src/api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../../../src/api/crd.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { DemoClient } from "../../../src/demo/tools/tool.ts";
-import { systemClock } from "../../../src/util/clock.ts";
-import { systemRandom } from "../../../src/util/random.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
-import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
+import { fastCloud } from "../../e2e/support/operator.ts";
 
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 /** The path of the ExternalDatabases in the default namespace. */
@@ -18,48 +16,30 @@ export const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2",
 
 /** A cluster with the ExternalDatabase CRD, and a cloud. Declare it with `await using`. */
 export class Fixture {
-  private constructor(
-    readonly served: ServedApi,
-    readonly cloud: SimulatedCloud,
-    readonly cloudUrl: string,
-    readonly directory: string,
-    readonly close: () => Promise<void>,
-  ) {}
+  readonly cloud = fastCloud({ latencyMs: 0, provisionMs: 0 });
+  readonly #server = serveCloud(this.cloud);
+  readonly cloudUrl = this.#server.url;
+  readonly directory = Deno.makeTempDirSync();
+  readonly kubeconfig = `${this.directory}/kubeconfig`;
+
+  private constructor(readonly served: ServedApi) {}
 
   static async open(): Promise<Fixture> {
-    const served = await serveEmbeddedApi();
-    const cloud = new SimulatedCloud({
-      clock: systemClock,
-      random: systemRandom,
-      latencyMs: 0,
-      provisionMs: 0,
-      readLagMs: 0,
-    });
-    const server = serveCloud(cloud);
-    const directory = await Deno.makeTempDir();
-    const fixture = new Fixture(served, cloud, server.url, directory, async () => {
-      await server.close();
-      await served.close();
-      await Deno.remove(directory, { recursive: true });
-    });
-    await Deno.writeTextFile(`${directory}/kubeconfig`, served.kubeconfig());
+    const fixture = new Fixture(await serveEmbeddedApi());
+    await fixture.file(fixture.served.kubeconfig(), "kubeconfig");
     await fixture.api("POST", CRDS, customResourceDefinition());
     return fixture;
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#server.close();
+    await this.served.close();
+    await Deno.remove(this.directory, { recursive: true });
   }
 
-  get kubeconfig(): string {
-    return `${this.directory}/kubeconfig`;
-  }
-
-  /** Creates a class, installing the class CRD if necessary. */
+  /** Installs the class CRD and creates a class. */
   async addClass(name: string, spec: object): Promise<void> {
-    if ((await this.api("GET", CRDS)).items.length === 1) {
-      await this.api("POST", CRDS, classResourceDefinition(PROVIDERS));
-    }
+    await this.api("POST", CRDS, classResourceDefinition(PROVIDERS));
     await this.api("POST", `/apis/${API_VERSION}/${CLASS_PLURAL}`, {
       metadata: { name },
       spec: { provider: "http", ...spec },

@@ -22,10 +22,9 @@ import { systemRandom } from "../../../src/util/random.ts";
 import { eventually } from "../../support/eventually.ts";
 import { selfSigned } from "../../support/self_signed.ts";
 import { DATABASES, Fixture } from "./fixture.ts";
-import { type Run } from "./support.ts";
 
 /** Runs a command in this process. */
-async function cli(line: string): Promise<Run> {
+async function cli(line: string) {
   const output = { out: "", err: "" };
   const appendTo = (stream: "out" | "err") => (text: string) =>
     Promise.resolve(void (output[stream] += text));

@@ -1,11 +1,5 @@
 /** Runs `main.ts` in a subprocess with explicit Deno permissions. @module */
-
-/** The exit code and output of a command. */
-export interface Run {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
+import { eventually } from "../../support/eventually.ts";
 
 const ROOT = new URL("../../../", import.meta.url).pathname;
 
@@ -38,22 +32,6 @@ export function cleanEnv(extra: Readonly<Record<string, string>> = {}): Record<s
   return { ...Object.fromEntries(kept), NO_COLOR: "1", KUBECONFIG: "/nonexistent", ...extra };
 }
 
-/** Runs `main.ts` and waits for it to exit. */
-export async function main(
-  args: readonly string[],
-  env: Readonly<Record<string, string>> = {},
-  permissions: readonly string[] = ["--allow-env", "--allow-read"],
-): Promise<Run> {
-  const output = await new Deno.Command(Deno.execPath(), {
-    args: denoArgs(args, permissions),
-    env: cleanEnv(env),
-    clearEnv: true,
-    stdin: "null",
-  }).output();
-  const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
-  return { code: output.code, out: text(output.stdout), err: text(output.stderr) };
-}
-
 /** A generous timeout, so that a busy machine does not fail tests. */
 const CHILD_LIMIT_MS = 90_000;
 
@@ -61,8 +39,6 @@ const CHILD_LIMIT_MS = 90_000;
 export class Child {
   readonly #process: Deno.ChildProcess;
   readonly #reading: Promise<unknown>;
-  readonly #decoder = [new TextDecoder(), new TextDecoder()] as const;
-  #waiters: (() => void)[] = [];
   #ended = false;
   /** The output so far. */
   out = "";
@@ -83,38 +59,20 @@ export class Child {
       stderr: "piped",
     }).spawn();
     this.#reading = Promise.all([
-      this.#read(this.#process.stdout, (text) => this.out += text, 0),
-      this.#read(this.#process.stderr, (text) => this.err += text, 1),
-    ]).finally(() => {
-      this.#ended = true;
-      this.#wake();
-    });
+      readText(this.#process.stdout, (text) => this.out += text),
+      readText(this.#process.stderr, (text) => this.err += text),
+    ]).finally(() => this.#ended = true);
   }
 
   /** Waits for a matching line on stdout. Rejects if the process exits or times out first. */
   async line(wanted: (line: string) => boolean): Promise<string> {
-    let late = false;
-    const timer = setTimeout(() => {
-      late = true;
-      this.#wake();
-    }, CHILD_LIMIT_MS);
-    try {
-      while (true) {
-        const found = this.out.split("\n").slice(0, -1).find(wanted);
-        if (found !== undefined) return found;
-        if (this.#ended || late) {
-          throw new Error(`The expected line was not printed. Output:\n${this.out}\n${this.err}`);
-        }
-        await new Promise<void>((resolve) => this.#waiters.push(resolve));
-      }
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
-  /** The process ID. */
-  get pid(): number {
-    return this.#process.pid;
+    const find = () => this.out.split("\n").slice(0, -1).find(wanted);
+    const end = performance.now() + CHILD_LIMIT_MS;
+    const isOver = () => this.#ended || performance.now() > end || find() !== undefined;
+    await eventually("the line is printed", isOver, Infinity, 10);
+    const found = find();
+    if (found !== undefined) return found;
+    throw new Error(`The expected line was not printed. Output:\n${this.out}\n${this.err}`);
   }
 
   /** False once the process has exited and all its output was read. */
@@ -150,19 +108,11 @@ export class Child {
   [Symbol.asyncDispose](): Promise<void> {
     return this.end();
   }
+}
 
-  async #read(stream: ReadableStream<Uint8Array>, add: (text: string) => void, which: 0 | 1): Promise<void> {
-    for await (const bytes of stream) {
-      add(this.#decoder[which].decode(bytes, { stream: true }));
-      this.#wake();
-    }
-  }
-
-  #wake(): void {
-    const waiters = this.#waiters;
-    this.#waiters = [];
-    for (const wake of waiters) wake();
-  }
+/** Passes each chunk of a stream's text to `add`, until the stream ends. */
+export async function readText(stream: ReadableStream<BufferSource>, add: (text: string) => void) {
+  for await (const text of stream.pipeThrough(new TextDecoderStream())) add(text);
 }
 
 /** Creates a temporary directory for `await using`. */

@@ -5,50 +5,21 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
-import { Child } from "./support.ts";
-import { tempDirectory } from "./support.ts";
-
-interface Value {
-  readonly stringValue?: string;
-  readonly intValue?: string;
-  readonly doubleValue?: number;
-}
+import { serveCollector } from "../../support/collector.ts";
+import { Child, tempDirectory } from "./support.ts";
 
 interface ExportedSpan {
   readonly traceId: string;
   readonly spanId: string;
   readonly parentSpanId?: string;
   readonly name: string;
-  readonly attributes: readonly { readonly key: string; readonly value: Value }[];
-  readonly status?: { readonly code?: number };
+  readonly attributes: readonly { readonly key: string; readonly value: { readonly stringValue?: string } }[];
 }
 
-/** An OTLP/HTTP collector that takes JSON. */
-function collector() {
-  const spans: ExportedSpan[] = [];
-  const tenants = new Set<string | null>();
-  const resources = new Map<string, string | undefined>();
-  let text = "";
-  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
-    const body = await request.text();
-    text += body;
-    if (new URL(request.url).pathname === "/v1/traces") {
-      tenants.add(request.headers.get("x-tenant"));
-      for (const { resource, scopeSpans } of JSON.parse(body).resourceSpans) {
-        for (const { key, value } of resource.attributes) resources.set(key, value.stringValue);
-        for (const scope of scopeSpans) spans.push(...scope.spans);
-      }
-    }
-    return Response.json({});
-  });
-  return {
-    url: `http://127.0.0.1:${server.addr.port}`,
-    spans,
-    tenants,
-    resources,
-    text: () => text,
-    [Symbol.asyncDispose]: () => server.shutdown(),
-  };
+/** Returns the spans in the body of an export request. */
+function spansIn(body: string): ExportedSpan[] {
+  const resources: { scopeSpans: { spans: ExportedSpan[] }[] }[] = JSON.parse(body).resourceSpans;
+  return resources.flatMap(({ scopeSpans }) => scopeSpans).flatMap(({ spans }) => spans);
 }
 
 const attribute = (span: ExportedSpan | undefined, key: string) =>
@@ -56,31 +27,21 @@ const attribute = (span: ExportedSpan | undefined, key: string) =>
 
 Deno.test("Each reconcile is a trace that contains its operations and calls, and logs carry its trace ID", async () => {
   await using directory = await tempDirectory();
-  await using received = collector();
+  await using collector = serveCollector();
+  const spans = () => (collector.received["/v1/traces"] ?? []).flatMap(spansIn);
   await using child = new Child(
     [
       ...["demo", "--cloud", "simulated", "--listen", "127.0.0.1:0", "--samples", "1"],
       ...["--provisioning", "0s", "--log-format", "json", "--log-level", "info"],
     ],
     ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"],
-    {
-      cwd: directory.path,
-      env: {
-        OTEL_DENO: "true",
-        OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
-        OTEL_EXPORTER_OTLP_ENDPOINT: received.url,
-        OTEL_EXPORTER_OTLP_HEADERS: "x-tenant=databases",
-        OTEL_SERVICE_NAME: "externaldatabase-operator",
-        OTEL_RESOURCE_ATTRIBUTES: "k8s.cluster.name=west",
-        OTEL_BSP_SCHEDULE_DELAY: "200",
-      },
-    },
+    { cwd: directory.path, env: collector.env },
   );
   const line = JSON.parse(await child.line((l) => l.includes('"to":"Available"')));
   assertMatch(line.traceId, /^[0-9a-f]{32}$/);
   const childrenOf = (parent: ExportedSpan | undefined) =>
-    received.spans.filter((span) => parent !== undefined && span.parentSpanId === parent.spanId);
-  const reconciles = () => received.spans.filter((span) => span.name === "reconcile");
+    spans().filter((span) => parent !== undefined && span.parentSpanId === parent.spanId);
+  const reconciles = () => spans().filter((span) => span.name === "reconcile");
   // Batches can arrive out of order, so wait until the whole chain of spans is present.
   const spansAt = (path: readonly string[]) =>
     path.reduce<readonly ExportedSpan[]>(
@@ -116,16 +77,11 @@ Deno.test("Each reconcile is a trace that contains its operations and calls, and
     "the log line's trace is exported",
     () => reconciles().some((reconcile) => reconcile.traceId === line.traceId),
   );
-  assertEquals([...received.tenants], ["databases"]);
-  assertEquals(["service.name", "k8s.cluster.name"].map((key) => received.resources.get(key)), [
-    "externaldatabase-operator",
-    "west",
-  ]);
-  const ids = new Set(received.spans.map((span) => span.spanId));
-  assertEquals(ids.size, received.spans.length, "a span was exported twice");
+  assertEquals(new Set(spans().map((span) => span.spanId)).size, spans().length, "a span was exported twice");
   assert(
-    !received.spans.some((s) => s.name.startsWith("kubernetes") && !s.parentSpanId),
+    !spans().some((s) => s.name.startsWith("kubernetes") && !s.parentSpanId),
     "background Kubernetes requests must not start traces",
   );
-  assert(!/"password"|BEGIN PRIVATE|"Bearer /.test(received.text()), "a secret was exported");
+  const exported = Object.values(collector.received).join();
+  assert(!/"password"|BEGIN PRIVATE|"Bearer /.test(exported), "a secret was exported");
 });

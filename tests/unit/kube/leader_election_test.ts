@@ -12,17 +12,12 @@ import { sleep } from "../../../src/util/wait.ts";
 class LeaseStore extends SimulatedLease {
   /** Returns a client. `before` can delay or fail a request, and `after` its response. */
   port(hooks: { before?: () => unknown; after?: (verb: string) => unknown } = {}): LeasePort {
-    const request = async <T>(verb: string, work: () => T) => {
+    return this.client(async (verb, work) => {
       await hooks.before?.();
       const response = work();
       await hooks.after?.(verb);
       return response;
-    };
-    return {
-      get: () => request("get", () => this.get()),
-      create: (write) => request("create", () => this.create(write)),
-      update: (version, write) => request("update", () => this.update(version, write)),
-    };
+    });
   }
 
   /** Writes the Lease as another process would. */

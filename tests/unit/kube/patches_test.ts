@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { applyPatch } from "../../support/kube/apply_patch.ts";
+import { apply } from "../../support/kube/patch.ts";
 import { FINALIZER } from "../../../src/api/constants.ts";
-import type { ExternalDatabase, ExternalDatabaseStatus, ObjectMeta } from "../../../src/api/schema.ts";
+import type { ExternalDatabaseStatus, ObjectMeta } from "../../../src/api/schema.ts";
 import {
   addFinalizer,
   annotate,
@@ -9,19 +9,11 @@ import {
   removeFinalizer,
   testRecordedId,
 } from "../../../src/kube/patches.ts";
-import type { JsonPatchOperation } from "../../../src/kube/port.ts";
 import { equal } from "../../../src/util/equal.ts";
 import { buildResource } from "../../support/builders.ts";
 
 const object = (meta: Partial<ObjectMeta> = {}, status: ExternalDatabaseStatus = {}) =>
   buildResource({ meta: { finalizers: undefined, ...meta }, status });
-
-/** Applies a patch to a copy of the resource. */
-function apply(to: ExternalDatabase, patch: readonly JsonPatchOperation[] | undefined): ExternalDatabase {
-  const copy = structuredClone(to);
-  if (patch) applyPatch(copy, structuredClone(patch));
-  return copy;
-}
 
 Deno.test("removing the finalizer keeps the others and fails if its index changed", () => {
   const resource = object({ finalizers: ["a/a", FINALIZER, "b/b"] });

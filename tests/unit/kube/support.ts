@@ -2,13 +2,13 @@
 import { abortable } from "@std/async";
 import type { LogFields, Logger } from "../../../src/telemetry/log.ts";
 import { type Metrics, noMetrics } from "../../../src/telemetry/metrics.ts";
-import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { createCluster } from "../../../src/kube/client/cluster.ts";
 import type { ClusterConfig } from "../../../src/kube/config/load.ts";
 import { type Credentials, staticCredentials } from "../../../src/kube/config/credentials.ts";
 import type { Cluster } from "../../../src/kube/port.ts";
 import { Transport, type TransportOptions } from "../../../src/kube/transport/transport.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
+import { buildResource } from "../../support/builders.ts";
 
 /** A configuration for a server on loopback. */
 export function loopbackConfig(
@@ -28,15 +28,14 @@ export function loopbackConfig(
 }
 
 /** Returns a logger that records its lines. */
-export function recordingLogger(): Logger & {
-  readonly lines: { level: string; message: string; fields: LogFields }[];
-} {
+export function recordingLogger() {
   const lines: { level: string; message: string; fields: LogFields }[] = [];
-  return { lines, log: (level, message, fields = {}) => lines.push({ level, message, fields }) };
+  const log: Logger["log"] = (level, message, fields = {}) => lines.push({ level, message, fields });
+  return { lines, log };
 }
 
 /** Returns metrics that record request codes and watch restarts. */
-export function recordingMetrics(): Metrics & { readonly codes: string[]; readonly restarts: string[] } {
+function recordingMetrics(): Metrics & { readonly codes: string[]; readonly restarts: string[] } {
   const codes: string[] = [], restarts: string[] = [];
   return {
     ...noMetrics,
@@ -48,18 +47,8 @@ export function recordingMetrics(): Metrics & { readonly codes: string[]; readon
 }
 
 /** Returns a resource at the given resourceVersion. */
-export function resource(
-  name: string,
-  version: number | string,
-  uid = `uid-${name}`,
-  namespace = "default",
-): ExternalDatabase {
-  return {
-    apiVersion: "crd.my.domain/v1",
-    kind: "ExternalDatabase",
-    metadata: { name, namespace, uid, resourceVersion: String(version), generation: 1 },
-    spec: { engine: "postgres", version: "14.2", sizeGb: 20 },
-  };
+export function resource(name: string, version: number, uid = `uid-${name}`, namespace = "default") {
+  return buildResource({ meta: { name, namespace, uid, resourceVersion: String(version), finalizers: [] } });
 }
 
 /** Returns an error response with a Kubernetes Status body. */

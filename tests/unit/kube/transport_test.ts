@@ -83,7 +83,7 @@ const WIRE_FAULTS = {
 
 for (const [name, bytes] of Object.entries(WIRE_FAULTS)) {
   Deno.test(`${name} is a network error and causes no further request`, async () => {
-    const server = serveRaw(() => ({ bytes, then: "close" }));
+    await using server = serveRaw(() => ({ bytes, then: "close" }));
     const transport = new Transport({ config: loopbackConfig(server.url), clock: new ManualClock() });
     try {
       const cluster = createCluster(transport);
@@ -92,7 +92,6 @@ for (const [name, bytes] of Object.entries(WIRE_FAULTS)) {
       assertEquals(server.requests.length, 2);
     } finally {
       transport.close();
-      await server.close();
     }
   });
 }

@@ -6,33 +6,18 @@
 import { delay } from "@std/async";
 import { writeAll } from "../../support/fault_proxy.ts";
 
-export interface RawRequest {
-  /** The method and path of the request, such as `POST /v1/databases`. */
-  readonly line: string;
-  /** Headers and body. */
-  readonly text: string;
-  /** Counts requests on all connections, from 1. */
-  readonly count: number;
-}
-
 export interface RawResponse {
-  readonly bytes?: string | Uint8Array;
+  readonly bytes?: string;
   /** What to do with the connection after sending. @default "keep" */
   readonly then?: "keep" | "close" | "hang";
   /** Sends one byte at a time, this many milliseconds apart. */
   readonly dripMs?: number;
 }
 
-export interface RawServer {
-  readonly url: string;
-  readonly requests: readonly RawRequest[];
-  close(): Promise<void>;
-}
-
-/** Starts a server on a free port. */
-export function serveRaw(respond: (request: RawRequest) => RawResponse): RawServer {
+/** Starts a server on a free port. `requests` holds the text of each request that it has received. */
+export function serveRaw(respond: () => RawResponse) {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const requests: RawRequest[] = [];
+  const requests: string[] = [];
   const connections = new Set<Deno.TcpConn>();
   const work = new Set<Promise<void>>();
 
@@ -46,11 +31,10 @@ export function serveRaw(respond: (request: RawRequest) => RawResponse): RawServ
       const head = text.indexOf("\r\n\r\n");
       const length = Number(/content-length: (\d+)/i.exec(text)?.[1] ?? 0);
       if (head < 0 || text.length < head + 4 + length) continue;
-      const request = { line: text.slice(0, text.indexOf(" HTTP/")), text, count: requests.length + 1 };
-      requests.push(request);
+      requests.push(text);
       text = "";
-      const { bytes = "", then = "keep", dripMs } = respond(request);
-      const data = typeof bytes === "string" ? new TextEncoder().encode(bytes) : bytes;
+      const { bytes = "", then = "keep", dripMs } = respond();
+      const data = new TextEncoder().encode(bytes);
       if (dripMs === undefined) await writeAll(connection, data);
       else {
         for (const byte of data) {
@@ -80,7 +64,7 @@ export function serveRaw(respond: (request: RawRequest) => RawResponse): RawServ
   return {
     url: `http://127.0.0.1:${listener.addr.port}`,
     requests,
-    async close() {
+    async [Symbol.asyncDispose]() {
       listener.close();
       for (const connection of connections) connection.close();
       await accept;

@@ -4,7 +4,6 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import jsonpatch from "fast-json-patch";
 import fc from "fast-check";
 import { MANAGED_BY, SECRET_ANNOTATION } from "../../../../src/api/constants.ts";
 import { uriSchemeOf } from "../../../../src/api/engines.ts";
@@ -28,21 +27,16 @@ import { jdbcUriOf, uriOf } from "../../../../src/actor/connection_secret/uri.ts
 import { newPassword } from "../../../../src/util/passwords.ts";
 import type { OwnerReference, StoredSecret } from "../../../../src/kube/secrets_port.ts";
 import { buildResource } from "../../../support/builders.ts";
+import { apply } from "../../../support/kube/patch.ts";
 
 const PASSWORD: Password = { password: "s3cret", revision: "r1" };
+const OWNER = { access: "Owner", password: PASSWORD } as const;
 const ACCESS = { type: "postgresql", database: "orders", username: "dbadmin" };
 const FACTS = connectionDetails("simulated", "postgres", { access: ACCESS, endpoint: "db-1.example:5432" });
 
-function stored(facts = FACTS, password = PASSWORD): StoredSecret {
-  const made = newSecret(buildResource(), "orders-connection", facts, { access: "Owner", password });
+function stored(): StoredSecret {
+  const made = newSecret(buildResource(), "orders-connection", FACTS, OWNER);
   return { ...made, metadata: { ...made.metadata, uid: "secret-1", resourceVersion: "7" } };
-}
-
-function patched(secret: StoredSecret, facts = FACTS, password = PASSWORD): StoredSecret {
-  const operations = structuredClone(
-    secretPatch(secret, buildResource(), facts, { access: "Owner", password }),
-  );
-  return jsonpatch.applyPatch(structuredClone(secret), operations as never, true).newDocument as StoredSecret;
 }
 
 Deno.test("a patch repairs any damage to a Secret and preserves unrelated keys", () => {
@@ -64,12 +58,12 @@ Deno.test("a patch repairs any damage to a Secret and preserves unrelated keys",
       metadata: { ...whole.metadata, labels, annotations },
       data: { ...left, ...data },
     };
-    const again = patched(damaged);
+    const again = apply(damaged, secretPatch(damaged, buildResource(), FACTS, OWNER));
     assertEquals([summarizeSecret(again).facts, passwordOf(again)], [serializeDetails(FACTS), {
       ...PASSWORD,
       rotation: undefined,
     }]);
-    assertEquals(secretPatch(again, buildResource(), FACTS, { access: "Owner", password: PASSWORD }), []);
+    assertEquals(secretPatch(again, buildResource(), FACTS, OWNER), []);
     assertEquals(summarizeSecret(again).damaged, false);
     assertEquals(JSON.stringify(summarizeSecret(again)).includes("s3cret"), false);
     assertEquals(again.data?.["other"], damaged.data?.["other"]);

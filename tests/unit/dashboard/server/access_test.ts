@@ -3,8 +3,9 @@ import type { Identity, Reviews } from "../../../../src/kube/client/reviews.ts";
 import { AccessGate, ALLOW_TTL_MS, DENY_TTL_MS } from "../../../../src/dashboard/server/access.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
-import { withOperatorServer } from "../../../support/operator_server.ts";
+import { serveView } from "../../../support/operator_server.ts";
 import { getFrom, REMOTE_PEER } from "../../../support/peer.ts";
+import { recordingLogger } from "../../kube/support.ts";
 
 const PROMETHEUS: Identity = { username: "prometheus", groups: ["scrapers"], extra: {} };
 
@@ -37,50 +38,43 @@ function setup() {
   const clock = new ManualClock();
   const cluster = new FakeReviews();
   const outcomes: string[] = [];
-  const lines: string[] = [];
-  const logEntries: string[] = [];
+  const log = recordingLogger();
   const gate = new AccessGate({
     reviews: cluster,
     clock,
-    log: {
-      log: (level, message, fields) => {
-        lines.push(`${level} ${fields?.code}`);
-        logEntries.push(JSON.stringify([message, fields]));
-      },
-    },
+    log,
     signal: new AbortController().signal,
     onAccess: (access) => outcomes.push(access),
   });
   const check = (token: string) => gate.authorize(`Bearer ${token}`);
-  return { clock, cluster, gate, check, outcomes, lines, logEntries };
+  return { clock, cluster, gate, check, outcomes, lines: log.lines };
 }
 
 Deno.test("only metrics require a token, and no token opens the dashboard to a remote peer", async () => {
   const { gate, cluster, outcomes } = setup();
   cluster.tokens.set("other", { ...PROMETHEUS, username: "nobody" });
-  await withOperatorServer({ view: viewOf(() => []), gate }, async (url) => {
-    const status = async (path: string, authorization?: string, peer = REMOTE_PEER) =>
-      (await getFrom(peer, url + path, authorization ? { authorization } : {})).status;
-    assertEquals([await status("/healthz"), await status("/readyz")], [200, 200]);
-    for (const header of [undefined, "Digest good", "Bearer good y", `Basic ${btoa("me:good")}`]) {
-      assertEquals(await status("/metrics", header), 401, header);
-    }
-    assertEquals([await status("/%6detrics"), await status("/metrics", undefined, "127.0.0.1")], [401, 401]);
-    for (const path of ["/", "/api/databases"]) assertEquals(await status(path, "Bearer good"), 403);
-    assertEquals(await status("/api/databases", undefined, "127.0.0.1"), 200);
-    assertEquals(await gate.authorize(`Bearer ${"x".repeat(20_000)}`), "unauthenticated");
-    assertEquals(cluster.requests, [], "none of these requests needs a review");
+  await using server = serveView({ view: viewOf(() => []), gate });
+  const status = async (path: string, authorization?: string, peer = REMOTE_PEER) =>
+    (await getFrom(peer, server.url + path, authorization ? { authorization } : {})).status;
+  assertEquals([await status("/healthz"), await status("/readyz")], [200, 200]);
+  for (const header of [undefined, "Digest good", "Bearer good y", `Basic ${btoa("me:good")}`]) {
+    assertEquals(await status("/metrics", header), 401, header);
+  }
+  assertEquals([await status("/%6detrics"), await status("/metrics", undefined, "127.0.0.1")], [401, 401]);
+  for (const path of ["/", "/api/databases"]) assertEquals(await status(path, "Bearer good"), 403);
+  assertEquals(await status("/api/databases", undefined, "127.0.0.1"), 200);
+  assertEquals(await gate.authorize(`Bearer ${"x".repeat(20_000)}`), "unauthenticated");
+  assertEquals(cluster.requests, [], "none of these requests needs a review");
 
-    outcomes.length = 0;
-    assertEquals(await status("/metrics", "Bearer bad"), 401);
-    assertEquals(await status("/metrics", "bearer good"), 200);
-    assertEquals(await status("/metrics", "Bearer other"), 403);
-    cluster.down = true;
-    assertEquals(await status("/metrics", "Bearer new"), 503);
-    assertEquals(outcomes, ["unauthenticated", "allowed", "denied", "failed"]);
-    for (let i = 0; i < 20; i++) await gate.authorize(`Bearer guess-${i}`);
-    assertEquals(await status("/metrics", "Bearer new"), 429);
-  });
+  outcomes.length = 0;
+  assertEquals(await status("/metrics", "Bearer bad"), 401);
+  assertEquals(await status("/metrics", "bearer good"), 200);
+  assertEquals(await status("/metrics", "Bearer other"), 403);
+  cluster.down = true;
+  assertEquals(await status("/metrics", "Bearer new"), 503);
+  assertEquals(outcomes, ["unauthenticated", "allowed", "denied", "failed"]);
+  for (let i = 0; i < 20; i++) await gate.authorize(`Bearer guess-${i}`);
+  assertEquals(await status("/metrics", "Bearer new"), 429);
 });
 
 Deno.test("granted and revoked permissions take effect when the cache expires", async () => {
@@ -108,7 +102,7 @@ Deno.test("during an API server outage, rejects uncached requests and logs once"
   assertEquals(await check("good"), "allowed", "the review is still cached");
   await clock.advance(ALLOW_TTL_MS + 1);
   for (let i = 0; i < 3; i++) assertEquals(await check("good"), "failed");
-  assertEquals(lines, ["warn AccessReviewFailed"]);
+  assertEquals(lines.map(({ level, fields }) => `${level} ${fields.code}`), ["warn AccessReviewFailed"]);
   cluster.down = false;
   assertEquals(await check("good"), "allowed");
 });
@@ -153,10 +147,10 @@ Deno.test("rate limits the reviews of a trusted caller", async () => {
 });
 
 Deno.test("redacts a token that a proxy echoes in an error", async () => {
-  const { check, cluster, logEntries } = setup();
+  const { check, cluster, lines } = setup();
   cluster.echoes = true;
   assertEquals(await check("s3cr3t-t0ken"), "failed");
-  assertEquals([logEntries.length, logEntries.join().includes("s3cr3t")], [1, false]);
+  assertEquals([lines.length, JSON.stringify(lines).includes("s3cr3t")], [1, false]);
 });
 
 Deno.test("pending reviews of untrusted callers do not block a trusted caller", async () => {

@@ -7,7 +7,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { fleetView } from "../../../../src/dashboard/server/operator/view.ts";
 import { History } from "../../../../src/actor/history/history.ts";
 import { databaseOf, fleet, POLL_INTERVAL, withOrders } from "../../../support/fleet.ts";
-import { rawGet, withOperatorServer } from "../../../support/operator_server.ts";
+import { rawGet, serveView } from "../../../support/operator_server.ts";
 import { inWorld, type World } from "../../../support/world.ts";
 import { databaseRow, fleetRows, keptRows } from "../../../../src/dashboard/server/operator/rows.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
@@ -27,10 +27,9 @@ function withApi(work: (s: ApiFixture) => Promise<void>): Promise<void> {
     const { operator } = world.start({ history, hibernateAfterMs: 24 * 3_600_000 });
     // The view uses virtual time, while the server's timeouts use real time.
     const view = fleetView({ operator, history, clock: world.clock, phase: () => "working" });
-    await withOperatorServer(
-      { view },
-      (url) => work({ world, url, get: async (path) => await (await fetch(url + path)).json() }),
-    );
+    await using server = serveView({ view });
+    const { url } = server;
+    await work({ world, url, get: async (path) => await (await fetch(url + path)).json() });
   });
 }
 
@@ -145,10 +144,9 @@ Deno.test("lists orphans with the identity of their former resource", async () =
     createdAt: "2026-01-01T00:00:00Z",
   });
   assertEquals([row.providerId, row.namespace, row.name, row.uid], ["db-9", "shop", "orders", "u-9"]);
-  await withOperatorServer({ view: viewOf(() => [], () => [row]) }, async (url) => {
-    const { items } = await (await fetch(`${url}/api/orphans`)).json();
-    assertEquals(items, [row]);
-  });
+  await using server = serveView({ view: viewOf(() => [], () => [row]) });
+  const { items } = await (await fetch(`${server.url}/api/orphans`)).json();
+  assertEquals(items, [row]);
 });
 
 Deno.test("lists recoverable and retained databases", () =>
@@ -161,11 +159,10 @@ Deno.test("lists recoverable and retained databases", () =>
     await world.delete("locked");
     await world.delete("kept");
     const view = { ...viewOf(() => []), kept: () => keptRows(operator.shorthand!) };
-    await withOperatorServer({ view }, async (url) => {
-      const names = async (path: string) =>
-        (await (await fetch(`${url}/api/${path}`)).json()).items.map((row: { name: string }) => row.name);
-      assertEquals([await names("recoverable"), await names("retained")], [["locked"], ["kept"]]);
-    });
+    await using server = serveView({ view });
+    const names = async (path: string) =>
+      (await (await fetch(`${server.url}/api/${path}`)).json()).items.map((row: { name: string }) => row.name);
+    assertEquals([await names("recoverable"), await names("retained")], [["locked"], ["kept"]]);
   }));
 
 Deno.test("a replacement stays visible in the metrics and the fleet until it is acknowledged", async () => {

@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ASSETS_CSP } from "../../../../src/dashboard/server/assets.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
-import { rawGet, withOperatorServer } from "../../../support/operator_server.ts";
+import { rawGet, serveView } from "../../../support/operator_server.ts";
 import { tempDirectory } from "../../cli/support.ts";
 
 const HASHED = "assets/page.0a1b2c3d4e5f.js";
@@ -19,7 +19,8 @@ async function withAssets(files: Readonly<Record<string, string>>, work: (url: s
   await Deno.writeTextFile(`${outer.path}/secret.js`, "outside");
   await Deno.symlink(`${outer.path}/secret.js`, `${folder}/link.js`);
   for (const [path, text] of Object.entries(files)) await Deno.writeTextFile(`${folder}/${path}`, text);
-  await withOperatorServer({ view: viewOf(() => []), dashboardDir: folder }, work);
+  await using server = serveView({ view: viewOf(() => []), dashboardDir: folder });
+  await work(server.url);
 }
 
 const PAGE = {

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import { formatDuration } from "../../../../src/util/format_duration.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
-import { serveView, withOperatorServer } from "../../../support/operator_server.ts";
+import { serveView } from "../../../support/operator_server.ts";
 import { sampleRow } from "../ui/samples.ts";
 import { getFrom, REMOTE_PEER } from "../../../support/peer.ts";
 
@@ -38,22 +38,21 @@ Deno.test("filters rows by readiness, and paginates them", async () => {
 });
 
 Deno.test("returns 405 for other methods than GET and HEAD, and 404 for unknown paths", async () => {
-  await withOperatorServer({ view }, async (url) => {
-    for (const method of ["POST", "PUT", "PATCH", "DELETE", "OPTIONS"]) {
-      const response = await fetch(url + "/api/databases", { method });
-      await response.text();
-      assertEquals([response.status, response.headers.get("allow")], [405, "GET, HEAD"]);
-    }
-    const head = await fetch(`${url}/api/fleet`, { method: "HEAD" });
-    assertEquals([head.status, await head.text()], [200, ""]);
-    for (const path of ["/api", "/api/", "/x", "/metrics/", "/..%2f", "/api/databases/1"]) {
-      const response = await fetch(url + path);
-      assertEquals([response.status, await response.text()], [404, "Not found\n"]);
-    }
-    const metrics = await fetch(url + "/metrics");
-    assertStringIncludes(await metrics.text(), "# TYPE controller_runtime_reconcile_total counter");
-    assertMatch(metrics.headers.get("content-type") ?? "", /^text\/plain/);
-  });
+  await using server = serveView({ view });
+  for (const method of ["POST", "PUT", "PATCH", "DELETE", "OPTIONS"]) {
+    const response = await fetch(server.url + "/api/databases", { method });
+    await response.text();
+    assertEquals([response.status, response.headers.get("allow")], [405, "GET, HEAD"]);
+  }
+  const head = await fetch(`${server.url}/api/fleet`, { method: "HEAD" });
+  assertEquals([head.status, await head.text()], [200, ""]);
+  for (const path of ["/api", "/api/", "/x", "/metrics/", "/..%2f", "/api/databases/1"]) {
+    const response = await fetch(server.url + path);
+    assertEquals([response.status, await response.text()], [404, "Not found\n"]);
+  }
+  const metrics = await fetch(server.url + "/metrics");
+  assertStringIncludes(await metrics.text(), "# TYPE controller_runtime_reconcile_total counter");
+  assertMatch(metrics.headers.get("content-type") ?? "", /^text\/plain/);
 });
 
 Deno.test("reports an internal error without revealing it to the client", async () => {
@@ -110,40 +109,37 @@ Deno.test("formats ages like kubectl", () => {
 const linux = { ignore: Deno.build.os !== "linux" };
 
 Deno.test("a remote peer reads only probe results and metrics", linux, async () => {
-  await withOperatorServer(options, async (url) => {
-    const spoofed = { host: "localhost", "x-forwarded-for": "127.0.0.1", forwarded: "for=127.0.0.1" };
-    for (const path of ["/", "/api/fleet", "/api/orphans", "/api/databases", "/api/databases/a/b"]) {
-      assertEquals((await getFrom(REMOTE_PEER, url + path, spoofed)).status, 403, path);
-    }
-    assertEquals((await getFrom(REMOTE_PEER, `${url}/metrics`)).status, 200);
-    assertEquals(await getFrom(REMOTE_PEER, `${url}/readyz`), { status: 503, body: "not ok\n" });
-    assertStringIncludes((await getFrom("127.0.0.1", `${url}/readyz`)).body, "db.internal");
-  });
+  await using server = serveView(options);
+  const spoofed = { host: "localhost", "x-forwarded-for": "127.0.0.1", forwarded: "for=127.0.0.1" };
+  for (const path of ["/", "/api/fleet", "/api/orphans", "/api/databases", "/api/databases/a/b"]) {
+    assertEquals((await getFrom(REMOTE_PEER, server.url + path, spoofed)).status, 403, path);
+  }
+  assertEquals((await getFrom(REMOTE_PEER, `${server.url}/metrics`)).status, 200);
+  assertEquals(await getFrom(REMOTE_PEER, `${server.url}/readyz`), { status: 503, body: "not ok\n" });
+  assertStringIncludes((await getFrom("127.0.0.1", `${server.url}/readyz`)).body, "db.internal");
 });
 
 const WILDCARD = { hostname: "0.0.0.0", port: 0 };
 
 Deno.test("on 0.0.0.0, probes and metrics accept any host name, but the dashboard does not", async () => {
-  await withOperatorServer({ ...options, listen: WILDCARD }, async (url) => {
-    const get = (path: string) => getFrom("127.0.0.1", url + path, { host: "evil.example" });
-    assertEquals([(await get("/healthz")).status, (await get("/metrics")).status], [200, 200]);
-    assertEquals(await get("/readyz"), { status: 503, body: "not ok\n" });
-    assertEquals([(await get("/")).status, (await get("/api/fleet")).status], [421, 421]);
-    for (const host of ["127.0.0.1", "[::1]"]) {
-      const response = await fetch(`${url.replace("127.0.0.1", host)}/api/fleet`);
-      await response.text();
-      assertEquals(response.status, 200, host);
-    }
-  });
+  await using server = serveView({ ...options, listen: WILDCARD });
+  const get = (path: string) => getFrom("127.0.0.1", server.url + path, { host: "evil.example" });
+  assertEquals([(await get("/healthz")).status, (await get("/metrics")).status], [200, 200]);
+  assertEquals(await get("/readyz"), { status: 503, body: "not ok\n" });
+  assertEquals([(await get("/")).status, (await get("/api/fleet")).status], [421, 421]);
+  for (const host of ["127.0.0.1", "[::1]"]) {
+    const response = await fetch(`${server.url.replace("127.0.0.1", host)}/api/fleet`);
+    await response.text();
+    assertEquals(response.status, 200, host);
+  }
 });
 
 Deno.test("without the dashboard, a local peer reads only probe results and metrics", async () => {
-  await withOperatorServer({ ...options, view: undefined }, async (url) => {
-    const get = (path: string) => getFrom("127.0.0.1", url + path);
-    for (const path of ["/", "/api/fleet", "/api/databases"]) {
-      assertEquals((await get(path)).status, 404, path);
-    }
-    assertEquals([(await get("/healthz")).status, (await get("/metrics")).status], [200, 200]);
-    assertEquals(await get("/readyz"), { status: 503, body: "not ok\n" });
-  });
+  await using server = serveView({ ...options, view: undefined });
+  const get = (path: string) => getFrom("127.0.0.1", server.url + path);
+  for (const path of ["/", "/api/fleet", "/api/databases"]) {
+    assertEquals((await get(path)).status, 404, path);
+  }
+  assertEquals([(await get("/healthz")).status, (await get("/metrics")).status], [200, 200]);
+  assertEquals(await get("/readyz"), { status: 503, body: "not ok\n" });
 });

@@ -4,7 +4,7 @@ import { EXCERPT_SIZE, MAX_COUNTED_KEYS } from "../../../../src/dashboard/server
 import type { ClassesOverview, FleetOverview } from "../../../../src/dashboard/server/api/types.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
-import { withOperatorServer } from "../../../support/operator_server.ts";
+import { serveView } from "../../../support/operator_server.ts";
 import { sampleFleet, sampleKept, sampleOrphans } from "../ui/samples.ts";
 
 const get = async (url: string) => await (await fetch(url)).text();
@@ -16,21 +16,20 @@ Deno.test("responses stay small and count everything when 10,000 namespaces have
     ...viewOf(() => rows, () => times(5_000, sampleOrphans)),
     kept: () => times(2_000, sampleKept()),
   };
-  await withOperatorServer({ view }, async (url) => {
-    const texts = await Promise.all(["fleet", "classes", "summary"].map((path) => get(`${url}/api/${path}`)));
-    for (const { length } of texts) assert(length < 200_000, `${length} characters`);
-    const { summary, problems, orphans, list }: FleetOverview = JSON.parse(texts[0]!);
-    assertEquals([summary.total, list.total, orphans.total], [10_000, 10_000, 5_000]);
-    assertEquals(problems.reduce((sum, { total }) => sum + total, 0), 10_000);
-    assertEquals(Object.keys(summary.namespaces).length, MAX_COUNTED_KEYS);
-    const { kept }: ClassesOverview = JSON.parse(texts[1]!);
-    assertEquals(kept.map(({ locked, total, items }) => [locked, total, items.length, items[0]?.name]), [
-      [false, 2_000, EXCERPT_SIZE, "archive"],
-      [true, 4_000, EXCERPT_SIZE, "carts"],
-    ]);
-    const page = JSON.parse(await get(`${url}/api/fleet?limit=99999&offset=8000`)).list;
-    assertEquals([page.offset, page.items.length], [8_000, 1_000]);
-  });
+  await using server = serveView({ view });
+  const texts = await Promise.all(["fleet", "classes", "summary"].map((path) => get(`${server.url}/api/${path}`)));
+  for (const { length } of texts) assert(length < 200_000, `${length} characters`);
+  const { summary, problems, orphans, list }: FleetOverview = JSON.parse(texts[0]!);
+  assertEquals([summary.total, list.total, orphans.total], [10_000, 10_000, 5_000]);
+  assertEquals(problems.reduce((sum, { total }) => sum + total, 0), 10_000);
+  assertEquals(Object.keys(summary.namespaces).length, MAX_COUNTED_KEYS);
+  const { kept }: ClassesOverview = JSON.parse(texts[1]!);
+  assertEquals(kept.map(({ locked, total, items }) => [locked, total, items.length, items[0]?.name]), [
+    [false, 2_000, EXCERPT_SIZE, "archive"],
+    [true, 4_000, EXCERPT_SIZE, "carts"],
+  ]);
+  const page = JSON.parse(await get(`${server.url}/api/fleet?limit=99999&offset=8000`)).list;
+  assertEquals([page.offset, page.items.length], [8_000, 1_000]);
 });
 
 Deno.test("polls of 10,000 resources share one pass over them for two seconds", async () => {
@@ -41,13 +40,12 @@ Deno.test("polls of 10,000 resources share one pass over them for two seconds", 
     passes++;
     return rows;
   });
-  await withOperatorServer({ view, clock }, async (url) => {
-    for (const path of ["fleet", "fleet?q=orders&sort=age", "summary", "classes", "databases?offset=500"]) {
-      await get(`${url}/api/${path}`);
-      await clock.advance(400);
-    }
-    assertEquals(passes, 1);
-    rows.pop();
-    assertEquals(JSON.parse(await get(`${url}/api/summary`)).total, 9_999);
-  });
+  await using server = serveView({ view, clock });
+  for (const path of ["fleet", "fleet?q=orders&sort=age", "summary", "classes", "databases?offset=500"]) {
+    await get(`${server.url}/api/${path}`);
+    await clock.advance(400);
+  }
+  assertEquals(passes, 1);
+  rows.pop();
+  assertEquals(JSON.parse(await get(`${server.url}/api/summary`)).total, 9_999);
 });

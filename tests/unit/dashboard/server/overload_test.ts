@@ -3,6 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { throttled } from "../../../../src/dashboard/server/cpu_throttle.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { ManualClock, settle } from "../../../support/manual_clock.ts";
+import { readText } from "../../cli/support.ts";
 
 Deno.test("the CPU throttle pauses for as long as a run took, and waiting callers share the next run", async () => {
   const clock = new ManualClock({ monotonic: 0 });
@@ -53,8 +54,7 @@ Deno.test("listens again after connections have used up the file descriptors", a
     stdout: "piped",
   }).spawn();
   let output = "";
-  const reading = child.stdout.pipeThrough(new TextDecoderStream())
-    .pipeTo(new WritableStream({ write: (text) => void (output += text) }));
+  const reading = readText(child.stdout, (text) => output += text);
   await eventually("the server listens", () => output.includes("\n"), 30_000);
   const port = parseInt(output);
 

@@ -12,6 +12,7 @@ import { httpProvider, startOperator } from "../../../support/operator_process.t
 import { LONG } from "../../../support/long.ts";
 import { CLASSES, RESOURCES, SECRETS, TestCluster } from "../../../e2e/providers/cluster.ts";
 import { fastCloud } from "../../../e2e/support/operator.ts";
+import { serveCollector } from "../../../support/collector.ts";
 
 const TOKENS = { flags: "flags-token-0123456789abcdef", class: "class-token-0123456789abcdef" };
 const SERVER = new URL("../../../../src/dashboard/server/", import.meta.url);
@@ -59,21 +60,6 @@ function serveEchoingCloud(cloud: SimulatedCloud) {
   };
 }
 
-/** Serves an OpenTelemetry collector that records request bodies by path. */
-function serveCollector() {
-  const received: Record<string, string> = {};
-  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
-    const path = `telemetry ${new URL(request.url).pathname}`;
-    received[path] = `${received[path] ?? ""}${await request.text()}\n`;
-    return Response.json({});
-  });
-  return {
-    received,
-    url: `http://127.0.0.1:${server.addr.port}`,
-    [Symbol.asyncDispose]: () => server.shutdown(),
-  };
-}
-
 // Both log formats contain the same fields, so only `test:long` checks the text format too.
 for (const format of LONG ? ["json", "text"] : ["json"]) {
   Deno.test(`no password or token appears in ${format} logs, HTTP responses, Events, statuses or traces`, async () => {
@@ -103,12 +89,7 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
     await using child = startOperator(cluster.kubeconfig, [
       ...[...httpProvider(defaultCloud.url), `--cloud-token-file=${cluster.dir}/token`],
       ...["--poll-interval=10s", `--log-format=${format}`, "--log-level=debug"],
-    ], {
-      env: {
-        ...{ OTEL_DENO: "true", OTEL_EXPORTER_OTLP_PROTOCOL: "http/json" },
-        ...{ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url, OTEL_BSP_SCHEDULE_DELAY: "200" },
-      },
-    });
+    ], { env: collector.env });
     const started = await child.line((line) => line.includes("OperatorStarted"));
     const url = /http:\/\/127\.0\.0\.1:\d+/.exec(started)![0];
     const outputs: Record<string, string> = {};
@@ -172,7 +153,9 @@ for (const format of LONG ? ["json", "text"] : ["json"]) {
       outputs["log"].length > 2_000 && outputs["Events"].includes("SecretWritten"),
       "logs and Events were captured",
     );
-    Object.assign(outputs, collector.received);
+    for (const [path, bodies] of Object.entries(collector.received)) {
+      outputs[`telemetry ${path}`] = bodies.join("\n");
+    }
     assert(outputs["telemetry /v1/traces"]?.includes("orders"), "traces were captured");
     // `secrets` must include the passwords that the provider rejected, because a retry can still apply
     // them.
