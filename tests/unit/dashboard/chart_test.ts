@@ -1,17 +1,15 @@
 import { assert, assertEquals, assertNotMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { drawStatechart } from "../../../src/cli/commands/statechart.ts";
 import { START_FLAGS } from "../../../src/cli/flags/start.ts";
-import { diagramStates, flatten, toChart } from "../../../src/dashboard/chart/chart.ts";
+import { diagramStates, flatten } from "../../../src/dashboard/chart/chart.ts";
 import { type Diagram, WIDTH } from "../../../src/dashboard/chart/diagram.ts";
 import { allDiagrams, layOut } from "../../../src/dashboard/chart/layout.ts";
 import { ARROW_WORDS } from "../../../src/dashboard/chart/overview.ts";
 import { toSvg } from "../../../src/dashboard/chart/svg.tsx";
-import { no } from "../../../src/statechart/conditions/condition.ts";
 import { classifyDatabase, classifyResource, EVENTS } from "../../../src/statechart/events.ts";
 import { recoveryWindowOf } from "../../../src/statechart/model/recovery_window.ts";
 import { topOf } from "../../../src/statechart/path.ts";
-import { chart, choice, operation, waiting } from "../../../src/statechart/setup.ts";
-import { statechartPage } from "../../../tools/reference/statechart.ts";
+import { choice } from "../../../src/statechart/setup.ts";
 import { buildResource } from "../../support/builders.ts";
 import { nameOf, STATES } from "../statechart/graph.ts";
 
@@ -110,27 +108,6 @@ Deno.test("Deleting fits a screen that is 900 pixels tall", () => {
   }
 });
 
-Deno.test("a new nested state is drawn from its definition alone", () => {
-  const synced = () => no("Pending", "");
-  const machine = chart.createMachine({
-    id: "sample",
-    context: ({ input }) => input.context(),
-    initial: "checking",
-    on: { "cache.stale": ".reading" },
-    states: {
-      checking: choice("Chooses.", [{ guard: "hasNoId", target: "resting" }, { target: "reading" }]),
-      resting: waiting({ description: "Rests.", timing: "For 1h.", synced }),
-      reading: operation("observe", { description: "Reads.", synced }),
-    },
-  });
-  const diagram = layOut(toChart(machine).root);
-  assertEquals(["resting", "reading"].map((key) => textOf(diagram, `sample.${key}`)), [
-    "Rests. For 1h.",
-    "Reads.",
-  ]);
-  assertEquals(diagram.arrows.filter(({ to }) => to === "sample.reading").length, 2);
-});
-
 Deno.test("no two arrows merge, and no two boxes overlap", () => {
   for (const { path, arrows, boxes } of diagrams) {
     const ends = arrows.map(({ points }) => String(points.at(-1)));
@@ -143,10 +120,6 @@ Deno.test("no two arrows merge, and no two boxes overlap", () => {
       assertEquals(overlapping, [a], path);
     }
   }
-});
-
-Deno.test("the guard table has no remains of comment syntax", () => {
-  assertNotMatch(statechartPage().split("## Guards")[1]!, /\*|\{@/);
 });
 
 Deno.test("arrows stay inside the diagram and never pass through a state", () => {

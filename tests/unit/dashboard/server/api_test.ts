@@ -9,10 +9,12 @@ import { History } from "../../../../src/actor/history/history.ts";
 import { databaseOf, fleet, POLL_INTERVAL, withOrders } from "../../../support/fleet.ts";
 import { rawGet, serveView } from "../../../support/operator_server.ts";
 import { inWorld, type World } from "../../../support/world.ts";
-import { databaseRow, fleetRows, keptRows } from "../../../../src/dashboard/server/operator/rows.ts";
+import { databaseRow, fleetRows } from "../../../../src/dashboard/server/operator/rows.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { readOperator } from "../../../../src/cli/runtime/metrics.ts";
 import { createMetrics } from "../../../../src/telemetry/prometheus.ts";
+import { buildDatabase, RESOURCE_UID } from "../../../support/builders.ts";
+import { sampleKept } from "../ui/samples.ts";
 
 interface ApiFixture {
   readonly world: World;
@@ -72,17 +74,9 @@ Deno.test("reports drift in the detail, the row and the summary", () =>
     world.cloud.edit(databaseOf(world, "db-001").id, { sizeGb: 10, version: "14.9" });
     await world.run(POLL_INTERVAL * 1.2);
     const { fields, row, conditions } = await get("/api/databases/default/db-001");
-    assertEquals(fields.find((f: { field: string }) => f.field === "sizeGb"), {
-      field: "sizeGb",
-      desired: "20",
-      observed: "10",
-      result: "differs",
-    });
-    assertEquals(
-      fields.find((f: { field: string }) => f.field === "version").result,
-      "same",
-      "a newer minor version is not drift",
-    );
+    assertEquals(fields.filter(({ result }: { result: string }) => result !== "same"), [
+      { field: "sizeGb", desired: "20", observed: "10", result: "differs" },
+    ], "a newer minor version is not drift");
     assertEquals([row.attention, row.ready, row.synced.reason], [true, "True", "DriftReported"]);
     assertEquals(row.synced.message, conditions[1].message);
     const { summary, list } = await get("/api/fleet");
@@ -128,42 +122,15 @@ Deno.test("escapes control and bidirectional characters in responses", () =>
     assertStringIncludes(JSON.stringify(entries), "connectionSecretRef");
   }));
 
-Deno.test("lists orphans with the identity of their former resource", async () => {
-  const row = databaseRow({
-    id: "db-9",
-    engine: "postgres",
-    version: "14",
-    sizeGb: 20,
-    state: "Available",
-    providerState: "Available",
-    tags: {
-      "kubernetes.io/cr-name": "orders",
-      "db.my.domain/namespace": "shop",
-      "db.my.domain/uid": "u-9",
-    },
-    createdAt: "2026-01-01T00:00:00Z",
-  });
-  assertEquals([row.providerId, row.namespace, row.name, row.uid], ["db-9", "shop", "orders", "u-9"]);
-  await using server = serveView({ view: viewOf(() => [], () => [row]) });
-  const { items } = await (await fetch(`${server.url}/api/orphans`)).json();
-  assertEquals(items, [row]);
+Deno.test("lists orphans, recoverable and retained databases with the identity of their former resource", async () => {
+  const row = databaseRow(buildDatabase());
+  assertEquals([row.providerId, row.namespace, row.name, row.uid], ["db-1", "default", "orders", RESOURCE_UID]);
+  await using server = serveView({ view: { ...viewOf(() => [], () => [row]), kept: sampleKept } });
+  const names = async (path: string) =>
+    (await (await fetch(`${server.url}/api/${path}`)).json()).items.map(({ name }: typeof row) => name).sort();
+  assertEquals([await names("orphans"), await names("retained")], [["orders"], ["archive"]]);
+  assertEquals(await names("recoverable"), ["carts", "invoices"]);
 });
-
-Deno.test("lists recoverable and retained databases", () =>
-  inWorld({ recovery: true }, async (world) => {
-    const { operator } = world.start();
-    world.cluster.create("default", "locked");
-    world.cluster.create("default", "kept", { deletionPolicy: "Retain" });
-    world.cluster.create("default", "live");
-    await world.available("locked", "kept", "live");
-    await world.delete("locked");
-    await world.delete("kept");
-    const view = { ...viewOf(() => []), kept: () => keptRows(operator.shorthand!) };
-    await using server = serveView({ view });
-    const names = async (path: string) =>
-      (await (await fetch(`${server.url}/api/${path}`)).json()).items.map((row: { name: string }) => row.name);
-    assertEquals([await names("recoverable"), await names("retained")], [["locked"], ["kept"]]);
-  }));
 
 Deno.test("a replacement stays visible in the metrics and the fleet until it is acknowledged", async () => {
   await withOrders({}, async (world, first) => {

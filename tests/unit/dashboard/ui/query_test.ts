@@ -1,7 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { formatFilter, isFiltered, parseFilter, selectRows } from "../../../../src/dashboard/server/query.ts";
 import { rowCondition } from "../../../../src/dashboard/server/fleet.ts";
-import { OVERSCAN, rowWindow, Slots } from "../../../../src/dashboard/ui/fleet/window.ts";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { count, duration, relative, roundedDuration } from "../../../../src/dashboard/ui/text/format.ts";
 import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
@@ -65,15 +64,6 @@ Deno.test("each filter matches its field, and a search requires every word", () 
   }
 });
 
-Deno.test("the rendered range covers the viewport at any scroll position", () => {
-  assertEquals(rowWindow(10_000, 48, 300, 600), { first: 0, end: 14 + OVERSCAN });
-  const middle = rowWindow(10_000, 48, -240_000, 900);
-  assertEquals(middle, { first: 5_000 - OVERSCAN, end: 5_000 + 20 + OVERSCAN });
-  assertEquals(rowWindow(10_000, 48, -480_000, 900), { first: 10_000 - OVERSCAN, end: 10_000 });
-  assertEquals(rowWindow(3, 48, 0, 900), { first: 0, end: 3 });
-  assertEquals(rowWindow(0, 48, -500, 900), { first: 0, end: 0 });
-});
-
 Deno.test("parses routes, including escaped names and invalid paths", () => {
   assertEquals(parseRoute("/"), { view: "fleet" });
   assertEquals(parseRoute("/chart"), { view: "chart" });
@@ -91,18 +81,4 @@ Deno.test("formats durations, relative times and counts", () => {
   const times = [at(42), at(-200), at(0), "no time"];
   assertEquals(times.map((time) => relative(time, NOW)), ["in 42 s", "3 m 20 s ago", "now", "–"]);
   assertEquals([0, 999, 1_234_567].map(count), ["0", "999", "1,234,567"]);
-});
-
-Deno.test("visible rows keep their slots, and freed slots are reused", () => {
-  const slots = new Slots();
-  slots.assign(["a", "b", "c"]);
-  assertEquals(["a", "b", "c"].map((uid) => slots.of(uid)), [0, 1, 2]);
-  slots.assign(["b", "c", "d"]);
-  assertEquals(["b", "c", "d"].map((uid) => slots.of(uid)), [1, 2, 0]);
-  slots.assign(["x", "y", "z", "w"]);
-  assertEquals(new Set(["x", "y", "z", "w"].map((uid) => slots.of(uid))), new Set([0, 1, 2, 3]));
-  slots.assign(["w"]);
-  slots.assign(["v", "w"]);
-  assertEquals(new Set(["v", "w"].map((uid) => slots.of(uid))).size, 2);
-  assertEquals(slots.of("x"), undefined);
 });

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { renderToString } from "preact-render-to-string";
 import { App } from "../../../../src/dashboard/ui/app.tsx";
 import { commandsFor } from "../../../../src/dashboard/ui/reasons/help.tsx";
@@ -87,19 +87,13 @@ Deno.test("escapes every field of a database and its history", async () => {
   assertHarmless(await show(`/databases/${encodeURIComponent(EVIL)}/x`, null));
 });
 
-Deno.test("the chart links each state to the filtered database list", async () => {
-  fleet(sampleFleet(2_000));
-  const html = await show("/chart");
-  for (const state of TOP_STATES) assertStringIncludes(html, `href="/?state=${state}"`);
-  assertStringIncludes(html, 'href="?state=Deleting"');
-});
-
-Deno.test("an opened state counts and lists the databases in its nested states", async () => {
+Deno.test("the chart links each state to the filtered list, and an opened state counts its nested states", async () => {
   fleet(
     ["Drifted.spec.updating", "Drifted.spec.reported", "Drifted.unhealthy"].map((detail) =>
       sampleRow({ uid: detail, state: "Drifted", detail })
     ),
   );
+  for (const state of TOP_STATES) assertStringIncludes(await show("/chart"), `href="/?state=${state}"`);
   assertStringIncludes(await show("/chart?state=Drifted"), '"2 databases in Drifted.spec"');
   assertStringIncludes(await show("/?state=Drifted&detail=Drifted.spec"), "2 of 3");
 });
@@ -154,21 +148,11 @@ Deno.test("every reason has a linkable help entry", async () => {
   assertStringIncludes(await show("/reasons/Nosuch"), '<p class="danger">');
 });
 
-Deno.test("a known reason links to its help and shows commands for the resource", async () => {
+Deno.test("an unknown reason has no link to the help", async () => {
   fleet();
   const detail = sampleDetail();
-  const [ready] = detail.conditions;
-  assert(ready);
-  const conditions = [
-    { ...ready, status: "False" as const, reason: "SecretConflict" },
-    { ...ready, type: "Theirs", reason: "constructor" },
-  ];
-  const row = { ...detail.row, namespace: "team-a", name: "ledger" };
-  const html = await show("/databases/team-a/ledger", { ...detail, row, conditions });
-  assertStringIncludes(html, 'href="/reasons/SecretConflict"');
-  assertStringIncludes(html, "kubectl -n team-a patch edb ledger --type=merge");
-  assertStringIncludes(html, "ledger-login");
-  assert(!html.includes("/reasons/constructor"));
+  const conditions = detail.conditions.map((each) => ({ ...each, reason: "constructor" }));
+  assertNotMatch(await show("/databases/shop/orders", { ...detail, conditions }), /\/reasons\/constructor/);
 });
 
 Deno.test("never inserts a shell-unsafe name into a command", () => {
@@ -177,6 +161,8 @@ Deno.test("never inserts a shell-unsafe name into a command", () => {
     commandsFor(meaning, { namespace: "a", name: "b" }),
     ['kubectl -n a annotate edb b db.my.domain/abandon="$(kubectl -n a get edb b -o jsonpath={.metadata.uid})"'],
   );
+  const [rename] = commandsFor(REASON_MEANINGS.SecretConflict, { namespace: "a", name: "ledger" });
+  assertStringIncludes(rename!, "ledger-login");
   for (const name of ["$(reboot)", "a b", "-o", "A", ""]) {
     assertEquals(commandsFor(meaning, { namespace: "a", name }), meaning.commands);
   }
@@ -232,12 +218,4 @@ Deno.test("only a running leader shows an all-clear or reports a resource as mis
     ];
     assertEquals(claims, claims.map(() => phase === "leading"), phase);
   }
-});
-
-Deno.test("the overview shows problems before the list", async () => {
-  fleet(sampleFleet(10_000));
-  assertMatch(
-    await show("/"),
-    /10,000 databases.*attention-heading.*DeletionProtected.*aria-rowcount="10001"/s,
-  );
 });

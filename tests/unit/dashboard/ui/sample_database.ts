@@ -60,11 +60,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
 }
 
 /** Returns the detail for a row, with a pending resize and a failed operation. */
-export function sampleDetail(
-  row: FleetRow = sampleRow(),
-  now = NOW,
-  change: Partial<DatabaseDetail> = {},
-): DatabaseDetail {
+export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDetail {
   return {
     row,
     activeState: row.detail ?? row.state,
@@ -121,6 +117,5 @@ export function sampleDetail(
       dropped: 0,
       entries: sampleHistory(now),
     },
-    ...change,
   };
 }

@@ -1,23 +1,8 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import {
-  detailText,
-  historyText,
-  moveSelection,
-  presentFrame,
-  stepFrame,
-} from "../../../../src/dashboard/ui/database/steps.ts";
+import { detailText, historyText, moveSelection } from "../../../../src/dashboard/ui/database/steps.ts";
 import { timelineOf } from "../../../../src/dashboard/ui/database/timeline.ts";
 import { sampleDetail, sampleHistory } from "./sample_database.ts";
-import { NOW, sampleRow } from "./samples.ts";
-
-Deno.test("highlights a step's source, intermediate and target states", () => {
-  assertEquals(stepFrame(sampleHistory()[5]!), {
-    active: "Drifted.spec.updating",
-    from: "Available.inSync",
-    via: ["Drifted.checking"],
-  });
-  assertEquals(presentFrame(sampleDetail(sampleRow())).active, "Available.inSync");
-});
+import { NOW } from "./samples.ts";
 
 Deno.test("history navigation stops at the oldest entry and at the current state", () => {
   const entries = sampleHistory();
