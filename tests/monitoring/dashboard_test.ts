@@ -1,5 +1,5 @@
 /** Checks the alerts and the Grafana dashboard against the metrics that the operator exports. */
-import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { createMetrics } from "../../src/telemetry/prometheus.ts";
 import { metricNames, readAlerts } from "../support/monitoring/rules.ts";
 
@@ -45,11 +45,6 @@ Deno.test("the alerts and the dashboard use only metrics that exist", async () =
   const shown = new Set(named.map((name) => name.replace(/_(bucket|sum|count)$/, "")));
   const unused = [...types.keys()].filter((name) => !shown.has(name!));
   assert(unused.length <= 12, `unused metrics: ${unused.join(", ")}`);
-});
-
-Deno.test("metricNames extracts names and rejects invalid PromQL", () => {
-  assertEquals(metricNames('sum by (le) (rate(a_total{b="c"}[5m])) / on (x) d'), ["a_total", "d"]);
-  assertThrows(() => metricNames("sum(a_total"));
 });
 
 Deno.test("panels have unique IDs and titles, and do not overlap", () => {

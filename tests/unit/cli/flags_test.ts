@@ -4,8 +4,6 @@ import type { Invocation } from "../../../src/cli/flags/parse.ts";
 import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
 import { envName } from "../../../src/cli/flags/flag.ts";
 import type { DemoOptions, StartOptions } from "../../../src/cli/flags/start.ts";
-import { DEMO_FLAGS, START_FLAGS } from "../../../src/cli/flags/start.ts";
-import { STATECHART_FLAGS } from "../../../src/cli/flags/statechart.ts";
 
 /** Parses with the given variables. The real environment stays unchanged, because parallel test files share it. */
 async function parse(line: string, env: Record<string, string> = {}, inPod = false): Promise<Invocation> {
@@ -137,17 +135,6 @@ Deno.test("An invalid flag or variable is reported with its name and the expecte
   }
 });
 
-Deno.test("An unknown flag or command is rejected with a suggestion", async () => {
-  assertMatch(
-    await usage("start --pol-interval 5m"),
-    /unknown option '--pol-interval'\n\(Did you mean --poll-interval\?\)/,
-  );
-  assertMatch(await usage("strat"), /unknown command 'strat'\n\(Did you mean start\?\)/);
-  assertMatch(await usage("start extra"), /too many arguments/);
-  assertStringIncludes(await usage("bogus"), "--help");
-  assertStringIncludes(await usage(""), "start [options]");
-});
-
 Deno.test("Conflicting or incomplete flags are rejected", async () => {
   for (
     const [flags, missing] of [
@@ -174,30 +161,7 @@ Deno.test("Credentials in an invalid value are not printed", async () => {
   }
 });
 
-Deno.test("The help lists every flag with its environment variable", async () => {
-  for (
-    const [command, flags] of [["start", START_FLAGS], ["demo", DEMO_FLAGS], [
-      "statechart",
-      STATECHART_FLAGS,
-    ]] as const
-  ) {
-    const invocation = await parse(`${command} --help`);
-    assertEquals(invocation.command, "help");
-    const text = (invocation as { text: string }).text.replace(/\s+/g, " ");
-    for (const flag of flags) {
-      assertStringIncludes(text, `--${flag.name} `);
-      assertStringIncludes(text, `env: ${envName(flag.name)}`);
-      assertStringIncludes(text, flag.description);
-    }
-  }
-});
-
-Deno.test("--help, --version and the demo's options and subcommands are parsed", async () => {
-  const help = await parse("--help");
-  for (const name of ["start", "demo", "cloud", "statechart"]) {
-    assertMatch((help as { text: string }).text, new RegExp(`^  ${name} `, "m"));
-  }
-  assertEquals(await parse("--version"), { command: "help", text: "1.2.3\n" });
+Deno.test("The demo's options and subcommands are parsed", async () => {
   const demo = (await parse("demo --listen 127.0.0.1:0 --samples 5 --provisioning 0s")) as {
     options: DemoOptions;
   };

@@ -81,7 +81,8 @@ async function replaceApi(fixture: Fixture, handler: Deno.ServeHandler): Promise
 Deno.test("Help and statechart output go to stdout with exit code 0", async () => {
   for (
     const [line, expected] of [
-      ["--help", /^Usage:/],
+      ["--help", /^Usage:.*^  start .*^  demo .*^  cloud .*^  statechart /ms],
+      ["start --help", /--poll-interval .*env:\s+EDB_POLL_INTERVAL/s],
       ["cloud --help", /--provision-time/],
       ["--version", /^\d+\.\d+/],
       ["statechart --format mermaid", /^stateDiagram-v2\n/],
@@ -99,7 +100,7 @@ Deno.test("Help and statechart output go to stdout with exit code 0", async () =
 });
 
 Deno.test("An invalid command line exits with 2", async () => {
-  for (const line of ["", "bogus", "start --bogus", "statechart --format png"]) {
+  for (const line of ["", "bogus", "start --bogus", "start extra", "statechart --format png"]) {
     const { code, out, err } = await cli(line);
     assertEquals([code, out], [2, ""], line);
     assertStringIncludes(err, "--help");

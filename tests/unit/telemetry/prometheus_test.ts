@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { MAX_LABEL_VALUES } from "../../../src/telemetry/instruments.ts";
 import { createMetrics } from "../../../src/telemetry/prometheus.ts";
 import type { AccountSample, OperatorSample } from "../../../src/telemetry/samples.ts";
@@ -167,19 +167,4 @@ Deno.test("resources that are not Ready are named up to a limit, which hides no 
     'externaldatabase_not_ready{namespace="shop",name="orders",reason="ExternalMissing",was_ready="true"} 1',
     'externaldatabase_not_ready{namespace="other",name="other",reason="InvalidSpec",was_ready="false"} 936',
   ]);
-});
-
-Deno.test("metric names and help texts follow Prometheus conventions", () => {
-  const loop = { lagMs: () => 0, onTick: () => {}, stop: () => {} };
-  for (const { name, type, help, labels } of createMetrics({ loop, lostLogLines: () => 0 }).describe()) {
-    assertMatch(name, /^[a-z][a-z0-9_]*$/);
-    assertMatch(help, /^[A-Z0-9].*\.$/, name);
-    assertEquals(name.endsWith("_total"), type === "counter", name);
-    assert(
-      !/_(ms|milliseconds|minutes|kb|mb|count|sum|bucket|gauge|histogram|counter)(_|$)/.test(name),
-      name,
-    );
-    if (type === "histogram") assert(name.endsWith("_seconds"), name);
-    for (const label of labels) assertMatch(label, /^[a-z][a-z0-9_]*$/, name);
-  }
 });

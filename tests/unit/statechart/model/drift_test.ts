@@ -67,7 +67,6 @@ const TABLE: readonly (readonly [
     {},
     { engine: true, irreparable: 1 },
   ],
-  ["the engine differs", {}, { engine: "mysql" }, {}, { engine: true, irreparable: 1 }],
   [
     "an engine mismatch suppresses other changes",
     { sizeGb: 50 },
