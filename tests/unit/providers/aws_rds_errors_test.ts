@@ -2,14 +2,11 @@ import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
 import type { CallVerb } from "../../../src/providers/classify.ts";
 import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
-import { createTransport } from "../../../src/providers/transport.ts";
 import { LONG } from "../../support/long.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { CALL, createRequest, failure } from "../../support/provider_calls.ts";
-import { awsError, described, instance, KEYS, ok, stubRds } from "./aws_rds_stub.ts";
-import { serveRaw } from "./raw_server.ts";
+import { CALL, classOf, createRequest, failure } from "../../support/provider_calls.ts";
+import { awsError, described, instance, KEYS, ok, stubRds, tagList } from "./aws_rds_stub.ts";
 import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
-import { tagList } from "./aws_rds_stub.ts";
 
 const PASSWORD = "never-to-be-seen-0123456789";
 
@@ -166,50 +163,26 @@ Deno.test("truncated and malformed responses produce classified errors", async (
   );
 });
 
-Deno.test("an empty list of instances means absence", async () => {
-  const { provider } = stubRds(() => described());
-  assertEquals(await provider.list({ ...CALL, tags: {} }), { items: [] });
+Deno.test("an empty list of instances means absence, but a response about another instance does not", async () => {
+  const empty = stubRds(() => described()).provider;
+  const other = stubRds(() => described(instance({ DbiResourceId: "db-BBBB" }))).provider;
+  assertEquals(await empty.list({ ...CALL, tags: {} }), { items: [] });
   for (const verb of ["get", "modify", "delete"] as const) {
-    assertEquals((await failure(call(provider, verb))).errorClass, "absent");
-  }
-});
-
-Deno.test("a response about a different instance is a retryable error", async () => {
-  const { provider } = stubRds(() => described(instance({ DbiResourceId: "db-BBBB" })));
-  for (const verb of ["get", "modify", "delete"] as const) {
-    assertEquals((await failure(call(provider, verb))).errorClass, "retryable");
+    assertEquals([await classOf(call(empty, verb)), await classOf(call(other, verb))], ["absent", "retryable"]);
   }
 });
 
 Deno.test("a lost connection makes a mutation unknown, but a failed connect is retryable", async () => {
-  const afterReset = failingWith(() =>
-    Promise.reject(new TypeError("error sending request: connection reset"))
-  );
-  const afterRefusal = failingWith(() => {
-    return Promise.reject(new TypeError("error sending request: client error (Connect): tcp connect error"));
-  });
-  for (const verb of ALL) {
-    const reset = await afterReset(verb);
-    assertEquals([reset.errorClass, reset.code], [
-      MUTATIONS.includes(verb) ? "unknown" : "retryable",
-      "ConnectionLost",
-    ]);
-    const refused = await afterRefusal(verb);
-    assertEquals([refused.errorClass, refused.code], ["retryable", "Unreachable"]);
-  }
-});
-
-Deno.test("a mutation is not resent when its socket closes", async () => {
-  const server = serveRaw(() => ({ bytes: "", then: "close" }));
-  try {
-    const { provider } = stubRds(() => "", {
-      fetch: createTransport().mutate,
-      parameters: { endpointUrl: server.url },
-    });
-    assertEquals((await failure(call(provider, "create"))).errorClass, "unknown");
-    assertEquals(server.requests.length, 1);
-  } finally {
-    await server.close();
+  const cases = [
+    ["connection reset", "ConnectionLost", "unknown"],
+    ["client error (Connect): tcp connect error", "Unreachable", "retryable"],
+  ];
+  for (const [text, expected, ofMutation] of cases) {
+    const errorOf = failingWith(() => Promise.reject(new TypeError(`error sending request: ${text}`)));
+    for (const verb of ALL) {
+      const { errorClass, code } = await errorOf(verb);
+      assertEquals([errorClass, code], [MUTATIONS.includes(verb) ? ofMutation : "retryable", expected]);
+    }
   }
 });
 

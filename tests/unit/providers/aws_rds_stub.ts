@@ -16,7 +16,6 @@ export interface StubRequest {
   readonly url: string;
   readonly parameters: URLSearchParams;
   readonly headers: Headers;
-  readonly signal: AbortSignal | null | undefined;
 }
 
 /** A string is sent with status 200. */
@@ -40,7 +39,6 @@ export function stubRds(
         url,
         parameters: body,
         headers: new Headers(init.headers),
-        signal: init.signal,
       };
       requests.push(request);
       const given = await respond(request);

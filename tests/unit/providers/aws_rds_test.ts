@@ -12,7 +12,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { instanceIdentifier, isName } from "../../../src/providers/aws-rds/names.ts";
 import { withKeyList } from "../../../src/providers/aws-rds/tags.ts";
 import { type CreateRequest, ProviderError, type UpdateRequest } from "../../../src/providers/provider.ts";
-import { CALL, createRequest } from "../../support/provider_calls.ts";
+import { CALL, createRequest, failure, listAll } from "../../support/provider_calls.ts";
 import {
   awsError,
   described,
@@ -27,7 +27,6 @@ import {
   upgradeTargets,
 } from "./aws_rds_stub.ts";
 import { hasUnknownState } from "../../../src/statechart/model/database.ts";
-import { failure } from "../../support/provider_calls.ts";
 
 const TAGS = { "db.my.domain/uid": "u-1", "db.my.domain/cluster": "c-1", "db.my.domain/incarnation": "1" };
 
@@ -224,12 +223,9 @@ Deno.test("a repeated create returns the existing instance only if its owner and
     const TagList = tagList({ ...TAGS, [key]: "other" });
     assertEquals(await createWithExisting(instance({ ...mine, TagList })), ["exists", "AlreadyExists"]);
   }
-  assertEquals(await createWithExisting(instance(mine), { sizeGb: 21 }), ["exists", "IdempotencyMismatch"]);
-  assertEquals(await createWithExisting(instance(mine), { version: "17" }), [
-    "exists",
-    "IdempotencyMismatch",
-  ]);
-  assertEquals(await createWithExisting(instance(mine), { version: "1" }), ["exists", "IdempotencyMismatch"]);
+  for (const change of [{ sizeGb: 21 }, { version: "17" }, { version: "1" }]) {
+    assertEquals(await createWithExisting(instance(mine), change), ["exists", "IdempotencyMismatch"]);
+  }
 });
 
 Deno.test("RDS statuses are mapped, and an invalid instance does not hide the others", async () => {
@@ -317,15 +313,8 @@ Deno.test("a list filters by tags, honors small page sizes and detects broken pa
   };
   for (const limit of [1, 2, 7, 20, 33, 100]) {
     const { provider } = stubRds(serve);
-    const ids: string[] = [];
-    let pageToken: string | undefined;
-    do {
-      const page = await provider.list({ ...CALL, tags: { a: "x" }, limit, pageToken });
-      assert(page.items.length <= limit);
-      ids.push(...page.items.map(({ id }) => id));
-      pageToken = page.nextPageToken;
-    } while (pageToken !== undefined);
-    assertEquals(ids, Array.from({ length: 15 }, (_, i) => `db-${1000 + 3 * i}`));
+    const { items } = await listAll(provider, { a: "x" }, limit);
+    assertEquals(items.map(({ id }) => id), Array.from({ length: 15 }, (_, i) => `db-${1000 + 3 * i}`));
   }
   const circle =
     stubRds(() => ok("DescribeDBInstances", "<DBInstances></DBInstances><Marker>m</Marker>")).provider;

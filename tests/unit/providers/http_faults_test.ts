@@ -1,36 +1,17 @@
-import { assert, assertEquals, assertInstanceOf, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
-import { type DatabaseProvider, ProviderError } from "../../../src/providers/provider.ts";
+import { type DatabaseProvider } from "../../../src/providers/provider.ts";
 import { systemClock } from "../../../src/util/clock.ts";
-import { CALL, classOf, createRequest } from "../../support/provider_calls.ts";
-import { http, type RawRequest, type RawResponse, serveRaw } from "./raw_server.ts";
+import { CALL, classOf, createRequest, failure } from "../../support/provider_calls.ts";
+import { DATABASE, http, type RawResponse, serveRaw } from "./raw_server.ts";
 import { hasUnknownState } from "../../../src/statechart/model/database.ts";
 
 const REQUEST = createRequest();
-const DATABASE = {
-  id: "db-1",
-  name: "o",
-  engine: "postgres",
-  version: "14",
-  sizeGb: 1,
-  state: "Available",
-  endpoint: "h:1",
-  tags: { t: "1" },
-  createdAt: "2026-01-01T00:00:00Z",
-  updatedAt: "2026-01-01T00:00:00Z",
-};
 
-async function withServer(
-  respond: (request: RawRequest) => RawResponse,
-  body: (provider: DatabaseProvider, requests: readonly RawRequest[]) => Promise<void>,
-  timeoutMs?: number,
-): Promise<void> {
+/** Returns a provider whose cloud is a raw server, and the requests that the server receives. */
+function serving(respond: () => RawResponse, timeoutMs?: number) {
   const server = serveRaw(respond);
-  try {
-    await body(createHttpProvider({ url: server.url, clock: systemClock, timeoutMs }), server.requests);
-  } finally {
-    await server.close();
-  }
+  return { ...server, provider: createHttpProvider({ url: server.url, clock: systemClock, timeoutMs }) };
 }
 
 /** Returns a provider whose cloud answers every request with this body. */
@@ -78,73 +59,56 @@ const BROKEN: Record<string, () => RawResponse> = {
 
 for (const [what, respond] of Object.entries(BROKEN)) {
   Deno.test(`if the cloud ${what}, mutations are unknown and reads are retryable`, async () => {
-    await withServer(respond, async (provider) => {
-      assertEquals(await outcomes(provider), LOST);
-    });
+    await using cloud = serving(respond);
+    assertEquals(await outcomes(cloud.provider), LOST);
   });
 }
 
-Deno.test("calls time out if the cloud never responds", async () => {
-  await withServer(() => ({ then: "hang" }), async (provider) => {
-    assertEquals(await outcomes(provider), LOST);
-  }, 100);
-});
-
-Deno.test("calls time out if the cloud sends its response too slowly", async () => {
-  await withServer(() => ({ bytes: http(200, JSON.stringify(DATABASE)), dripMs: 5 }), async (provider) => {
-    assertEquals(await classOf(provider.get("db-1", CALL)), "retryable");
-    assertEquals(await classOf(provider.create(REQUEST, CALL)), "unknown");
-  }, 150);
+Deno.test("calls time out if the cloud never responds, or responds too slowly", async () => {
+  for (const response of [{}, { bytes: http(200, JSON.stringify(DATABASE)), dripMs: 5 }]) {
+    await using cloud = serving(() => response, 100);
+    assertEquals(await outcomes(cloud.provider), LOST);
+  }
 });
 
 Deno.test("a mutation is not resent when its connection closes", async () => {
   let good = true;
   const respond = (): RawResponse =>
     good ? { bytes: http(200, JSON.stringify(DATABASE)) } : { then: "close" };
-  await withServer(respond, async (provider, requests) => {
-    const mutations = [
-      () => provider.create(REQUEST, CALL),
-      () => provider.update("db-1", { sizeGb: 2 }, CALL),
-      () => provider.delete("db-1", CALL),
-    ];
-    for (const send of mutations) {
-      good = true; // Successful calls leave connections that fetch could reuse.
-      assertEquals(await classOf(provider.get("db-1", CALL)), "ok");
-      assertEquals(await classOf(send()), "ok");
-      good = false;
-      assertEquals(await classOf(send()), "unknown");
-    }
-    for (const method of ["POST", "PATCH", "DELETE"]) {
-      assertEquals(requests.filter((r) => r.line.startsWith(method)).length, 2, method);
-    }
-  });
+  await using cloud = serving(respond);
+  const { provider, requests } = cloud;
+  const mutations = [
+    () => provider.create(REQUEST, CALL),
+    () => provider.update("db-1", { sizeGb: 2 }, CALL),
+    () => provider.delete("db-1", CALL),
+  ];
+  for (const send of mutations) {
+    good = true; // Successful calls leave connections that fetch could reuse.
+    assertEquals(await classOf(provider.get("db-1", CALL)), "ok");
+    assertEquals(await classOf(send()), "ok");
+    good = false;
+    assertEquals(await classOf(send()), "unknown");
+  }
+  for (const method of ["POST", "PATCH", "DELETE"]) {
+    assertEquals(requests.filter((text) => text.startsWith(method)).length, 2, method);
+  }
 });
 
 Deno.test("the size limit applies to chunked responses", async () => {
   const chunk = `fffff\r\n${" ".repeat(0xfffff)}\r\n`;
   const bytes = `HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n${chunk.repeat(11)}`;
-  await withServer(() => ({ bytes, then: "hang" }), async (provider) => {
-    const error = await provider.get("db-1", CALL).catch((e: ProviderError) => e);
-    assertInstanceOf(error, ProviderError);
-    assertEquals(error.code, "InvalidResponse");
-  });
+  await using cloud = serving(() => ({ bytes }));
+  assertEquals((await failure(cloud.provider.get("db-1", CALL))).code, "InvalidResponse");
 });
 
 Deno.test("redirects are not followed", async () => {
-  const elsewhere = serveRaw(() => ({ bytes: http(201, JSON.stringify(DATABASE)) }));
-  try {
-    for (const status of [301, 302, 303, 307, 308]) {
-      await withServer(
-        () => ({ bytes: http(status, "", { location: `${elsewhere.url}/v1/databases` }) }),
-        async (provider) => {
-          assertEquals(await outcomes(provider), Array(6).fill("retryable").join(" "));
-        },
-      );
-    }
-    assertEquals(elsewhere.requests.length, 0);
-  } finally {
-    await elsewhere.close();
+  await using elsewhere = serveRaw(() => ({ bytes: http(201, JSON.stringify(DATABASE)) }));
+  const location = `${elsewhere.url}/v1/databases`;
+  for (const status of [301, 302, 303, 307, 308]) {
+    await using cloud = serving(() => ({ bytes: http(status, "", { location }) }));
+    assertEquals(await outcomes(cloud.provider), Array(6).fill("retryable").join(" "));
   }
+  assertEquals(elsewhere.requests.length, 0);
 });
 
 Deno.test("a refused connection is retryable, even for mutations", async () => {
@@ -182,9 +146,10 @@ Deno.test("a page of 10,000 items is accepted, but a page over the size limit is
   }
 });
 
-Deno.test("a page that repeats its own token fails the list", async () => {
-  const provider = answering({ items: [], nextPageToken: "x" });
-  assertEquals(await classOf(provider.list({ ...CALL, tags: {}, pageToken: "x" })), "retryable");
+Deno.test("a page that repeats its own token or has no items fails the list", async () => {
+  for (const page of [{ items: [], nextPageToken: "x" }, { nextPageToken: null }]) {
+    assertEquals(await classOf(answering(page).list({ ...CALL, tags: {}, pageToken: "x" })), "retryable");
+  }
 });
 
 Deno.test("an invalid record is reported as unreadable unless its tags do not match", async () => {
@@ -243,7 +208,6 @@ Deno.test("an invalid creation time does not make a database unreadable", async 
   ];
   for (const [createdAt, expected] of made) {
     assertEquals((await answering({ ...DATABASE, createdAt }).get("db-1", CALL)).createdAt, expected);
-    assert(!Number.isNaN(Date.parse(expected)));
   }
 });
 

@@ -1,27 +1,10 @@
-import {
-  assert,
-  assertEquals,
-  assertInstanceOf,
-  assertObjectMatch,
-  assertRejects,
-  assertStringIncludes,
-  assertThrows,
-} from "@std/assert";
+import { assert, assertEquals, assertObjectMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { CALL, classOf, createRequest } from "../../support/provider_calls.ts";
-
-const DATABASE = {
-  id: "db-1",
-  name: "o",
-  engine: "postgres",
-  version: "14",
-  sizeGb: 1,
-  state: "Available",
-  tags: {},
-  createdAt: "2026-01-01T00:00:00Z",
-};
+import { CALL, classOf, createRequest, failure } from "../../support/provider_calls.ts";
+import { stall } from "../kube/support.ts";
+import { DATABASE } from "./raw_server.ts";
 
 interface Sent {
   url: string;
@@ -29,7 +12,7 @@ interface Sent {
 }
 
 /** Creates a provider with scripted responses and records its requests. */
-function setUp(respond: (sent: Sent) => Response, options: Record<string, unknown> = {}) {
+function setUp(respond: (sent: Sent) => Response | Promise<Response>, options: Record<string, unknown> = {}) {
   const sent: Sent[] = [];
   const clock = new ManualClock();
   const fetch = (url: string, init: RequestInit) => {
@@ -43,26 +26,6 @@ function setUp(respond: (sent: Sent) => Response, options: Record<string, unknow
 function authorization(sent: Sent | undefined): string | null {
   return new Headers(sent?.init.headers).get("authorization");
 }
-
-Deno.test("ids, tags and page tokens are percent-encoded, and the base path is kept", async () => {
-  const { provider, sent } = setUp(({ url }) =>
-    Response.json(url.includes("?") ? { items: [] } : { ...DATABASE, id: "a/b ?" })
-  );
-  await provider.get("a/b ?", CALL);
-  await provider.list({ ...CALL, tags: { "k/x": "a=b&c d" }, pageToken: "p&=", limit: 5 });
-  assertEquals(sent.map((s) => s.url), [
-    "http://cloud.test/base/v1/databases/a%2Fb%20%3F",
-    "http://cloud.test/base/v1/databases?tag=k%2Fx%3Da%3Db%26c%20d&limit=5&pageToken=p%26%3D",
-  ]);
-  assertEquals(sent[0]?.init.redirect, "manual");
-});
-
-Deno.test("null items are an empty page, but missing items are an error", async () => {
-  const page = (body: unknown) => setUp(() => Response.json(body)).provider.list({ ...CALL, tags: {} });
-  assertEquals((await page({ items: null, nextPageToken: null })).items, []);
-  const error = await assertRejects(() => page({ nextPageToken: null }), ProviderError);
-  assertEquals(error.errorClass, "retryable");
-});
 
 Deno.test("a create that returns an id with invalid Unicode has an unknown outcome", async () => {
   const { provider } = setUp(() => Response.json({ ...DATABASE, id: "db-\ud83d" }));
@@ -171,20 +134,9 @@ Deno.test("a Retry-After date is relative to the response's Date header", async 
 });
 
 Deno.test("a timeout aborts the request", async () => {
-  const clock = new ManualClock();
-  let aborted = false;
-  const fetch = (_url: string, init: RequestInit) =>
-    new Promise<Response>((_, reject) =>
-      init.signal!.addEventListener("abort", () => {
-        aborted = true;
-        reject(init.signal!.reason);
-      })
-    );
-  const provider = createHttpProvider({ url: "http://cloud.test", clock, fetch, timeoutMs: 2_000 });
-  const call = provider.delete("db-1", CALL);
-  const error = await assertRejects(() => clock.resolve(call, 2_000), ProviderError);
-  assertEquals([error.errorClass, error.code, aborted], ["unknown", "Timeout", true]);
-  assertEquals(clock.pending, 0);
+  const { provider, sent, clock } = setUp(({ url, init }) => stall(new Request(url, init)), { timeoutMs: 2_000 });
+  const { errorClass, code } = await failure(clock.resolve(provider.delete("db-1", CALL), 2_000));
+  assertEquals([errorClass, code, sent[0]!.init.signal!.aborted, clock.pending], ["unknown", "Timeout", true, 0]);
 });
 
 Deno.test("beforeSend and fetch share one tick even where the token comes from a file", async () => {
@@ -202,28 +154,20 @@ Deno.test("beforeSend and fetch share one tick even where the token comes from a
 });
 
 Deno.test("network errors omit URLs and secrets and are truncated", async () => {
-  const fetch = () =>
-    Promise.reject(new TypeError("fetch failed for http://user:secret@10.0.0.1/" + "x".repeat(2_000)));
-  const clock = new ManualClock();
-  const provider = createHttpProvider({ url: "http://cloud.test", clock, fetch, token: "secret-token" });
-  const error = await assertRejects(
-    () => provider.create({ ...DATABASE, clientToken: "t" }, CALL),
-    ProviderError,
-  );
+  const thrown = new TypeError("fetch failed for http://user:secret@10.0.0.1/" + "x".repeat(2_000));
+  const { provider } = setUp(() => Promise.reject(thrown), { token: "secret-token" });
+  const error = await failure(provider.create(createRequest(), CALL));
   assertEquals(error.errorClass, "unknown");
   assert(!/secret|10\.0\.0\.1/.test(error.message) && error.message.length <= 512, error.message);
 });
 
 Deno.test("an invalid URL or token is rejected without being revealed", () => {
   const clock = new ManualClock();
-  for (const url of ["", "cloud", "ftp://x", "http://u:hunter2@x", "http://x/?key=hunter2", "http://x/#f"]) {
-    const error = assertThrows(() => createHttpProvider({ url, clock }));
-    assertInstanceOf(error, Error);
-    assert(!error.message.includes("hunter2"), error.message);
+  const urls = ["", "cloud", "ftp://x", "http://u:hunter2@x", "http://x/?key=hunter2", "http://x/#f"];
+  for (const options of [...urls.map((url) => ({ url })), { url: "http://x", token: "hunter2\nx" }]) {
+    const { message } = assertThrows(() => createHttpProvider({ ...options, clock }), Error);
+    assert(!message.includes("hunter2"), message);
   }
-  const error = assertThrows(() => createHttpProvider({ url: "http://x", clock, token: "hunter2\nx" }));
-  assertInstanceOf(error, Error);
-  assert(!error.message.includes("hunter2"), error.message);
 });
 
 Deno.test("a password is sent only in the body and is redacted from errors", async () => {

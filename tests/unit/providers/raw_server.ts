@@ -6,10 +6,24 @@
 import { delay } from "@std/async";
 import { writeAll } from "../../support/fault_proxy.ts";
 
+/** A database as a cloud API returns it. */
+export const DATABASE = {
+  id: "db-1",
+  name: "o",
+  engine: "postgres",
+  version: "14",
+  sizeGb: 1,
+  state: "Available",
+  endpoint: "h:1",
+  tags: { t: "1" },
+  createdAt: "2026-01-01T00:00:00Z",
+  updatedAt: "2026-01-01T00:00:00Z",
+};
+
 export interface RawResponse {
   readonly bytes?: string;
   /** What to do with the connection after sending. @default "keep" */
-  readonly then?: "keep" | "close" | "hang";
+  readonly then?: "keep" | "close";
   /** Sends one byte at a time, this many milliseconds apart. */
   readonly dripMs?: number;
 }

@@ -27,6 +27,7 @@ for (
     ["postgres", {}, "credentialsSecretRef"],
     ["aws-rds", { region: "Nowhere" }, "region"],
     ["aws-rds", { color: "blue" }, "color"],
+    ["azure", {}, "azure"],
   ] as const
 ) {
   Deno.test(`${provider} class with parameters ${JSON.stringify(parameters)}: the error names ${field}`, () => {
@@ -37,17 +38,12 @@ for (
   });
 }
 
-Deno.test("a class with an unknown provider is rejected", () => {
-  const request = { provider: "azure", parameters: {}, credentials: undefined };
-  assertThrows(() => createProvider(request, options), ClassError, "azure");
-});
-
 Deno.test("an http class sends the current token of its Secret and fails without one", async () => {
   const sent: (string | null)[] = [];
   let data: Readonly<Record<string, string>> = { token: "first\n" };
   const provider = createProvider({
     provider: "http",
-    parameters: { url: "https://db.example/api" },
+    parameters: { url: "https://db.example/api/" },
     credentials: () => Promise.resolve(data),
   }, {
     ...options,

@@ -3,8 +3,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { runCloud } from "../../../src/cli/commands/cloud.ts";
 import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
-import { ProviderError } from "../../../src/providers/provider.ts";
-import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
+import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { type CloudHandlerOptions, serveCloud } from "../../../src/providers/simulated/server.ts";
 import { silentLogger } from "../../../src/telemetry/log.ts";
 import { systemClock } from "../../../src/util/clock.ts";
@@ -12,18 +11,13 @@ import { seededRandom } from "../../../src/util/random.ts";
 import { CALL, classOf, createRequest, waitFor } from "../../support/provider_calls.ts";
 import { tempDirectory } from "../cli/support.ts";
 import { liveByUid } from "../../support/cloud_queries.ts";
+import { fastCloud } from "../../e2e/support/operator.ts";
 
 async function withServer(
   body: (base: string, cloud: SimulatedCloud) => Promise<void>,
   options: CloudHandlerOptions = {},
 ): Promise<void> {
-  const cloud = new SimulatedCloud({
-    clock: systemClock,
-    random: seededRandom(1),
-    latencyMs: 0,
-    provisionMs: 20,
-    readLagMs: 0,
-  });
+  const cloud = fastCloud({ latencyMs: 0, provisionMs: 20, effectBoundMs: 10_000 });
   const errors: unknown[] = [];
   const server = serveCloud(cloud, { ...options, onError: (e) => errors.push(e) });
   try {
@@ -96,8 +90,7 @@ Deno.test("the admin API exposes the ledger, faults, databases and settings", as
     const rule = { verbs: ["create"], times: 1, fault: { answer: "lost", effect: "done" } };
     assertEquals(await send(`${admin}/faults`, "POST", rule), [200, { items: [rule] }]);
     const request = createRequest({ tags: { [TAG.uid]: "u" } });
-    const error = await assertRejects(() => provider.create(request, CALL), ProviderError);
-    assertEquals(error.errorClass, "unknown");
+    assertEquals(await classOf(provider.create(request, CALL)), "unknown");
     const effects = (await send(`${admin}/effects?kind=create&uid=u`))[1]["items"] as {
       id: string;
       caller: string;
@@ -154,8 +147,7 @@ Deno.test("the server can require a bearer token and disable the admin API", asy
     const provider = (token?: string) => createHttpProvider({ url: base, clock: systemClock, token });
     assertEquals((await provider("good").info(CALL)).account, "simulated");
     for (const token of ["bad", undefined]) {
-      const error = await assertRejects(() => provider(token).info(CALL), ProviderError);
-      assertEquals(error.errorClass, "unauthorized");
+      assertEquals(await classOf(provider(token).info(CALL)), "unauthorized");
     }
     const response = await fetch(`${base}/admin/settings`);
     await response.body?.cancel();

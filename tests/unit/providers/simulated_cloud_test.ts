@@ -8,23 +8,16 @@ import type { CloudSettings } from "../../../src/providers/simulated/settings.ts
 import type { Clock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
-import { CALL } from "../../support/provider_calls.ts";
+import { CALL, createRequest } from "../../support/provider_calls.ts";
 import { liveByUid } from "../../support/cloud_queries.ts";
+
+const requestOf = (uid: string) => createRequest({ tags: { [TAG.uid]: uid }, clientToken: `${uid}-1` });
 
 function setUp(settings: Partial<CloudSettings> = {}, seed = 1) {
   const clock = new ManualClock();
   const cloud = new SimulatedCloud({ clock, random: seededRandom(seed), ...settings });
   const provider = createSimulatedProvider(cloud, { clock, timeoutMs: 5_000 });
-  const create = (uid: string, change: Record<string, unknown> = {}) =>
-    clock.resolve(provider.create({
-      name: "orders",
-      engine: "postgres",
-      version: "14.2",
-      sizeGb: 20,
-      tags: { [TAG.uid]: uid },
-      clientToken: `${uid}-1`,
-      ...change,
-    }, CALL));
+  const create = (uid: string) => clock.resolve(provider.create(requestOf(uid), CALL));
   return { clock, cloud, provider, create };
 }
 
@@ -154,7 +147,5 @@ Deno.test("databases, tokens and pending calls survive a restart", async () => {
   await clock.advance(7_000);
   assertEquals(next.get(first.id)?.state, "Available");
   assertEquals(liveByUid(next).get("u2")?.length, 1);
-  const body = { name: "orders", engine: "postgres", version: "14.2", sizeGb: 20 };
-  const again = provider.create({ ...body, tags: { [TAG.uid]: "u1" }, clientToken: "u1-1" }, CALL);
-  assertEquals((await clock.resolve(again)).id, first.id);
+  assertEquals((await clock.resolve(provider.create(requestOf("u1"), CALL))).id, first.id);
 });
