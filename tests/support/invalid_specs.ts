@@ -56,7 +56,7 @@ export const INVALID_FIELDS: readonly Case[] = [
   ...each("databaseName", ["My Orders!", "1st", "a".repeat(64), ""]),
   ...each("username", ["db_App", "db_a'@'%", "a".repeat(64), ""]),
   ...each("className", ["Gold", "a..b"]),
-  ...each("pollInterval", [...NOT_DURATIONS, "0s", "0d", "1d1s", "2d", "99999d", 30]),
+  ...each("pollInterval", [...NOT_DURATIONS, "0s", "9s", "0d", "1d1s", "2d", "99999d", 30]),
   ...each("recoveryWindow", [...NOT_DURATIONS, 7]),
   ...each("rotation.interval", [...NOT_DURATIONS, "0s", "0d0h"], (interval) => ({ rotation: { interval } })),
   ...each("rotation.overlap", NOT_DURATIONS, (overlap) => ({ rotation: { interval: "1d", overlap } })),

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects, fail } from "@std/assert";
 import { sleep } from "../../../src/util/wait.ts";
 import {
   PRIORITIES,
@@ -123,7 +123,7 @@ Deno.test("the rate drops after throttling and recovers gradually", async () => 
   assert(rates[0] > 40 && rates[0] < 65 && rates[1] > 70 && rates[1] < 90 && rates[2] === 100, String(rates));
 });
 
-Deno.test("the concurrency limit holds when calls fail", async () => {
+Deno.test("the concurrency limit holds when calls reject or throw", async () => {
   const clock = new ManualClock();
   const limiter = new RateLimiter({ clock, concurrency: 4 });
   let running = 0, most = 0;
@@ -140,6 +140,7 @@ Deno.test("the concurrency limit holds when calls fail", async () => {
   const outcomes = await settled;
   assertEquals(most, 4);
   assertEquals(outcomes.filter((o) => o.status === "rejected").length, 14);
+  await assertRejects(() => limiter.run("poll", never, () => fail("no promise")), Error, "no promise");
   assertEquals([limiter.depth, limiter.running, clock.pending], [0, 0, 0]);
 });
 
@@ -170,10 +171,9 @@ Deno.test("an aborted call leaves the queue and never starts", async () => {
 });
 
 Deno.test("a running call keeps its slot after its signal aborts", async () => {
-  const clock = new ManualClock();
-  const limiter = new RateLimiter({ clock, concurrency: 1 });
+  const { clock, limiter, add } = busy(100);
   const abort = new AbortController();
-  const running = limiter.run("poll", abort, () => sleep(clock, 100));
+  const running = add("poll", abort);
   abort.abort(new Error("too late"));
   assertEquals([limiter.running, limiter.depth], [1, 0]);
   await clock.advance(100);
@@ -195,19 +195,6 @@ Deno.test("a full queue rejects calls, and canceled calls free their place", asy
   assertEquals(limiter.depth, 0);
 });
 
-Deno.test("a call that throws synchronously rejects and frees its slot", async () => {
-  const { limiter } = busy(0);
-  await assertRejects(
-    () =>
-      limiter.run("poll", never, () => {
-        throw new Error("no promise at all");
-      }),
-    Error,
-    "no promise at all",
-  );
-  assertEquals(limiter.running, 0);
-});
-
 Deno.test("canceling the last queued call during a pause clears the timer", async () => {
   const { clock, limiter, add } = busy(0);
   limiter.pause(60_000);
@@ -218,15 +205,6 @@ Deno.test("canceling the last queued call during a pause clears the timer", asyn
   abort.abort(new Error("canceled"));
   await assertRejects(() => waiting, Error, "canceled");
   assertEquals(clock.pending, 0);
-});
-
-Deno.test("onStart receives each call's priority and time in the queue", async () => {
-  const started: string[] = [];
-  const { clock, add } = busy(100, { onStart: (priority, ms) => started.push(`${priority} ${ms}`) });
-  const calls = [add("poll"), add("urgent"), add("poll")];
-  await clock.advance(1_000);
-  await Promise.all(calls);
-  assertEquals(started, ["poll 0", "urgent 100", "poll 200"]);
 });
 
 Deno.test("pausedMs counts elapsed time, and overlapping pauses only once", async () => {

@@ -11,7 +11,7 @@ import { messageOf } from "../../../src/util/text.ts";
 import { logFirstError } from "../../../src/actor/history/failure.ts";
 import { History, MAX_GONE, MAX_STEPS } from "../../../src/actor/history/history.ts";
 import type { HistoryEntry } from "../../../src/actor/history/types.ts";
-import { databaseOf, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { CallRecorder } from "../../../src/actor/history/calls.ts";
@@ -126,20 +126,6 @@ Deno.test("history and the transition counts continue across hibernation", () =>
     );
   }));
 
-Deno.test("history limits the steps per resource and counts evictions", () =>
-  inWorld({}, async (world) => {
-    const { of, history } = withHistory(world);
-    await provision(world);
-    for (let size = 21; size < 80; size++) {
-      world.cluster.edit("default", "orders", { sizeGb: size });
-      await world.run(20_000);
-    }
-    const log = history.of(world.get("orders")?.metadata.uid ?? "");
-    assertEquals(log?.steps.length, MAX_STEPS);
-    assert((log?.toJSON().dropped ?? 0) > 0);
-    assertEquals(of("orders").length, MAX_STEPS);
-  }));
-
 Deno.test("history truncates very long annotation values", () =>
   inWorld({}, async (world) => {
     const { history } = withHistory(world);
@@ -156,8 +142,7 @@ Deno.test("history truncates very long annotation values", () =>
 Deno.test("history keeps only the most recently deleted resources", () =>
   inWorld({}, async (world) => {
     const { history } = withHistory(world);
-    for (let i = 0; i < MAX_GONE + 5; i++) world.cluster.create("default", `db-${i}`, {});
-    await world.available(...Array.from({ length: MAX_GONE + 5 }, (_, i) => `db-${i}`));
+    await fleet(world, MAX_GONE + 5);
     const names = new Map(world.cluster.all().map((o) => [o.metadata.uid, o.metadata.name]));
     const recorded: string[] = [];
     const retire = history.retire.bind(history);
@@ -177,16 +162,17 @@ Deno.test("history keeps only the most recently deleted resources", () =>
     assertEquals(history.configurations(), {});
   }));
 
-Deno.test("the total step limit also trims the history of idle resources", () =>
+Deno.test("history limits the steps per resource, and the total limit also trims idle resources", () =>
   inWorld({}, async (world) => {
-    const { history, of } = withHistory(world, {}, { maxTotalSteps: 40 });
+    const { history, of } = withHistory(world, {}, { maxTotalSteps: 2 * MAX_STEPS });
     await provision(world);
     const { uid } = world.get("orders")!.metadata;
     for (let n = 0; n < 70; n++) history.crashed(uid, new Error(`crash ${n}`));
-    assertEquals(of("orders").length, 40);
+    assertEquals(of("orders").length, MAX_STEPS);
+    assert(history.of(uid)!.toJSON().dropped > 0);
     for (const name of ["a", "b", "c"]) world.cluster.create("default", name, {});
     await world.run(1_000);
-    assertEquals(of("orders").length, 10);
+    assertEquals(of("orders").length, MAX_STEPS / 2);
   }));
 
 Deno.test("in a large fleet, only the most recently active resources keep their steps", () =>

@@ -6,6 +6,7 @@ import { parseDuration } from "../../../src/api/duration.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
 import {
   EMPTY_SELECTORS,
+  INVALID_CLASSES,
   INVALID_COMBINATIONS,
   INVALID_FIELDS,
   RESOURCE,
@@ -41,14 +42,6 @@ Deno.test("an invalid spec is reported with the field and its value", () => {
   }
 });
 
-for (
-  const [pollInterval, ok] of [["10s", true], ["9s", false], ["24h", true], ["24h1s", false], ["1h30m", true]]
-) {
-  Deno.test(`a poll interval of ${pollInterval} is ${ok ? "accepted" : "rejected"}`, () => {
-    assertEquals(validateSpec({ ...seed, pollInterval }).ok, ok);
-  });
-}
-
 Deno.test("the operator refuses the stored specs that the API server would refuse", () => {
   const problem = (fields: object) => {
     const result = validateSpec({ ...seed, ...fields }, RESOURCE);
@@ -60,13 +53,12 @@ Deno.test("the operator refuses the stored specs that the API server would refus
   for (const fields of VALID_FIELDS) assertEquals(problem(fields), "");
 });
 
-Deno.test("a stored class is invalid if a min is above its max", () => {
+Deno.test("the operator refuses the tags, limits and overrides of a stored class that the API server would refuse", () => {
   const problem = (fields: object) => checkClass({ provider: "aws-rds", ...fields }).problem ?? "";
-  assertMatch(problem({ allowed: { sizeGb: { min: 2, max: 1 } } }), /^spec\.allowed\.sizeGb/);
-  assertMatch(
-    problem({ allowed: { recoveryWindow: { min: "2d", max: "47h" } } }),
-    /^spec\.allowed\.recoveryWindow/,
-  );
+  const checked = /^(tags|allowed\.(sizeGb|recoveryWindow|parameters))$/;
+  for (const [field, fields] of INVALID_CLASSES.filter(([field]) => checked.test(field))) {
+    assertStringIncludes(problem(fields), `spec.${field}`, JSON.stringify(fields));
+  }
   for (const fields of VALID_CLASSES) assertEquals(problem(fields), "");
 });
 
@@ -80,45 +72,19 @@ Deno.test("a stored copy grant with an empty selector is ignored and reported", 
   }
 });
 
-Deno.test("reserved, malformed and excess tags are refused on resources and classes", () => {
-  const check = (tags: object) => [
-    validateSpec({ engine: "postgres", version: "16", sizeGb: 20, tags }).ok,
-    checkClass({ provider: "aws-rds", tags }).problem === undefined,
-  ];
-  assertEquals(check({ "app.kubernetes.io/name": "", "Cost Center": "é 1" }), [true, true]);
-  const keys = [
-    "db.my.domain/uid",
-    "DB.my.domain/x",
-    " aws:x",
-    "AWS:x",
-    "rds:x",
-    "kubernetes.io/cr-name",
-    "",
-    "a<",
-  ];
-  const many = Object.fromEntries(Array.from({ length: 17 }, (_, n) => [`k${n}`, ""]));
-  for (const tags of [...keys.map((key) => ({ [key]: "v" })), { a: "\n" }, { a: "v".repeat(257) }, many]) {
-    assertEquals(check(tags), [false, false], JSON.stringify(tags));
-  }
-  assertMatch(checkClass({ provider: "postgres", tags: { a: "1" } }).problem ?? "", /spec\.tags.*postgres/);
-});
-
 Deno.test("any input yields a valid spec or a short one-line message", () => {
-  fc.assert(fc.property(fc.oneof(fc.anything(), fc.record({ ...seedArbitraries() })), (value) => {
+  const spec = fc.record({
+    engine: fc.oneof(fc.constant("postgres"), fc.anything()),
+    version: fc.oneof(fc.constant("14.2"), fc.anything()),
+    sizeGb: fc.oneof(fc.integer(), fc.anything()),
+    pollInterval: fc.oneof(fc.constant("5m"), fc.constant(undefined), fc.string(), fc.anything()),
+  });
+  fc.assert(fc.property(fc.oneof(fc.anything(), spec), (value) => {
     const result = validateSpec(value);
     if (result.ok) return typeof result.spec.engine === "string" && Number.isInteger(result.spec.sizeGb);
     return result.message.startsWith("spec") && !result.message.includes("\n") && result.message.length < 400;
   }));
 });
-
-function seedArbitraries() {
-  return {
-    engine: fc.oneof(fc.constant("postgres"), fc.anything()),
-    version: fc.oneof(fc.constant("14.2"), fc.anything()),
-    sizeGb: fc.oneof(fc.integer(), fc.anything()),
-    pollInterval: fc.oneof(fc.constant("5m"), fc.constant(undefined), fc.string(), fc.anything()),
-  };
-}
 
 const PLAIN = { provider: "http", parameters: { url: "https://db.example" } } as const;
 

@@ -26,15 +26,19 @@ function pruneAccount({ classes }: Accounts): void {
     );
 }
 
-/** Starts a second operator whose namespace lacks the class's Secret. */
-function startWithoutSecret({ world, classes, cloud }: Accounts): void {
+/** Runs two operators for a minute. Only the first has the class's Secret in its own namespace. */
+async function startTwo(accounts: Accounts, credentialsSecretRef: { name: string; namespace?: string }) {
+  const { world, classes } = accounts;
+  classes.apply("gold", { ...GOLD, credentialsSecretRef });
+  classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
+  accounts.start({ namespaces: ["a"] });
   world.start({
     namespaces: ["b"],
     classes: {
       port: classes,
       ownNamespace: "team-b",
       createProvider: ({ credentials }) => {
-        const inner = createSimulatedProvider(cloud("gold"), { clock: world.clock });
+        const inner = createSimulatedProvider(accounts.cloud("gold"), { clock: world.clock });
         return {
           ...inner,
           info: async (options) => {
@@ -47,37 +51,25 @@ function startWithoutSecret({ world, classes, cloud }: Accounts): void {
       },
     },
   });
+  await world.run(60_000);
 }
 
-for (const [where, most] of [["two minutes", 6], ["two hours", 24]] as const) {
-  Deno.test(`two operators that disagree about a class write its status at most ${most} times in ${where}`, () =>
-    withAccounts(async (accounts, world, classes) => {
-      accounts.cloud = accounts.cloud.bind(accounts);
-      classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold" } });
-      classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
-      accounts.start({ namespaces: ["a"] });
-      startWithoutSecret(accounts);
-      await world.run(60_000);
-      const writes = await writesWithin(accounts, where === "two minutes" ? 120_000 : 7_200_000);
-      assert(writes <= most, `${writes} status writes`);
-    }));
-}
-
-Deno.test("two operators agree about a class that sets its Secret's namespace", () =>
-  withAccounts(async (accounts, world, classes) => {
-    accounts.cloud = accounts.cloud.bind(accounts);
-    classes.apply("gold", { ...GOLD, credentialsSecretRef: { name: "gold", namespace: OWN_NAMESPACE } });
-    classes.writeSecret(OWN_NAMESPACE, "gold", { token: "t" });
-    accounts.start({ namespaces: ["a"] });
-    startWithoutSecret(accounts);
-    await world.run(60_000);
-    assertEquals([await writesWithin(accounts, 600_000), classes.condition("gold", "Ready")], [
-      0,
-      "True/Available",
-    ]);
+Deno.test("two operators that disagree about a class write its status with increasing backoff", () =>
+  withAccounts(async (accounts) => {
+    await startTwo(accounts, { name: "gold" });
+    const first = await writesWithin(accounts, 120_000);
+    const all = first + await writesWithin(accounts, 7_080_000);
+    assert(first <= 6 && all <= 24, `${first} status writes in two minutes, ${all} in two hours`);
   }));
 
-Deno.test("a pruned class status is rewritten with increasing backoff", () =>
+Deno.test("two operators agree about a class that sets its Secret's namespace", () =>
+  withAccounts(async (accounts, _world, classes) => {
+    await startTwo(accounts, { name: "gold", namespace: OWN_NAMESPACE });
+    assertEquals(await writesWithin(accounts, 600_000), 0);
+    assertEquals(classes.condition("gold", "Ready"), "True/Available");
+  }));
+
+Deno.test("a pruned class status is rewritten with increasing backoff, but a new spec or condition at once", () =>
   withAccounts(async (accounts, world, classes) => {
     pruneAccount(accounts);
     classes.apply("gold", GOLD);
@@ -86,14 +78,7 @@ Deno.test("a pruned class status is rewritten with increasing backoff", () =>
     const first = await writesWithin(accounts, 60_000);
     const hours = await writesWithin(accounts, 4 * 3_600_000);
     assert(first <= 1 && hours >= 6 && hours <= 16, `${first} in a minute, ${hours} in four hours`);
-  }));
 
-Deno.test("a new spec or condition is written despite the backoff", () =>
-  withAccounts(async (accounts, world, classes) => {
-    pruneAccount(accounts);
-    classes.apply("gold", GOLD);
-    accounts.start();
-    await world.run(1_800_000);
     accounts.tokens.set("gold", "another token");
     classes.apply("gold", { ...GOLD, allowed: { engines: ["postgres"] } });
     await world.run(6_000);

@@ -94,10 +94,7 @@ Deno.test("a stale watch event for a finalized resource is not reported as a pos
   }));
 
 Deno.test("a relist removes the actor of a finalized resource whose delete event was missed", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start();
-    const { supervisor, reflector } = operator;
-    await provision(world);
+  withOrders({}, async (world, { operator: { supervisor, reflector } }) => {
     // Drop the delete event, as can happen after a cluster restore.
     Object.assign(supervisor, { onGone: () => {} });
     await world.delete("orders");
@@ -109,10 +106,8 @@ Deno.test("a relist removes the actor of a finalized resource whose delete event
   }));
 
 Deno.test("a relist detects a resource that was force-deleted during tombstone verification", () =>
-  inWorld({}, async (world) => {
-    const { operator } = world.start({ pollIntervalMs: 60_000 });
+  withOrders({ operator: { pollIntervalMs: 60_000 } }, async (world, { operator }) => {
     const { supervisor, reflector } = operator;
-    await provision(world);
     const shown = world.get("orders")!;
     // Simulate a stale list that omits the resource.
     supervisor.onGone(shown);

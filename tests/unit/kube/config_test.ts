@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertObjectMatch, assertRejects } from "@std/assert";
 import { systemClock } from "../../../src/util/clock.ts";
 import {
   type ClusterConfig,
@@ -64,10 +64,8 @@ Deno.test("~/.kube/config is used unless KUBECONFIG is set or the process runs i
     await Deno.writeTextFile(`${dir}/.kube/config`, kubeconfig({ token: "t" }));
     assertEquals((await load({}, env)).server, "https://10.1.2.3:6443");
     assertMatch(await errorMessage(load({}, { ...env, KUBECONFIG: "/nowhere" })), /nowhere/);
-    assertMatch(
-      await errorMessage(load({}, { ...env, KUBERNETES_SERVICE_HOST: "10.0.0.1" })),
-      /serviceaccount/,
-    );
+    const inPod = { ...env, KUBERNETES_SERVICE_HOST: "10.0.0.1" };
+    assertMatch(await errorMessage(load({}, inPod)), /serviceaccount/);
   }));
 
 Deno.test("a pod uses its service account unless KUBECONFIG is set, and rereads rotated files", () =>
@@ -95,17 +93,14 @@ Deno.test("a pod uses its service account unless KUBECONFIG is set, and rereads 
     const env = { KUBERNETES_SERVICE_HOST: "10.0.0.1", KUBECONFIG: `${dir}/config` };
     assertMatch(await errorMessage(load({}, env)), /KUBECONFIG/);
     await Deno.writeTextFile(env.KUBECONFIG, kubeconfig({ token: "t" }));
-    assertEquals((await load({}, env)).server, "https://10.1.2.3:6443");
+    assertObjectMatch(await load({}, env), { server: "https://10.1.2.3:6443", inCluster: false });
   }));
 
-Deno.test("a pod without a token reports the missing file, and uses a context only from KUBECONFIG", () =>
+Deno.test("a pod without a token reports the missing file, and refuses --context", () =>
   inDir(async (dir, load) => {
     const env = { KUBERNETES_SERVICE_HOST: "10.0.0.1" };
     assertMatch(await errorMessage(load({}, env)), new RegExp(`${dir}/serviceaccount/token`));
-    await Deno.writeTextFile(`${dir}/config`, kubeconfig({ token: "t" }));
     assertMatch(await errorMessage(load({ context: "other" }, env)), /--context/);
-    const config = await load({}, { ...env, KUBECONFIG: `${dir}/config` });
-    assertEquals(config.inCluster, false);
   }));
 
 Deno.test("--kubeconfig takes precedence over the service account and KUBECONFIG", () =>

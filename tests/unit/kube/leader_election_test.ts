@@ -29,9 +29,9 @@ class LeaseStore extends SimulatedLease {
 }
 
 /** Starts an elector and records its callbacks. */
-function start(name: string, lease: LeasePort, clock: ManualClock, seed = 1) {
+function start(identity: string, lease: LeasePort, clock: ManualClock, seed = 1, timings = {}) {
   const random = seededRandom(seed);
-  const elector = new LeaderElector({ lease, clock, random, log: silentLogger, identity: name });
+  const elector = new LeaderElector({ lease, clock, random, log: silentLogger, identity, ...timings });
   const log: string[] = [];
   const abort = new AbortController();
   const running = elector.run(abort.signal, {
@@ -324,15 +324,9 @@ Deno.test("five electors with random faults usually have a leader and never have
 });
 
 Deno.test("inconsistent lease timings are rejected", () => {
-  const options = {
-    lease: new LeaseStore().port(),
-    clock: new ManualClock(),
-    random: seededRandom(1),
-    log: silentLogger,
-    identity: "a",
-  };
-  assertThrows(() => new LeaderElector({ ...options, leaseDurationMs: 10_000 }), RangeError);
-  assertThrows(() => new LeaderElector({ ...options, retryPeriodMs: 9_000 }), RangeError);
+  for (const timings of [{ leaseDurationMs: 10_000 }, { retryPeriodMs: 9_000 }]) {
+    assertThrows(() => start("a", new LeaseStore().port(), new ManualClock(), 1, timings), RangeError);
+  }
 });
 
 /** Returns a Lease that its holder has just released. */
