@@ -23,19 +23,15 @@ export function serveView(
   return Object.assign(server, { url, [Symbol.asyncDispose]: () => server.close() });
 }
 
-/**
- * Sends a GET with exactly the given path and headers, which `fetch` would normalize. The body of the
- * returned Response is the raw HTTP response, including the status line and headers.
- */
-export async function rawGet(
-  url: string,
-  path: string,
-  headers: Readonly<Record<string, string>> = {},
-): Promise<Response> {
+/** Sends text to a server, and returns all that it sends back until it closes the connection. */
+export async function sendRaw(url: string, text: string): Promise<string> {
   const { hostname, port } = new URL(url);
   const connection = await Deno.connect({ hostname, port: Number(port) });
-  const lines = Object.entries({ Host: hostname, ...headers, Connection: "close" })
-    .map(([name, value]) => `${name}: ${value}\r\n`);
-  await connection.write(new TextEncoder().encode(`GET ${path} HTTP/1.1\r\n${lines.join("")}\r\n`));
-  return new Response(connection.readable);
+  await connection.write(new TextEncoder().encode(text));
+  return await new Response(connection.readable).text();
+}
+
+/** Sends a GET with exactly the given path and host, which `fetch` would normalize. Returns the raw response. */
+export function rawGet(url: string, path: string, host = "127.0.0.1"): Promise<string> {
+  return sendRaw(url, `GET ${path} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`);
 }

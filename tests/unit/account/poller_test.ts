@@ -160,16 +160,13 @@ Deno.test("stopping the poller cancels the list in flight", async () => {
 Deno.test("a wait ends if its signal aborts exactly at the minimum interval", async () => {
   const clock = new ManualClock();
   const abort = new AbortController();
-  const trigger = new PollTrigger({
-    now: () => clock.now(),
-    monotonic: () => clock.monotonic(),
-    clearTimeout: (id) => clock.clearTimeout(id),
-    setTimeout: (fn, ms) =>
-      clock.setTimeout(() => {
-        fn();
-        abort.abort();
-      }, ms),
-  }, 100);
+  const setTimeout = clock.setTimeout.bind(clock);
+  clock.setTimeout = (fn, ms) =>
+    setTimeout(() => {
+      fn();
+      abort.abort();
+    }, ms);
+  const trigger = new PollTrigger(clock, 100);
   let over = false;
   void trigger.wait(300_000, abort.signal).then(() => over = true);
   await clock.advance(101);

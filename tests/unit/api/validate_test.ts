@@ -59,7 +59,8 @@ Deno.test("the operator refuses the tags, limits and overrides of a stored class
   for (const [field, fields] of INVALID_CLASSES.filter(([field]) => checked.test(field))) {
     assertStringIncludes(problem(fields), `spec.${field}`, JSON.stringify(fields));
   }
-  for (const fields of VALID_CLASSES) assertEquals(problem(fields), "");
+  const tags = { "app.kubernetes.io/name": "", "Cost Center": "é 1" };
+  for (const fields of [...VALID_CLASSES, { tags }]) assertEquals(problem(fields), "");
 });
 
 Deno.test("a stored copy grant with an empty selector is ignored and reported", () => {

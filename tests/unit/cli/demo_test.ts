@@ -16,25 +16,12 @@ import { silentLogger } from "../../../src/telemetry/log.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { systemRandom } from "../../../src/util/random.ts";
 import { eventually } from "../../support/eventually.ts";
-import { Child, tempDirectory } from "./support.ts";
+import { Child, filesIn, tempDirectory } from "./support.ts";
+import { manifest } from "../../e2e/support/operator.ts";
 
 const PERMISSIONS = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"];
 const DEMO = ["demo", "--listen", "127.0.0.1:0", "--provisioning", "0s"];
 const FILES = ["cloud-token", "cloud-url", "kubeconfig", "lock"];
-const SPEC = { engine: "postgres", version: "16", sizeGb: 20 };
-
-function filesIn(directory: string): string[] {
-  return [...Deno.readDirSync(directory)].map(({ name }) => name).sort();
-}
-
-function database(name: string, spec: object = {}, namespace = "default"): object {
-  return {
-    apiVersion: "crd.my.domain/v1",
-    kind: "ExternalDatabase",
-    metadata: { name, namespace },
-    spec: { ...SPEC, ...spec },
-  };
-}
 
 /** Runs a demo in this process and asserts that it fails with an error that contains `expected`. */
 async function assertDemoFails(directory: string, flags: string[], expected: string): Promise<void> {
@@ -117,10 +104,10 @@ Deno.test("The demo", async (t) => {
         spec: { provider: "simulated" },
       },
       { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } },
-      database("my-database"),
-      database("orders", { version: "14.2" }),
-      database("orders", {}, "shop"),
-      database("with-class", { className: "gold" }),
+      manifest("default", "my-database"),
+      manifest("default", "orders"),
+      manifest("shop", "orders"),
+      manifest("default", "with-class", { className: "gold" }),
     );
     assertEquals(output.match(/ created$/gm)?.length, 6);
     for (const name of ["my-database", "orders"]) await kubectl(`wait edb/${name} --for=condition=Ready`);
@@ -129,8 +116,8 @@ Deno.test("The demo", async (t) => {
   });
 
   await t.step("kubectl reads and edits resources", async () => {
-    assertMatch(await apply(database("my-database", { driftPolicy: "Report" })), /configured/);
-    await apply(database("my-database"));
+    assertMatch(await apply(manifest("default", "my-database", { driftPolicy: "Report" })), /configured/);
+    await apply(manifest("default", "my-database"));
     assertEquals(JSON.parse(await kubectl("get edb my-database -o json")).spec.driftPolicy, undefined);
     await kubectl("annotate edb orders example.com/a=b=c old=1");
     await kubectl("annotate edb orders old-");
@@ -181,7 +168,7 @@ Deno.test("The demo", async (t) => {
       })
     ) await assertRejects(() => kubectl(line), Error, expected);
     await assertRejects(() => apply("a: ["), Error, "input.yaml");
-    await assertRejects(() => apply(database("typo", { sizeGB: 1 })), Error, "spec.sizeGB");
+    await assertRejects(() => apply(manifest("default", "typo", { sizeGB: 1 })), Error, "spec.sizeGB");
     await kubectl("delete edb orders -n shop");
     assertEquals([await kubectl("get edb -o name"), await kubectl("get edb -n shop -o name")], [before, ""]);
   });

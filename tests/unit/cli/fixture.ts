@@ -1,18 +1,15 @@
 /** An embedded cluster and a simulated HTTP cloud for testing commands. @module */
-import { API_VERSION, CLASS_PLURAL, KIND } from "../../../src/api/constants.ts";
+import { API_VERSION, CLASS_PLURAL } from "../../../src/api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../../../src/api/crd.ts";
-import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { DemoClient } from "../../../src/demo/tools/tool.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
-import { fastCloud } from "../../e2e/support/operator.ts";
+import { fastCloud, manifest } from "../../e2e/support/operator.ts";
 
 const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 /** The path of the ExternalDatabases in the default namespace. */
 export const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
-/** The default spec of test resources. */
-export const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
 /** A cluster with the ExternalDatabase CRD, and a cloud. Declare it with `await using`. */
 export class Fixture {
@@ -53,13 +50,8 @@ export class Fixture {
   }
 
   /** Adds a resource to the default namespace. */
-  async put(name: string, { spec }: { readonly spec?: Partial<ExternalDatabaseSpec> } = {}): Promise<void> {
-    await this.api("POST", DATABASES, {
-      apiVersion: API_VERSION,
-      kind: KIND,
-      metadata: { name },
-      spec: { ...SPEC, ...spec },
-    });
+  async put(name: string, spec = {}): Promise<void> {
+    await this.api("POST", DATABASES, manifest("default", name, spec));
   }
 
   /** Writes a temporary file and returns its path. */

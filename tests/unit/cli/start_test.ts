@@ -147,7 +147,7 @@ Deno.test("Without --provider, start uses only stored classes and simulates noth
   await using operator = await start(`--kubeconfig ${fixture.kubeconfig} --operator-namespace kube-system`);
   assertEquals(operator.logged("SimulatedProvider"), false);
 
-  await fixture.put("with-class", { spec: { className: "gold" } });
+  await fixture.put("with-class", { className: "gold" });
   await fixture.put("no-class");
   const status = async (name: string) => (await fixture.api("GET", `${DATABASES}/${name}`)).status;
   await eventually(

@@ -120,3 +120,6 @@ export async function tempDirectory(): Promise<AsyncDisposable & { readonly path
   const path = await Deno.makeTempDir();
   return { path, [Symbol.asyncDispose]: () => Deno.remove(path, { recursive: true }) };
 }
+
+/** Returns the sorted names in a directory. */
+export const filesIn = (path: string) => [...Deno.readDirSync(path)].map(({ name }) => name).sort();

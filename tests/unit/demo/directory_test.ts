@@ -1,9 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { openDemoDirectory } from "../../../src/demo/directory.ts";
 import { systemClock } from "../../../src/util/clock.ts";
-import { tempDirectory } from "../cli/support.ts";
-
-const filesIn = (path: string) => [...Deno.readDirSync(path)].map(({ name }) => name).sort();
+import { filesIn, tempDirectory } from "../cli/support.ts";
 
 Deno.test("Symbolic links cannot redirect the demo's credentials", async () => {
   await using cwd = await tempDirectory();

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { abortable } from "@std/async";
 import { seededRandom } from "../../../src/util/random.ts";
 import {
   type EventMeta,
@@ -27,12 +28,7 @@ function setUp(options: { fail?: () => boolean; hang?: boolean; queue?: number; 
       return Promise.reject(new KubeError("forbidden", "the namespace is being terminated"));
     }
     if (!options.hang) return Promise.resolve();
-    return new Promise<void>((_, reject) =>
-      signal.addEventListener("abort", () => {
-        aborted++;
-        reject(signal.reason);
-      })
-    );
+    return abortable(new Promise<void>(() => {}), signal).finally(() => aborted++);
   };
   const events: EventsPort = {
     create: async (event, meta, signal) => {

@@ -5,7 +5,6 @@ import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
-import type { Clock } from "../../../src/util/clock.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { CALL, createRequest } from "../../support/provider_calls.ts";
@@ -120,17 +119,12 @@ Deno.test("loading accounts for downtime and a different monotonic clock", async
   const { id } = await create("u1");
   const text = cloud.dump();
   await clock.advance(3_000);
-  const later: Clock = {
-    now: () => clock.now(),
-    monotonic: () => clock.monotonic() - 900,
-    setTimeout: (fn, ms) => clock.setTimeout(fn, ms),
-    clearTimeout: (timer) => clock.clearTimeout(timer),
-  };
+  const later = new ManualClock({ now: clock.now(), monotonic: clock.monotonic() - 900 });
   const next = new SimulatedCloud({ clock: later, random: seededRandom(9) });
   next.load(text);
-  await clock.advance(1_900);
+  await later.advance(1_900);
   assertEquals(next.get(id)?.state, "Provisioning");
-  await clock.advance(200);
+  await later.advance(200);
   assertEquals(next.get(id)?.state, "Available");
 });
 

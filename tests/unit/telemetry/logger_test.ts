@@ -35,15 +35,12 @@ const TRANSITION: LogFields = {
   namespace: "shop",
 };
 
-Deno.test("JSON lines have a fixed field order", () => {
+Deno.test("JSON and text lines have a fixed field order", () => {
   assertEquals(
     one("json", "transition", TRANSITION),
     '{"time":"2026-11-29T19:46:00.005Z","level":"info","msg":"transition","namespace":"shop","name":"orders",' +
       '"uid":"u-1","from":"Creating","to":"Available","event":"observed","reason":"Available","durationMs":12,"attempt":2}\n',
   );
-});
-
-Deno.test("text lines have a fixed field order", () => {
   assertEquals(
     one("text", "transition", TRANSITION),
     "2026-11-29T19:46:00.005Z INFO  transition namespace=shop name=orders uid=u-1 from=Creating to=Available " +

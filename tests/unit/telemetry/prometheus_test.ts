@@ -31,15 +31,7 @@ const readings: OperatorSample = {
     { state: "Creating", reason: "Creating", asleep: false, unreadySeconds: 77 },
     { state: "Pending", reason: "Throttled", asleep: false, queued: true, unreadySeconds: 12 },
   ],
-  accounts: [account, {
-    ...account,
-    databaseClass: "west",
-    throttled: false,
-    orphans: 0,
-    recoverable: 0,
-    blockedPurges: 0,
-    retained: 0,
-  }],
+  accounts: [account, { ...account, databaseClass: "west", throttled: false, orphans: 0 }],
 };
 
 function includes(text: string, lines: readonly string[]): void {

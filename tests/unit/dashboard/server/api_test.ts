@@ -7,7 +7,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { fleetView } from "../../../../src/dashboard/server/operator/view.ts";
 import { History } from "../../../../src/actor/history/history.ts";
 import { databaseOf, fleet, POLL_INTERVAL, withOrders } from "../../../support/fleet.ts";
-import { rawGet, serveView } from "../../../support/operator_server.ts";
+import { serveView } from "../../../support/operator_server.ts";
 import { inWorld, type World } from "../../../support/world.ts";
 import { databaseRow, fleetRows } from "../../../../src/dashboard/server/operator/rows.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
@@ -90,20 +90,6 @@ Deno.test("reports drift in the detail, the row and the summary", () =>
     const [account] = summary.accounts;
     assertEquals([account.class, account.provider, account.concurrency], ["simulated", "simulated", 64]);
     assert(summary.flow.some((f: { from: string; to: string }) => f.to.startsWith("Drifted")));
-  }));
-
-Deno.test("compresses large responses only if the client accepts gzip", () =>
-  withApi(async ({ world, url }) => {
-    await fleet(world, 40);
-    const compressed = await fetch(`${url}/api/fleet`, { headers: { "accept-encoding": "br, gzip;q=0.5" } });
-    assertEquals(compressed.headers.get("vary"), "Accept-Encoding");
-    assertEquals((await compressed.json()).list.items.length, 40);
-    const size = async (encoding: string) => {
-      const response = await rawGet(url, "/api/fleet", { "Accept-Encoding": encoding });
-      return (await response.arrayBuffer()).byteLength;
-    };
-    const [gzip, none] = [await size("gzip"), await size("gzip;q=0")];
-    assert(gzip * 4 < none, `${gzip} of ${none} bytes`);
   }));
 
 Deno.test("escapes control and bidirectional characters in responses", () =>

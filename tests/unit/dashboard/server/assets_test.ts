@@ -82,7 +82,7 @@ Deno.test("never serves a file outside the dashboard folder", () =>
         "/databases/a/b/c",
       ]
     ) {
-      const response = await (await rawGet(url, path)).text();
+      const response = await rawGet(url, path);
       assert(!response.includes("outside"), path);
       assert(/^HTTP\/1\.1 40[04] /.test(response), `${path}: ${response.slice(0, 40)}`);
     }

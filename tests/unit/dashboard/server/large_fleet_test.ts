@@ -6,6 +6,7 @@ import { viewOf } from "../../../support/fleet_view.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 import { serveView } from "../../../support/operator_server.ts";
 import { sampleFleet, sampleKept, sampleOrphans } from "../ui/samples.ts";
+import { getFrom } from "../../../support/peer.ts";
 
 const get = async (url: string) => await (await fetch(url)).text();
 const times = <T>(count: number, items: readonly T[]) => Array.from({ length: count }, () => items).flat();
@@ -19,6 +20,9 @@ Deno.test("responses stay small and count everything when 10,000 namespaces have
   await using server = serveView({ view });
   const texts = await Promise.all(["fleet", "classes", "summary"].map((path) => get(`${server.url}/api/${path}`)));
   for (const { length } of texts) assert(length < 200_000, `${length} characters`);
+  const fleetAs = async (encoding: string) =>
+    (await getFrom("127.0.0.1", `${server.url}/api/fleet`, { "accept-encoding": encoding })).body;
+  assert((await fleetAs("gzip")).length * 4 < (await fleetAs("gzip;q=0")).length, "compressed on request");
   const { summary, problems, orphans, list }: FleetOverview = JSON.parse(texts[0]!);
   assertEquals([summary.total, list.total, orphans.total], [10_000, 10_000, 5_000]);
   assertEquals(problems.reduce((sum, { total }) => sum + total, 0), 10_000);

@@ -5,22 +5,7 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { viewOf } from "../../../support/fleet_view.ts";
-import { serveView } from "../../../support/operator_server.ts";
-
-/** Sends raw bytes and reads until the connection closes or the expected number of responses arrives. */
-async function sendRaw(url: string, bytes: string, responseCount = 1): Promise<string> {
-  const { hostname, port } = new URL(url);
-  using connection = await Deno.connect({ hostname, port: Number(port) });
-  await connection.write(new TextEncoder().encode(bytes));
-  const buffer = new Uint8Array(65_536);
-  let text = "";
-  while (text.split("HTTP/1.1 ").length <= responseCount || !/\r\n\r\n/.test(text)) {
-    const n = await connection.read(buffer).catch(() => null);
-    if (n === null) break;
-    text += new TextDecoder().decode(buffer.subarray(0, n));
-  }
-  return text;
-}
+import { rawGet, sendRaw, serveView } from "../../../support/operator_server.ts";
 
 function statuses(text: string): number[] {
   return [...text.matchAll(/^HTTP\/1\.1 (\d+)/gm)].map(([, status]) => Number(status));
@@ -29,7 +14,7 @@ function statuses(text: string): number[] {
 /** Sends a GET request to a new server, and returns the status of the response. */
 async function statusOf(target: string, host: string): Promise<number | undefined> {
   await using server = serveView({ view: viewOf(() => []) });
-  return statuses(await sendRaw(server.url, `GET ${target} HTTP/1.1\r\nHost: ${host}\r\n\r\n`))[0];
+  return statuses(await rawGet(server.url, target, host))[0];
 }
 
 Deno.test("an ambiguous Host header does not pass as a loopback host name", async () => {
@@ -60,8 +45,7 @@ Deno.test("HEAD responses have no body and no CORS headers", async () => {
     const two = await sendRaw(
       server.url,
       `HEAD ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nOrigin: http://evil.example\r\n\r\n` +
-        "GET /x HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n",
-      2,
+        "GET /x HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n",
     );
     assertEquals(statuses(two), [200, 404], path);
     const [head = ""] = two.split("\r\n\r\n");
