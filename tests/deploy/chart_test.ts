@@ -31,21 +31,21 @@ Deno.test("values.yaml matches the schema and has a default for every value", ()
  * Operator flags that the chart computes from other Helm values, instead of exposing them under `operator`.
  */
 const DERIVED_FLAGS = new Set([
-    "provider",
-    "cloud-url",
-    "cloud-token-file",
-    "namespace",
-    "listen",
-    "leader-elect",
-    "lease-name",
-    "class-selector",
-    "copy-namespace",
-    "copy-pod",
-    "default-shard",
-    "dashboard",
-    "http-auth",
-    "tls-cert-file",
-    "tls-key-file",
+  "provider",
+  "cloud-url",
+  "cloud-token-file",
+  "namespace",
+  "listen",
+  "leader-elect",
+  "lease-name",
+  "class-selector",
+  "copy-namespace",
+  "copy-pod",
+  "default-shard",
+  "dashboard",
+  "http-auth",
+  "tls-cert-file",
+  "tls-key-file",
 ]);
 /** Flags that a pod does not need. */
 const UNUSED_FLAGS = new Set([

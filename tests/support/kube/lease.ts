@@ -17,10 +17,14 @@ export class SimulatedLease {
     return this.record?.holderIdentity || undefined;
   }
 
+  get(): LeaseRecord | undefined {
+    return this.record;
+  }
+
   /** Returns a client that makes each request through `send`. */
   client(send: <T>(verb: keyof LeasePort, apply: () => T, signal: AbortSignal) => Promise<T>): LeasePort {
     return {
-      get: (signal) => send("get", () => this.record, signal),
+      get: (signal) => send("get", () => this.get(), signal),
       create: (write, signal) => send("create", () => this.create(write), signal),
       update: (version, write, signal) => send("update", () => this.update(version, write), signal),
     };

@@ -87,7 +87,9 @@ const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 
 /** Installs one CRD in the embedded API. Requests assert their HTTP status and return the response body. */
 async function install(kind: typeof KIND | typeof CLASS_KIND) {
-  const api = await embeddedApi(kind === KIND ? customResourceDefinition() : classResourceDefinition(PROVIDERS));
+  const api = await embeddedApi(
+    kind === KIND ? customResourceDefinition() : classResourceDefinition(PROVIDERS),
+  );
   const send = async (method: string, path: string, object: unknown, status: number) => {
     const headers = {
       "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json",

@@ -24,7 +24,9 @@ Deno.test("After SIGKILL, the cloud restarts with every database whose create it
   for (const killAt of [1, 13, 40, 0]) { // Kill after this many creates. With 0, only verify.
     const args = ["cloud", "--listen=127.0.0.1:0", `--state=${file}`, "--provision-time=50ms"];
     await using child = new Child(args, PERMISSIONS);
-    const url = /http:\/\/127\.0\.0\.1:\d+/.exec(await child.line((line) => line.includes("CloudListening")))![0];
+    const url = /http:\/\/127\.0\.0\.1:\d+/.exec(
+      await child.line((line) => line.includes("CloudListening")),
+    )![0];
     for (const id of known) {
       const response = await fetch(`${url}/v1/databases/${id}`);
       assertEquals([response.status, (await response.json()).id], [200, id]);

@@ -81,7 +81,7 @@ async function replaceApi(fixture: Fixture, handler: Deno.ServeHandler): Promise
 Deno.test("Help and statechart output go to stdout with exit code 0", async () => {
   for (
     const [line, expected] of [
-      ["--help", /^Usage:.*^  start .*^  demo .*^  cloud .*^  statechart /ms],
+      ["--help", /^Usage:.*^ +start .*^ +demo .*^ +cloud .*^ +statechart /ms],
       ["start --help", /--poll-interval .*env:\s+EDB_POLL_INTERVAL/s],
       ["cloud --help", /--provision-time/],
       ["--version", /^\d+\.\d+/],

@@ -9,7 +9,6 @@ import { toSvg } from "../../../src/dashboard/chart/svg.tsx";
 import { classifyDatabase, classifyResource, EVENTS } from "../../../src/statechart/events.ts";
 import { recoveryWindowOf } from "../../../src/statechart/model/recovery_window.ts";
 import { topOf } from "../../../src/statechart/path.ts";
-import { choice } from "../../../src/statechart/setup.ts";
 import { buildResource } from "../../support/builders.ts";
 import { nameOf, STATES } from "../statechart/graph.ts";
 

@@ -1,4 +1,11 @@
-import { assert, assertEquals, assertMatch, assertNotMatch, assertObjectMatch, assertRejects } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertObjectMatch,
+  assertRejects,
+} from "@std/assert";
 import { systemClock } from "../../../src/util/clock.ts";
 import {
   type ClusterConfig,

@@ -168,7 +168,10 @@ Deno.test("an empty list of instances means absence, but a response about anothe
   const other = stubRds(() => described(instance({ DbiResourceId: "db-BBBB" }))).provider;
   assertEquals(await empty.list({ ...CALL, tags: {} }), { items: [] });
   for (const verb of ["get", "modify", "delete"] as const) {
-    assertEquals([await classOf(call(empty, verb)), await classOf(call(other, verb))], ["absent", "retryable"]);
+    assertEquals([await classOf(call(empty, verb)), await classOf(call(other, verb))], [
+      "absent",
+      "retryable",
+    ]);
   }
 });
 

@@ -1,4 +1,11 @@
-import { assert, assertEquals, assertObjectMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertObjectMatch,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "@std/assert";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -134,9 +141,16 @@ Deno.test("a Retry-After date is relative to the response's Date header", async 
 });
 
 Deno.test("a timeout aborts the request", async () => {
-  const { provider, sent, clock } = setUp(({ url, init }) => stall(new Request(url, init)), { timeoutMs: 2_000 });
+  const { provider, sent, clock } = setUp(({ url, init }) => stall(new Request(url, init)), {
+    timeoutMs: 2_000,
+  });
   const { errorClass, code } = await failure(clock.resolve(provider.delete("db-1", CALL), 2_000));
-  assertEquals([errorClass, code, sent[0]!.init.signal!.aborted, clock.pending], ["unknown", "Timeout", true, 0]);
+  assertEquals([errorClass, code, sent[0]!.init.signal!.aborted, clock.pending], [
+    "unknown",
+    "Timeout",
+    true,
+    0,
+  ]);
 });
 
 Deno.test("beforeSend and fetch share one tick even where the token comes from a file", async () => {

@@ -110,10 +110,16 @@ Deno.test("escapes control and bidirectional characters in responses", () =>
 
 Deno.test("lists orphans, recoverable and retained databases with the identity of their former resource", async () => {
   const row = databaseRow(buildDatabase());
-  assertEquals([row.providerId, row.namespace, row.name, row.uid], ["db-1", "default", "orders", RESOURCE_UID]);
+  assertEquals([row.providerId, row.namespace, row.name, row.uid], [
+    "db-1",
+    "default",
+    "orders",
+    RESOURCE_UID,
+  ]);
   await using server = serveView({ view: { ...viewOf(() => [], () => [row]), kept: sampleKept } });
   const names = async (path: string) =>
-    (await (await fetch(`${server.url}/api/${path}`)).json()).items.map(({ name }: typeof row) => name).sort();
+    (await (await fetch(`${server.url}/api/${path}`)).json()).items.map(({ name }: typeof row) => name)
+      .sort();
   assertEquals([await names("orphans"), await names("retained")], [["orders"], ["archive"]]);
   assertEquals(await names("recoverable"), ["carts", "invoices"]);
 });

@@ -18,7 +18,9 @@ Deno.test("responses stay small and count everything when 10,000 namespaces have
     kept: () => times(2_000, sampleKept()),
   };
   await using server = serveView({ view });
-  const texts = await Promise.all(["fleet", "classes", "summary"].map((path) => get(`${server.url}/api/${path}`)));
+  const texts = await Promise.all(
+    ["fleet", "classes", "summary"].map((path) => get(`${server.url}/api/${path}`)),
+  );
   for (const { length } of texts) assert(length < 200_000, `${length} characters`);
   const fleetAs = async (encoding: string) =>
     (await getFrom("127.0.0.1", `${server.url}/api/fleet`, { "accept-encoding": encoding })).body;
