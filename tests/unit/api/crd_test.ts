@@ -67,7 +67,7 @@ const SCHEMAS = ([customResourceDefinition(), classResourceDefinition(PROVIDERS)
 
 Deno.test("every field has a description for kubectl explain", () => {
   // The API server documents apiVersion, kind and metadata. Entries of lists and maps are not fields.
-  const fields = SCHEMAS.filter(([path]) => !/^\w+(\.(apiVersion|kind|metadata))?$|[\]*]$/.test(path));
+  const fields = SCHEMAS.filter(([path]) => !/^\w+(\.(apiVersion|kind|metadata.*))?$|[\]*]$/.test(path));
   assert(fields.length > 50, `${fields.length} fields`);
   assertEquals(fields.filter(([, { description = "" }]) => !/^[A-Z].{8,}[.]$/s.test(description)), []);
 });
