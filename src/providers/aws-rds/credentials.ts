@@ -7,7 +7,7 @@
  *
  * @module
  */
-import type { STSClientConfig } from "@aws-sdk/client-sts";
+import { getDefaultRoleAssumerWithWebIdentity, type STSClientConfig } from "@aws-sdk/client-sts";
 import { fromHttp, fromTemporaryCredentials, fromWebToken } from "@aws-sdk/credential-providers";
 import type { Clock } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
@@ -86,8 +86,9 @@ export class CredentialCache {
       const webIdentityToken = (await readConfigFile(tokenFile, subject, this.options, signal)).trim();
       const call = new Call("info", signal, undefined, [webIdentityToken]);
       const roleSessionName = env("AWS_ROLE_SESSION_NAME") || SESSION_NAME;
-      const clientConfig = this.stsConfig(call);
-      const load = fromWebToken({ roleArn, roleSessionName, webIdentityToken, clientConfig });
+      // By default, the SDK loads this function with a dynamic import, which fails in the image's bundle.
+      const roleAssumerWithWebIdentity = getDefaultRoleAssumerWithWebIdentity(this.stsConfig(call));
+      const load = fromWebToken({ roleArn, roleSessionName, webIdentityToken, roleAssumerWithWebIdentity });
       return await load().catch((error: unknown) => this.#stsFailed(call, roleArn, error));
     }
 

@@ -15,14 +15,17 @@ import { restores } from "./restores.ts";
 import { emptyRds, KEYS, providerAt, REGION } from "./support.ts";
 import { updates } from "./updates.ts";
 
+const ROLES = "arn:aws:iam::123456789012:role/";
+
 /** Prepares a cluster with a default class. Without `keys`, the class uses the operator's own identity. */
 async function clusterIn(
   endpointUrl: string,
   region: string,
   keys?: Record<string, string>,
+  moreParameters = {},
 ): Promise<TestCluster> {
   const cluster = await TestCluster.open();
-  const parameters = { region, endpointUrl, effectBoundSeconds: "2", readLagSeconds: "0" };
+  const parameters = { region, endpointUrl, effectBoundSeconds: "2", readLagSeconds: "0", ...moreParameters };
   await cluster.addClass({ provider: "aws-rds", parameters }, keys);
   return cluster;
 }
@@ -66,10 +69,10 @@ async function survivesKills(server: RdsServer, region: string): Promise<void> {
 async function webIdentity(server: RdsServer, region: string): Promise<void> {
   const token = "eyJhbGciOiJSUzI1NiJ9.web-identity-0123456789.c2lnbmF0dXJl";
   await using proxy = new FaultProxy(server.port, awsProtocol);
-  await using cluster = await clusterIn(proxy.url, region);
+  await using cluster = await clusterIn(proxy.url, region, undefined, { assumeRoleArn: `${ROLES}databases` });
   await Deno.writeTextFile(`${cluster.dir}/token`, `${token}\n`);
   cluster.env = {
-    AWS_ROLE_ARN: "arn:aws:iam::123456789012:role/operator",
+    AWS_ROLE_ARN: `${ROLES}operator`,
     AWS_WEB_IDENTITY_TOKEN_FILE: `${cluster.dir}/token`,
   };
   await cluster.restart();
@@ -88,6 +91,22 @@ async function webIdentity(server: RdsServer, region: string): Promise<void> {
       action,
     );
   }
+}
+
+async function podIdentity(server: RdsServer, region: string): Promise<void> {
+  const Expiration = new Date(Date.now() + 3_600_000);
+  await using agent = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    () => Response.json({ AccessKeyId: "pod", SecretAccessKey: "secret", Token: "session", Expiration }),
+  );
+  await using cluster = await clusterIn(server.url, region);
+  await Deno.writeTextFile(`${cluster.dir}/token`, "token");
+  cluster.env = {
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: `http://127.0.0.1:${agent.addr.port}/`,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: `${cluster.dir}/token`,
+  };
+  await cluster.restart();
+  await cluster.create("orders");
 }
 
 async function connectionSecrets(t: Deno.TestContext, server: RdsServer): Promise<void> {
@@ -168,6 +187,7 @@ Deno.test("the operator process on RDS", async (t) => {
   await concurrently(t, {
     "SIGKILL causes no duplicate, leak or lost password": () => survivesKills(server, "us-east-1"),
     "a web identity is sufficient, and its token goes only to STS": () => webIdentity(server, "us-east-2"),
+    "EKS Pod Identity is sufficient": () => podIdentity(server, "ca-central-1"),
     "connection Secrets hold working credentials": (t) => connectionSecrets(t, server),
     "an instance is updated after its creation": (t) => updates(t, server, "us-west-1"),
     "disruptive and pending changes": (t) => disruptions(t, server, "eu-north-1"),
