@@ -69,7 +69,9 @@ export class InProcessCluster extends TestCluster {
   /** Runs a scenario, then closes the backend. */
   static async run(backend: Backend, scenario: (cluster: InProcessCluster) => Promise<void>): Promise<void> {
     await using cleanup = new AsyncDisposableStack();
-    cleanup.defer(() => backend.close());
+    let passed = false;
+    // A failed scenario leaves databases behind, and that second error would hide the first.
+    cleanup.defer(() => backend.close().catch((error) => passed ? Promise.reject(error) : undefined));
     const cluster = cleanup.use(await new InProcessCluster(await serveEmbeddedApi(), backend).installCrds());
     const transport = new Transport({ config: loopbackConfig(cluster.served.url), clock: systemClock });
     const operator = new Operator({
@@ -97,6 +99,7 @@ export class InProcessCluster extends TestCluster {
       transport.close();
     });
     await scenario(cluster);
+    passed = true;
   }
 
   /** Simulates credentials for another account, and makes the operator notice the change immediately. */
