@@ -9,11 +9,14 @@ export interface Launch {
   readonly permissions?: readonly string[];
 }
 
-/** Runs `main.ts start`. It listens on a free port, unless `flags` has its own `--listen`. */
+/**
+ * Runs `main.ts start`, from the bundle in the folder `OPERATOR_BUNDLE` if that variable is set. The operator
+ * listens on a free port, unless `flags` has its own `--listen`.
+ */
 export function startOperator(kubeconfig: string, flags: readonly string[] = [], launch: Launch = {}): Child {
   const { env = {}, permissions = ["--allow-env", "--allow-read", "--allow-net=127.0.0.1"] } = launch;
   const args = ["start", `--kubeconfig=${kubeconfig}`, "--listen=127.0.0.1:0", ...flags];
-  return new Child(args, permissions, { env });
+  return new Child(args, permissions, { env, bundle: Deno.env.get("OPERATOR_BUNDLE") });
 }
 
 /** Returns the flags that make the HTTP cloud at `url` the default provider. */

@@ -26,7 +26,7 @@ export const STORE = { database: "externaldatabase" };
 
 const servers = new Map<PostgresMajor, Promise<PostgresServer>>();
 
-/** Returns a server shared by the tests of one file. It stops when the test process exits. */
+/** Returns a server shared by the tests of one isolate. It stops when the test process exits. */
 export function sharedServer(major: PostgresMajor): Promise<PostgresServer> {
   let server = servers.get(major);
   if (server === undefined) servers.set(major, server = newServer(major).then(withStore));

@@ -23,6 +23,6 @@ export async function makeCertificates(dir: string): Promise<void> {
   );
   await signed("server", "/CN=kube-apiserver", SERVER_NAMES);
   await signed("admin", "/O=system:masters/CN=admin", "extendedKeyUsage=clientAuth");
-  await openssl("genrsa", "-out", "sa.key", "2048");
-  await openssl("rsa", "-in", "sa.key", "-pubout", "-out", "sa.pub");
+  await openssl("ecparam", "-genkey", "-noout", "-name", "prime256v1", "-out", "sa.key");
+  await openssl("ec", "-in", "sa.key", "-pubout", "-out", "sa.pub");
 }

@@ -222,7 +222,7 @@ export class Kube {
         ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
         ...[`--initial-cluster=default=${peer}`, "--unsafe-no-fsync"],
         // Speed up startup: even a single etcd member waits for a leader election.
-        ...["--heartbeat-interval=20", "--election-timeout=200"],
+        "--election-timeout=500",
       ],
     });
     await this.#ready("etcd", async () => {

@@ -2,6 +2,8 @@
 import { eventually } from "../../support/eventually.ts";
 
 const ROOT = new URL("../../../", import.meta.url).pathname;
+/** `--quiet` keeps download messages out of stderr. */
+const RUN = ["run", "--quiet", "--no-prompt", "--no-check"];
 
 /** Returns the flags that give a subprocess the same import map as this test. */
 export function mapFlags(): string[] {
@@ -10,9 +12,9 @@ export function mapFlags(): string[] {
     : [];
 }
 
-/** Returns the arguments for `deno run`. `--quiet` keeps download messages out of stderr. */
+/** Returns the arguments for `deno run`. */
 export function denoFlags(permissions: readonly string[]): string[] {
-  return ["run", "--quiet", "--no-prompt", "--no-check", ...permissions, ...mapFlags()];
+  return [...RUN, ...permissions, ...mapFlags()];
 }
 
 /** Returns the `deno` arguments that run `main.ts`. */
@@ -35,6 +37,13 @@ export function cleanEnv(extra: Readonly<Record<string, string>> = {}): Record<s
 /** A generous timeout, so that a busy machine does not fail tests. */
 const CHILD_LIMIT_MS = 90_000;
 
+interface ChildOptions {
+  readonly env?: Record<string, string>;
+  readonly cwd?: string;
+  /** A folder that `tools/release/bundle.ts` has filled. It is run instead of the sources. */
+  readonly bundle?: string | undefined;
+}
+
 /** A running `main.ts` process. Always call {@linkcode Child.end}, or declare it with `await using`. */
 export class Child {
   readonly #process: Deno.ChildProcess;
@@ -47,10 +56,12 @@ export class Child {
   constructor(
     args: readonly string[],
     permissions: readonly string[],
-    options: { readonly env?: Record<string, string>; readonly cwd?: string } = {},
+    options: ChildOptions = {},
   ) {
     this.#process = new Deno.Command(Deno.execPath(), {
-      args: denoArgs(args, permissions),
+      args: options.bundle
+        ? [...RUN, ...permissions, `${options.bundle}/main.ts`, ...args]
+        : denoArgs(args, permissions),
       env: cleanEnv(options.env),
       clearEnv: true,
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
@@ -69,7 +80,7 @@ export class Child {
     const find = () => this.out.split("\n").slice(0, -1).find(wanted);
     const end = performance.now() + CHILD_LIMIT_MS;
     const isOver = () => this.#ended || performance.now() > end || find() !== undefined;
-    await eventually("the line is printed", isOver, Infinity, 10);
+    await eventually("the line is printed", isOver, Infinity, 25);
     const found = find();
     if (found !== undefined) return found;
     throw new Error(`The expected line was not printed. Output:\n${this.out}\n${this.err}`);
