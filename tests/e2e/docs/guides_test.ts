@@ -4,12 +4,12 @@ import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { checkOut, runDocument, shellEnv, startDemo } from "../../docs/run.ts";
-import { codeBlocks, read } from "../../docs/support.ts";
+import { codeBlocks, read, ROOT } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
+import { denoArgs, tempDirectory } from "../../unit/cli/support.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
-import { applyAll, parseManifests, succeeds } from "../support/helm.ts";
-import { installManifest } from "../support/helm.ts";
+import { applyAll, installManifest, parseManifests, succeeds } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { findBinary, type Kube, startKube } from "../support/kube.ts";
 import { apply, conditionOf, fastCloud, manifest } from "../support/operator.ts";
@@ -25,6 +25,18 @@ async function workspace(stack: AsyncDisposableStack) {
   const env = shellEnv(await installPlugin(directory), dirname(await findBinary("kubectl")));
   return { directory, env: { ...env, KUBECONFIG: `${directory}/.demo/kubeconfig` } };
 }
+
+Deno.test("the tutorial works in the demo, without kubectl", async () => {
+  await using directory = await tempDirectory();
+  await Deno.symlink(`${ROOT}examples`, `${directory.path}/examples`);
+  // The guides run commands with `deno task -q`. Make the shell run main.ts directly instead, because each
+  // task would first build the dashboard and contact the JSR registry.
+  const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
+  const prelude = `deno() { shift 2; command deno ${main} "$@"; }`;
+  const shell = { directory: directory.path, env: shellEnv(), prelude };
+  await using _demo = await startDemo(shell);
+  await runDocument("tutorial.md", await read("docs/tutorial.md"), shell);
+});
 
 /** These use different resources, so they can run concurrently. */
 const SIMULATED_GUIDES = [
