@@ -109,7 +109,7 @@ function cutOff(page: Page): Promise<string[]> {
 
 async function inspect(browser: BrowserContext, url: string, folder: string | undefined): Promise<string[]> {
   const found: string[] = [];
-  for (const display of LONG ? DISPLAYS : DISPLAYS.slice(0, 2)) {
+  for (const display of LONG ? DISPLAYS : DISPLAYS.slice(0, 1)) {
     const { page, errors } = await openPage(browser, display);
     for (const [name, path, ready] of display === DISPLAYS[0] ? [...VIEWS, ...SIMPLE_VIEWS] : VIEWS) {
       await page.goto(url + path);

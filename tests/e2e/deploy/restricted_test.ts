@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { applyAll, exampleValues } from "../support/helm.ts";
 import {
@@ -21,7 +22,7 @@ import { terminate } from "../operator/support.ts";
 
 const SECRETS_IN_TEAM_A = "--set=connectionSecrets.scope=named,connectionSecrets.namespaces={team-a}";
 
-Deno.test("restricted installations", async (t) => {
+Deno.test("restricted installations", { ignore: !LONG }, async (t) => {
   await using kube = await startTenantKube();
   await using stack = new AsyncDisposableStack();
   const step = inOrder(t);

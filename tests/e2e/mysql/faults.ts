@@ -1,21 +1,18 @@
 /** Tests that interrupted and refused operations lose no data and leave no databases or users behind. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { LONG } from "../../support/long.ts";
 import { CALL, classOf, failure, listAll, retryUntil, waitFor } from "../../support/provider_calls.ts";
-import { type Fixture, MUTATES, objectsOn, onEachEngine, PASSWORD } from "./support.ts";
+import { type Fixture, MUTATES, objectsOn, onEachEngine, onFastEngine, PASSWORD } from "./support.ts";
 
 /**
  * Runs `round` repeatedly. In the nth run, the provider call that `round` passes to `interrupt` loses its
  * connection after its nth statement.
  */
 export async function afterEachStatement(
-  { proxy, server }: Fixture,
+  { proxy }: Fixture,
   round: (interrupt: (send: () => Promise<unknown>) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   let n = 0;
-  // MySQL changes users much more slowly than MariaDB, which gets the same statements.
-  const stride = LONG || server.engine === "mariadb" ? 1 : 3;
-  for (let reached = true; reached; n += stride) {
+  for (let reached = true; reached; n++) {
     await round(async (send) => {
       const sent: string[] = [];
       proxy.cut = (text) => !text.startsWith("SET") && sent.push(text) === n + 1 ? "after" : "pass";
@@ -52,7 +49,7 @@ export async function deleteAll({ provider, server }: Fixture): Promise<void> {
 }
 
 for (const recovery of ["create", "repair", "delete"]) {
-  onEachEngine(
+  onFastEngine(
     `a ${recovery} recovers a create that is interrupted after any statement`,
     (f) =>
       afterEachStatement(f, async (interrupt) => {
@@ -70,7 +67,7 @@ for (const recovery of ["create", "repair", "delete"]) {
   );
 }
 
-onEachEngine("one password works after a change is interrupted after any statement", async (f) => {
+onFastEngine("one password works after a change is interrupted after any statement", async (f) => {
   const database = await f.create();
   let previous = PASSWORD;
   await afterEachStatement(f, async (interrupt) => {
@@ -86,7 +83,7 @@ onEachEngine("one password works after a change is interrupted after any stateme
   });
 });
 
-onEachEngine(
+onFastEngine(
   "a delete resumes after any statement, despite an open transaction",
   (f) =>
     afterEachStatement(f, async (interrupt) => {

@@ -9,12 +9,13 @@ import {
   logIn,
   LOGIN_TESTS,
   rotatesWithoutFailedLogins,
+  SLOW_LOGIN_TESTS,
   type SqlFixture,
 } from "../providers/rotation.ts";
-import { runDocumented, USER_TESTS } from "../providers/users.ts";
+import { runDocumented, SLOW_USER_TESTS, USER_TESTS } from "../providers/users.ts";
 import { connect } from "../support/mysql.ts";
 import { lock, purge, temporarily } from "./recovery.ts";
-import { type Fixture, fixture, objectsOn, onEachEngine, REFUSED } from "./support.ts";
+import { type Fixture, fixture, objectsOn, onEachEngine, onFastEngine, REFUSED } from "./support.ts";
 
 function shared({ server, provider, proxy, create }: Fixture): SqlFixture {
   const { engine, version, port } = server;
@@ -35,12 +36,11 @@ for (const [name, body] of Object.entries({ ...LOGIN_TESTS, ...USER_TESTS })) {
   onEachEngine(name, (f) => body(shared(f)));
 }
 
-for (const engine of LONG ? ["mysql", "mariadb"] as const : ["mysql"] as const) {
-  Deno.test(`${engine}: the operator manages the users of a resource`, async () => {
-    await using f = await fixture(engine);
-    await managesUsers(shared(f));
-  });
+for (const [name, body] of Object.entries({ ...SLOW_LOGIN_TESTS, ...SLOW_USER_TESTS })) {
+  onFastEngine(name, (f) => body(shared(f)));
 }
+
+onFastEngine("the operator manages the users of a resource", (f) => managesUsers(shared(f)));
 
 if (LONG) {
   onEachEngine(

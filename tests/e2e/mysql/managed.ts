@@ -31,7 +31,7 @@ async function besidesOptionalGrants(provider: DatabaseProvider) {
   return { closed, warnings: warnings.filter((text) => !text.includes("mysql.db")) };
 }
 
-for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined : 2)) {
+for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined : 1)) {
   providerContract(`mysql on ${name}`, async () => {
     const server = await startProfile(profile);
     const { engine, version } = server;

@@ -6,7 +6,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { clientTokenOf, TAG } from "../../../src/api/constants.ts";
 import { CALL, classOf, failure, listAll, retryUntil } from "../../support/provider_calls.ts";
 import { afterEachStatement, deleteAll } from "./faults.ts";
-import { type Fixture, objectsOn, onEachEngine, PASSWORD, providerOn } from "./support.ts";
+import { type Fixture, objectsOn, onEachEngine, onFastEngine, PASSWORD, providerOn } from "./support.ts";
 
 const databaseName = "db_shop";
 
@@ -76,7 +76,7 @@ onEachEngine("a chosen name has one winner, and a new id each time that it is us
   assertEquals((await listAll(f.provider)).items, [second]);
 });
 
-onEachEngine(
+onFastEngine(
   "a create with a chosen name recovers after any statement",
   (f) =>
     afterEachStatement(f, async (interrupt) => {
@@ -91,7 +91,7 @@ onEachEngine(
 );
 
 for (const verb of ["create", "delete"]) {
-  onEachEngine(`a database that appears after an interrupted ${verb} is not touched`, async (f) => {
+  onFastEngine(`a database that appears after an interrupted ${verb} is not touched`, async (f) => {
     let intrusions = 0;
     await afterEachStatement(f, async (interrupt) => {
       const request = f.request({ databaseName });

@@ -2,6 +2,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { waitFor } from "../../support/provider_calls.ts";
+import { LONG } from "../../support/long.ts";
 import { mapFlags } from "../../unit/cli/support.ts";
 import { installCrd } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
@@ -25,7 +26,7 @@ async function write(dir: string, secret: Record<string, string>): Promise<void>
   await runOrThrow(Deno.execPath(), ["eval", ...mapFlags(), script], { env, cwd: ROOT });
 }
 
-Deno.test("mysql2 logs in to a TLS-only server with only the connection Secret", async () => {
+Deno.test("mysql2 needs only the Secret on a TLS-only server", { ignore: !LONG }, async () => {
   await using stack = new AsyncDisposableStack();
   const server = await emptyServer("mysql");
   await server.sql("SET GLOBAL require_secure_transport = 1");

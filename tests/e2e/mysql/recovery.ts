@@ -7,7 +7,7 @@ import { CALL, classOf, failure, retryUntil, waitFor } from "../../support/provi
 import { fixIn } from "../support/managed.ts";
 import { setupSql } from "../support/mysql.ts";
 import { afterEachStatement } from "./faults.ts";
-import { type Fixture, objectsOn, onEachEngine, PASSWORD } from "./support.ts";
+import { type Fixture, objectsOn, onEachEngine, onFastEngine, PASSWORD } from "./support.ts";
 
 const ownerOf = ({ tags }: Database) => ({ owner: tags[TAG.uid]! });
 
@@ -101,7 +101,7 @@ onEachEngine("a lock stops events, and recovery restores the stored code of both
   await waitFor("the event to resume", async () => await rows(f, "db_shop.ticks") > ticks);
 });
 
-onEachEngine("a lock or a recovery that is interrupted after any statement can be repeated", async (f) => {
+onFastEngine("a lock or a recovery that is interrupted after any statement can be repeated", async (f) => {
   let database = await f.create();
   using _tenant = await run(f, database, "CREATE VIEW v AS SELECT 1 AS n");
   for (const interrupted of ["lock", "recovery"]) {
@@ -130,7 +130,7 @@ onEachEngine("a lock or a recovery that is interrupted after any statement can b
   }
 });
 
-onEachEngine("a purge resumes after any statement", (f) =>
+onFastEngine("a purge resumes after any statement", (f) =>
   afterEachStatement(f, async (interrupt) => {
     const database = await f.create({ databaseName: "db_shop" });
     await f.server.sql("CREATE TABLE db_shop.t (n INT)");

@@ -4,6 +4,7 @@ import type { CreateRequest, Database } from "../../../src/providers/provider.ts
 import { systemClock } from "../../../src/util/clock.ts";
 import { FaultProxy, mysqlProtocol } from "../../support/fault_proxy.ts";
 import { CALL, createRequest } from "../../support/provider_calls.ts";
+import { LONG } from "../../support/long.ts";
 import { connect, type Engine, ENGINES, type MysqlServer, startMysql } from "../support/mysql.ts";
 
 export const PASSWORD = "first-0123456789abcdefghijklmnopqrstuvwxyz";
@@ -84,13 +85,19 @@ export async function fixture(engine: Engine, options: Partial<MysqlProviderOpti
 }
 
 export type Fixture = Awaited<ReturnType<typeof fixture>>;
+type Test = (fixture: Fixture) => Promise<void>;
 
 /** Registers a test for each engine. */
-export function onEachEngine(name: string, test: (fixture: Fixture) => Promise<void>): void {
-  for (const engine of ENGINES) {
+export function onEachEngine(name: string, test: Test, engines: readonly Engine[] = ENGINES): void {
+  for (const engine of engines) {
     Deno.test(`${engine}: ${name}`, async () => {
       await using setup = await fixture(engine);
       await test(setup);
     });
   }
+}
+
+/** Registers a test that changes many users. MySQL does that slowly, so it is tested only in the long run. */
+export function onFastEngine(name: string, test: Test): void {
+  onEachEngine(name, test, LONG ? ENGINES : ["mariadb"]);
 }

@@ -6,6 +6,7 @@ import { type Manifest, ROOT } from "../support/helm.ts";
 import { runOrThrow } from "../support/process.ts";
 import { connect, IMAGE } from "./cluster.ts";
 import { Pod } from "./pod.ts";
+import { LONG } from "../../support/long.ts";
 
 const ENTRYPOINT: string[] = JSON.parse(
   /^ENTRYPOINT (.*)$/m.exec(readFile("Dockerfile").replaceAll("\\\n", ""))![1]!,
@@ -25,26 +26,30 @@ Deno.test("the image", async (t) => {
     }],
   });
 
-  await t.step("contains exactly the packages in the SBOM, each with its license", async () => {
-    const flags = USES_NPM_STD ? ["--import-map=npm.import_map.json"] : [];
-    const sbom = JSON.parse(
-      await runOrThrow(Deno.execPath(), ["run", "-A", ...flags, "tools/release.ts"], { cwd: ROOT }),
-    );
-    const listed = sbom.components.filter(({ purl }: Manifest) => /^pkg:(npm|jsr)\//.test(purl));
-    const ids = new Set<string>(listed.map(({ name, version }: Manifest) => `${name}@${version}`));
-    const [sources, folders, notices] = await pod.evaluate<[string[], string[], string[]]>(`[
+  if (LONG) {
+    await t.step("contains exactly the packages in the SBOM, each with its license", async () => {
+      const flags = USES_NPM_STD ? ["--import-map=npm.import_map.json"] : [];
+      const sbom = JSON.parse(
+        await runOrThrow(Deno.execPath(), ["run", "-A", ...flags, "tools/release.ts"], { cwd: ROOT }),
+      );
+      const listed = sbom.components.filter(({ purl }: Manifest) => /^pkg:(npm|jsr)\//.test(purl));
+      const ids = new Set<string>(listed.map(({ name, version }: Manifest) => `${name}@${version}`));
+      const [sources, folders, notices] = await pod.evaluate<[string[], string[], string[]]>(`[
       fs.globSync("/app/node_modules/**/*.map").flatMap((map) => JSON.parse(fs.readFileSync(map)).sources),
       fs.globSync(["[!@]*", "@*/*"], { cwd: "/app/third_party" }),
       fs.globSync("**", { cwd: "/app/third_party" }),
     ]`);
-    const mapped = sources
-      .flatMap((path) => /\/npm\/[^/]+\/((?:@[^/]+\/)?[^/]+)\/([^/_]+)/.exec(path)?.slice(1).join("@") ?? []);
-    assert(mapped.length > 0);
-    assertEquals(new Set(mapped).difference(ids), new Set());
-    assertEquals(new Set(folders), ids);
-    const licensed = notices.flatMap((path) => /^(.*)\/[^/]*licen[sc]e[^/]*$/i.exec(path)?.[1] ?? []);
-    assertEquals(ids.difference(new Set(licensed)), new Set());
-  });
+      const mapped = sources
+        .flatMap((path) =>
+          /\/npm\/[^/]+\/((?:@[^/]+\/)?[^/]+)\/([^/_]+)/.exec(path)?.slice(1).join("@") ?? []
+        );
+      assert(mapped.length > 0);
+      assertEquals(new Set(mapped).difference(ids), new Set());
+      assertEquals(new Set(folders), ids);
+      const licensed = notices.flatMap((path) => /^(.*)\/[^/]*licen[sc]e[^/]*$/i.exec(path)?.[1] ?? []);
+      assertEquals(ids.difference(new Set(licensed)), new Set());
+    });
+  }
 
   await t.step("runs as a non-root user who cannot modify the program", async () => {
     const actual = await pod.evaluate(`{

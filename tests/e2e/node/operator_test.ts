@@ -7,6 +7,7 @@ import { Namespace, until } from "../support/namespace.ts";
 import { addPostgres, connect, installChart, ON_TEST_NODE, POD_TIMEOUT_MS } from "./cluster.ts";
 import { Pod } from "./pod.ts";
 import { provisionOn, startProviders } from "./providers.ts";
+import { LONG } from "../../support/long.ts";
 
 /** Runs the image's entry point instead of the chart's command. */
 const PLAIN_START = { command: undefined, args: ["start"], env: [] };
@@ -92,7 +93,7 @@ Deno.test("the operator's pod", async (t) => {
   await t.step({
     name: "manages a database on each provider",
     // The pod reaches this process's servers on the node's loopback address.
-    ignore: !ON_TEST_NODE,
+    ignore: !ON_TEST_NODE || !LONG,
     async fn() {
       await using stack = new AsyncDisposableStack();
       const providers = await startProviders(stack);

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes
 import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { CALL, classOf, failure, listAll, waitFor } from "../../support/provider_calls.ts";
+import { LONG } from "../../support/long.ts";
 import { runLocally } from "../support/local_jobs.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { COPY_PASSWORD, newCopy } from "./copies.ts";
@@ -303,27 +304,29 @@ withSource("a copy keeps revokes from PUBLIC, and the owner's settings", async (
   assertEquals(await value(server, forbidden, copy.login), "nonenone");
 });
 
-withSource(
-  "thousands of tables are copied, but not more than a dump can lock",
-  async (server, provider, source) => {
-    const create = (count: number, statement: string) =>
-      sql(
-        server,
-        `DO $$ BEGIN FOR n IN 1..${count} LOOP EXECUTE format('${statement}', n); COMMIT; END LOOP; END $$`,
-        source.login,
+if (LONG) {
+  withSource(
+    "thousands of tables are copied, but not more than a dump can lock",
+    async (server, provider, source) => {
+      const create = (count: number, statement: string) =>
+        sql(
+          server,
+          `DO $$ BEGIN FOR n IN 1..${count} LOOP EXECUTE format('${statement}', n); COMMIT; END LOOP; END $$`,
+          source.login,
+        );
+      await create(2_000, "CREATE TABLE t%s (id serial PRIMARY KEY, body text)");
+      await using copy = await newCopy(server, provider, source);
+      await copy.fill();
+      await copy.finish();
+      assertEquals(
+        await value(server, "SELECT count(*)::int FROM pg_tables WHERE tablename ~ '^t\\d'", copy.login),
+        2_000,
       );
-    await create(2_000, "CREATE TABLE t%s (id serial PRIMARY KEY, body text)");
-    await using copy = await newCopy(server, provider, source);
-    await copy.fill();
-    await copy.finish();
-    assertEquals(
-      await value(server, "SELECT count(*)::int FROM pg_tables WHERE tablename ~ '^t\\d'", copy.login),
-      2_000,
-    );
-    await create(3_000, "CREATE SEQUENCE s%s");
-    assertMatch((await failure(copy.open(2))).message, /max_locks_per_transaction/);
-  },
-);
+      await create(3_000, "CREATE SEQUENCE s%s");
+      assertMatch((await failure(copy.open(2))).message, /max_locks_per_transaction/);
+    },
+  );
+}
 
 onSharedServer("bytes that are invalid in the copy's encoding fail the copy", async (server, provider) => {
   await using ascii = providerOn(server.urlOf(OPERATOR), { encoding: "SQL_ASCII" });

@@ -21,7 +21,8 @@ const [PASSWORD, RENEWED] = ["first-0123456789abcdef", "second-0123456789abcdef"
 
 /** Statements that change something. */
 const MUTATES = /^(CREATE|COMMENT|ALTER|SET LOCAL|DROP|DELETE|DO)/;
-const CUTS = Array.from({ length: LONG ? 10 : 1 }, () => ["before", "after"] as const).flat();
+/** On the server, a cut before a statement has the effect of a cut after the previous one. */
+const CUTS: Cut[] = LONG ? Array(10).fill(["before", "after"]).flat() : ["after"];
 /** Number of concurrent cases. Each uses its own database. */
 const WORKERS = 8;
 /** A long timeout, so that only injected faults fail a call. */

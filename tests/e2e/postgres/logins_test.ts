@@ -7,6 +7,7 @@ import type { Login } from "../../../src/providers/provider.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { ALTERNATE, enable, MAIN, MIGRATOR, other, READER, removal, WRITER } from "../../support/logins.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
+import { LONG } from "../../support/long.ts";
 import { managesUsers } from "../providers/operator_users.ts";
 import {
   assertDeletes,
@@ -14,10 +15,11 @@ import {
   logIn,
   LOGIN_TESTS,
   rotatesWithoutFailedLogins,
+  SLOW_LOGIN_TESTS,
   type SqlFixture,
   works,
 } from "../providers/rotation.ts";
-import { assertDenied, runDocumented, USER_TESTS } from "../providers/users.ts";
+import { assertDenied, runDocumented, SLOW_USER_TESTS, USER_TESTS } from "../providers/users.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { leftovers, MAJORS, OPERATOR, providerOn, requestFor, sharedServer, sql, STORE } from "./support.ts";
 import { newTenant, outcome } from "./tenants.ts";
@@ -65,11 +67,14 @@ function test(
 const closePublicSchema = (owner: string) =>
   `ALTER SCHEMA public OWNER TO "${owner}"; REVOKE CREATE ON SCHEMA public FROM PUBLIC`;
 
-for (const [name, body] of Object.entries({ ...LOGIN_TESTS, ...USER_TESTS })) test(name, body);
+const SHARED = { ...LOGIN_TESTS, ...SLOW_LOGIN_TESTS, ...USER_TESTS, ...SLOW_USER_TESTS };
+for (const [name, body] of Object.entries(SHARED)) test(name, body);
 
 test("the operator manages the users of a resource", managesUsers, [18]);
 
-test("no login fails through five rotations while the operator is killed", rotatesWithoutFailedLogins);
+if (LONG) {
+  test("no login fails through five rotations while the operator is killed", rotatesWithoutFailedLogins);
+}
 
 test("an adopted database gets limited logins, and its owner keeps working", async (f, server) => {
   await sql(server, `CREATE ROLE legacy LOGIN PASSWORD 'old' ADMIN "${OPERATOR.user}"`);

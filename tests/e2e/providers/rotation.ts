@@ -20,6 +20,7 @@ import {
   WRITER,
 } from "../../support/logins.ts";
 import { CALL, classOf, retryUntil } from "../../support/provider_calls.ts";
+import { LONG } from "../../support/long.ts";
 import { TestCluster } from "./cluster.ts";
 
 /** The keys of a connection Secret that a client needs. */
@@ -183,9 +184,12 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
     assertEquals([await refuses({ ...primary, password: "wrong" }), await refuses(reader)], [true, true]);
     await assertDeletes(f, database);
   },
+};
 
+/** Like {@linkcode LOGIN_TESTS}, but these change logins hundreds of times. */
+export const SLOW_LOGIN_TESTS: typeof LOGIN_TESTS = {
   async "the published login works while a rotation is interrupted after any statement"(f) {
-    for (let n = 0, reached = true; reached; n++) {
+    for (let n = 0, reached = true; reached; n += LONG ? 1 : 3) {
       // Use a new database in each round. Only the first rotation creates the second user, and the test must
       // interrupt those statements too.
       const database = await f.create();

@@ -419,6 +419,8 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
 Deno.test("the operator on several SQL servers", (t) =>
   concurrently(t, {
     postgres: (t) => scenario(t, postgresServers),
-    mariadb: (t) => scenario(t, (stack) => mysqlServers(stack, "mariadb")),
-    ...LONG && { mysql: (t) => scenario(t, (stack) => mysqlServers(stack, "mysql")) },
+    ...LONG && {
+      mariadb: (t) => scenario(t, (stack) => mysqlServers(stack, "mariadb")),
+      mysql: (t) => scenario(t, (stack) => mysqlServers(stack, "mysql")),
+    },
   }));

@@ -17,6 +17,7 @@ import {
   WRITER,
 } from "../../support/logins.ts";
 import { CALL, classOf, failure, retryUntil } from "../../support/provider_calls.ts";
+import { LONG } from "../../support/long.ts";
 import { assertDeletes, type Client, logIn, type SqlFixture, works } from "./rotation.ts";
 
 /** Asserts that the server refuses each statement for lack of a privilege. */
@@ -139,7 +140,10 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
     await f.provider.recovery!.purge(id, owned, CALL);
     assertEquals(await f.leftovers(), []);
   },
+};
 
+/** Like {@linkcode USER_TESTS}, but these change users hundreds of times. */
+export const SLOW_USER_TESTS: typeof USER_TESTS = {
   async "users can come and go forever, and a new one inherits nothing"(f) {
     const database = await f.create();
     using main = await logIn(f, database, MAIN);
@@ -164,7 +168,7 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
 
   async "adding and removing an owner can be repeated after an interruption at any statement"(f) {
     const database = await f.create();
-    for (let n = 0, reached = true; reached; n++) {
+    for (let n = 0, reached = true; reached; n += LONG ? 1 : 2) {
       reached = false;
       const interrupted = async (request: LoginChange, meanwhile = () => Promise.resolve()) => {
         const send = () => changeLogins(f.provider, database.id, request);

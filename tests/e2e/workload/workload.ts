@@ -20,7 +20,6 @@ import { retry } from "./retry.ts";
 import { type Server, startMariadbServer, startPostgresServer } from "./servers.ts";
 import { MAIN, NAME, Tenant } from "./tenant.ts";
 
-const TENANTS = 6;
 /** The pauses before an action. Many actions follow at once, to race with the operator. */
 const PAUSES_MS = [0, 0, 0, 20, 100, 500, 1_500];
 const FAULT_PAUSES_MS = [500, 1_000, 2_000, 4_000];
@@ -33,6 +32,8 @@ export interface WorkloadOptions {
   readonly seed: number;
   /** How long to start rounds of faults. A round has each fault once, and the first always runs. */
   readonly minutes: number;
+  /** The number of namespaces that act at once. Defaults to 6. */
+  readonly tenants?: number;
 }
 
 /** Runs the workload and returns a summary. Throws an error with the seed and the steps if a check fails. */
@@ -67,7 +68,7 @@ class Workload {
 
   constructor(readonly options: WorkloadOptions, readonly kube: Kube, readonly system: System) {
     this.#servers = [system.postgres, system.mariadb];
-    this.#tenants = Array.from({ length: TENANTS }, (_, i) => {
+    this.#tenants = Array.from({ length: options.tenants ?? 6 }, (_, i) => {
       const server = this.#servers[i % this.#servers.length]!;
       return new Tenant(new Namespace(kube, `${server.engine}-${i}`), server, this.#stop.signal);
     });

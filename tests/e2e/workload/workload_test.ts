@@ -2,5 +2,5 @@
 import { runWorkload } from "./workload.ts";
 
 Deno.test("Random actions and crashes lose no row, grant no extra access and leak nothing", async () => {
-  console.log(await runWorkload({ seed: 1, minutes: 0 }));
+  console.log(await runWorkload({ seed: 1, minutes: 0, tenants: 4 }));
 });
