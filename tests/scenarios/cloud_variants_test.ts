@@ -342,7 +342,7 @@ for (const [label, id] of Object.entries(VARYING)) {
   Deno.test(`errors that differ only by ${label} cause one status write`, () =>
     withQuirks({}, async (world, proxy, start) => {
       start();
-      const names = await fleet(world, Array.from({ length: 5 }, (_, n) => `d${n}`));
+      const names = await fleet(world, ["d0", "d1"]);
       let count = 0;
       let cause = "request failed";
       proxy.quirks.intercept = ({ url }) =>

@@ -1,5 +1,5 @@
-/** Tests the `simulate` command where a mistake would go unnoticed: its workers and its replay commands. @module */
-import { assertEquals } from "@std/assert";
+/** Tests the `simulate` command: replays and workers. @module */
+import { assert, assertEquals } from "@std/assert";
 import { LONG } from "../support/long.ts";
 import { parseFlags } from "./cli/flags.ts";
 import { runSeeds } from "./harness/batch.ts";
@@ -24,22 +24,24 @@ async function simulate(...args: readonly string[]): Promise<{ code: number; lin
   return { code, lines: `${decoder.decode(stdout)}${decoder.decode(stderr)}`.split("\n") };
 }
 
-Deno.test("Seeds give the same digests in another process, with any number of workers", async () => {
-  const seeds = LONG ? 20 : 2;
-  const { digests } = await runSeeds(4_000, seeds, { digests: true });
-  for (const workers of LONG ? [1, 2, 3] : [2]) {
-    const { code, lines } = await simulate(
-      `--seeds=${seeds}`,
-      "--from=4000",
-      "--digests",
-      `--workers=${workers}`,
-    );
+Deno.test("Seeds give the same digests with any number of workers", { ignore: !LONG }, async () => {
+  const { digests } = await runSeeds(4_000, 20, { digests: true });
+  for (const workers of [1, 2, 3]) {
+    const { code, lines } = await simulate("--seeds=20", "--from=4000", "--digests", `--workers=${workers}`);
     assertEquals(code, 0, lines.join("\n"));
     assertEquals(
       lines.filter((line) => line.startsWith("seed ")),
       Object.entries(digests).map(([name, digest]) => `${name} ${digest}`),
     );
   }
+});
+
+Deno.test("A replay prints the calls, the transitions and the pinned plan", { ignore: !LONG }, async () => {
+  const { code, lines } = await simulate("--seed", "4000", "--tokens", "no", "--read-lag", "20s");
+  assertEquals(code, 0);
+  assert(lines.some((l) => /^ +\d+\.\d{3} p\d+ +\w+: \w+ ⇒ \w+ \(/.test(l)), "no transition is shown");
+  assert(lines.some((l) => /^ +\d+\.\d{3} p\d+ +→ cloud create /.test(l)), "no call is shown");
+  assert(lines.some((l) => l.includes('"clientTokens":false') && l.includes('"readLagMs":20000')));
 });
 
 Deno.test("A replay command reproduces the pins", () => {

@@ -7,8 +7,9 @@ import { httpSubject } from "./subjects.ts";
 import { assertFakeMatches } from "./suite.ts";
 import { customResourceDefinition } from "../../../src/api/crd.ts";
 import { embeddedApi } from "../../fuzz/rig.ts";
+import { LONG } from "../../support/long.ts";
 
-const SEEDS = 40;
+const SEEDS = LONG ? 40 : 8;
 
 Deno.test(`the fake and the embedded Kubernetes API agree on ${SEEDS} random request sequences`, async () => {
   const { fetch, transport, close } = await embeddedApi(customResourceDefinition());

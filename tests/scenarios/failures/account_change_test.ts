@@ -9,6 +9,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { withOperator, type World } from "../../support/world.ts";
+import { LONG } from "../../support/long.ts";
 
 Deno.test("credentials for another account cause a conflict and no mutations", () =>
   withOperator({}, async (world) => {
@@ -98,7 +99,7 @@ Deno.test("a deletion finishes and leaves a copy alone whenever the credentials 
 
 Deno.test("a stale resource does not let a copy in another account replace the recorded database", async () => {
   let late = 0;
-  for (let ms = 0; ms < 3_000; ms += 50) {
+  for (let ms = 0; ms < 3_000; ms += LONG ? 50 : 100) {
     await withOrders({ latencyMs: 400 }, async (world, first) => {
       const { id, tags } = databaseOf(world, "orders");
       const copy = world.cloud.insert({ tags: { ...tags }, account: "another" });

@@ -13,6 +13,7 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, withOrders } from "../../support/fleet.ts";
 import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
+import { LONG } from "../../support/long.ts";
 
 const errors = (world: World) => world.lines.filter((line) => line.level === "error");
 
@@ -122,7 +123,7 @@ for (const { label, settings } of CLOUDS) {
   Deno.test(`a resource that vanishes before its ID is recorded leaves no database (${label})`, async () => {
     let made = 0;
     for (const lost of [false, true]) {
-      for (let ms = 0; ms < 120; ms += 3) {
+      for (let ms = 0; ms < 120; ms += LONG ? 3 : 7) {
         await inWorld({ ...settings, latencyMs: 40 }, async (world) => {
           if (lost) world.cloud.faults.loseResponse("create");
           const { process, recorded } = await vanishAfter(world, ms);
@@ -232,7 +233,7 @@ Deno.test("cleanup after a vanished resource survives slow provisioning, errors 
 
 Deno.test("cleanup after a vanished resource finishes if the database disappears first", async () => {
   let gone = 0;
-  for (let ms = 0; ms < 600; ms += 20) {
+  for (let ms = 0; ms < 600; ms += LONG ? 20 : 40) {
     await inWorld({ latencyMs: 200, readLagMs: 0, provisionMs: 100 }, async (world) => {
       const { process } = await vanishAfter(world, 150);
       await world.waitFor(() => world.cloud.databases()[0]?.state === "Available", 2_000, 10);

@@ -71,7 +71,7 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
       world.cluster.annotate("default", names[2]!, { [ANNOTATION.reconcile]: "1" });
       await world.run(POLL_INTERVAL + 60_000);
       world.cluster.delete("default", names[3]!);
-      await world.run(4 * POLL_INTERVAL);
+      await world.run(LONG ? 4 * POLL_INTERVAL : POLL_INTERVAL + MINUTE);
       assertEquals(world.cloud.ledger.effects({ by: "api", since: mark }), []);
       assertEquals(world.cluster.all().length, size);
       for (const { metadata } of world.cluster.all()) assertEquals(metadata.finalizers, [FINALIZER]);
@@ -352,7 +352,8 @@ Deno.test("new databases that a lagging list omits do not count as a mass absenc
   }));
 
 Deno.test("an account that briefly looks empty never causes a duplicate database", async () => {
-  for (const ms of [500, 2_000, 3_500, 5_000, 8_000, 15_000, 30_000, 59_000, 61_000, 120_000]) {
+  const more = LONG ? [500, 3_500, 5_000, 15_000, 30_000, 120_000] : [];
+  for (const ms of [2_000, 8_000, 59_000, 61_000, ...more]) {
     for (const quick of [true, false]) {
       await inWorld({}, async (world) => {
         const size = LONG ? 12 : 6;

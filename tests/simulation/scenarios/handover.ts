@@ -7,6 +7,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
+import { LONG } from "../../support/long.ts";
 import type { SimulatedProcess } from "../harness/world/process.ts";
 import { assertOneEach, runScenario, type Simulation, sweep } from "./support.ts";
 
@@ -98,7 +99,7 @@ for (const verb of ["create", "modify", "delete"] as const) {
 }
 
 Deno.test("Creates continue without duplicates wherever SIGTERM interrupts them", async () => {
-  const names = Array.from({ length: 30 }, (_, n) => `db-${n}`);
+  const names = Array.from({ length: LONG ? 30 : 10 }, (_, n) => `db-${n}`);
   for (const ms of sweep(0, 400, 20)) {
     const plan = { replicas: 2, cloud, seed: ms, concurrency: 4 } as const;
     await runScenario({ minutes: 5, plan }, async (sim) => {

@@ -273,7 +273,7 @@ async function run(setup: Setup, body: Script, tracing = false): Promise<ScriptR
 }
 
 /**
- * Runs a script, and then reruns it twice with the operator crashing at a different API call each time.
+ * Runs a script, and then reruns it with the operator crashing at the API call in the middle.
  * `test:long` instead crashes before, during and after each of up to `points` calls.
  */
 export async function runWithCrashes(setup: Setup, body: Script, points = 25): Promise<void> {
@@ -283,10 +283,7 @@ export async function runWithCrashes(setup: Setup, body: Script, points = 25): P
   const calls = Array.from({ length: count }, (_, n) => Math.floor(n * scriptCalls / count));
   const crashes: CrashPoint[] = LONG
     ? calls.flatMap((call) => CRASH_MOMENTS.map((when) => ({ call, when })))
-    : [
-      { call: calls[Math.floor(count / 3)]!, when: "sent" },
-      { call: calls[Math.floor(count * 2 / 3)]!, when: "answered" },
-    ];
+    : [{ call: calls[Math.floor(count / 2)]!, when: scriptCalls % 2 === 0 ? "sent" : "answered" }];
   for (const crash of crashes) {
     await runScenario({ ...setup, plan: { ...setup.plan, crashes: [crash] } }, body).catch(
       (cause: unknown) => {

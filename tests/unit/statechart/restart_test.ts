@@ -10,6 +10,7 @@ import { nameOf, STATES } from "./graph.ts";
 import { type Recipe, RECIPES } from "./restart_recipes.ts";
 import { RestartWorld } from "./restart_world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
+import { LONG } from "../../support/long.ts";
 
 const CASES = Object.entries(RECIPES).flatMap(([top, recipes]) =>
   Object.entries(recipes).flatMap(([states, recipe]) =>
@@ -22,8 +23,8 @@ Deno.test("every state in which an actor can rest has a recipe", () => {
   assertEquals(CASES.map(({ state }) => state).sort(), resting.map(nameOf).sort());
 });
 
-for (const { state, recipe } of CASES) {
-  for (const what of ["process", "actor"]) {
+for (const [index, { state, recipe }] of CASES.entries()) {
+  for (const what of LONG ? ["process", "actor"] : [index % 2 === 0 ? "process" : "actor"]) {
     Deno.test(`restarting the ${what} in ${state} converges`, async () => {
       const world = new RestartWorld();
       for (const step of recipe.steps.slice(0, -1)) await step(world);
