@@ -21,9 +21,9 @@ const [PASSWORD, RENEWED] = ["first-0123456789abcdef", "second-0123456789abcdef"
 
 /** Statements that change something. */
 const MUTATES = /^(CREATE|COMMENT|ALTER|SET LOCAL|DROP|DELETE|DO)/;
-/** On the server, a cut before a statement has the effect of a cut after the previous one. */
+/** The short run omits cuts before a statement, which leave the same state as a cut after the previous one. */
 const CUTS: Cut[] = LONG ? Array(10).fill(["before", "after"]).flat() : ["after"];
-/** Number of concurrent cases. Each uses its own database. */
+/** The maximum number of concurrent cases. Each uses its own database. */
 const WORKERS = 8;
 /** A long timeout, so that only injected faults fail a call. */
 const LONG_TIMEOUT = { timeoutMs: 120_000 };
@@ -72,8 +72,8 @@ async function recordCalls(
 }
 
 /**
- * Runs `work` for each point at which the connection can drop: before and after each of `statements`. Then
- * checks that no roles or databases are left on the server.
+ * Runs `work` for each point at which the connection can drop: at each of `statements`, for each of `CUTS`.
+ * Then checks that no roles or databases are left on the server.
  */
 async function cutEach(
   major: (typeof MAJORS)[number],
@@ -96,7 +96,7 @@ async function cutEach(
     }
     await finish(second);
   };
-  const ends = await Promise.allSettled(Array.from({ length: WORKERS }, worker));
+  const ends = await Promise.allSettled(Array.from({ length: Math.min(WORKERS, statements.length) }, worker));
   for (const end of ends) if (end.status === "rejected") throw end.reason;
   assertEquals(await leftovers(server), []);
 }
