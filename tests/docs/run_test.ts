@@ -1,4 +1,4 @@
-/** Tests the runner of guides, which tests/e2e uses. @module */
+/** Tests `runDocument`, which runs the shell commands of a documentation page. @module */
 import { assertRejects } from "@std/assert";
 import { runDocument, shellEnv } from "./run.ts";
 import { ROOT } from "./support.ts";

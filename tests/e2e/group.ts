@@ -1,6 +1,7 @@
 /**
- * Runs the test files of one folder in one isolate, which loads the operator and starts each shared server only
- * once: `deno test tests/e2e/group.ts -- postgres`.
+ * Runs all test files of a folder as one: `deno test tests/e2e/group.ts -- postgres`.
+ *
+ * Deno isolates test files from each other, so each would otherwise load the operator and start its servers again.
  *
  * @module
  */

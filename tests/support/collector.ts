@@ -1,6 +1,6 @@
 /** An OpenTelemetry collector for operator processes. @module */
 
-/** Serves OTLP over HTTP. `received` holds the request bodies by path, and `env` makes a process export here. */
+/** Serves OTLP over HTTP. A process started with `env` sends its telemetry to `received`, keyed by URL path. */
 export function serveCollector() {
   const received: Record<string, string[]> = {};
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {

@@ -22,7 +22,7 @@ export class ManualClock implements Clock {
   #monotonic: number;
   #wallOffset: number;
   #pending = 0;
-  /** The last one fires first. */
+  /** Sorted by due time, latest first, so that the next timer to fire is at the end. */
   readonly #timers: Timer[] = [];
 
   /** Takes the initial wall and monotonic times, in milliseconds. */
@@ -111,7 +111,7 @@ export class ManualClock implements Clock {
     return this.#timers.at(-1);
   }
 
-  /** Returns the number of timers that are due after `due`, by binary search. */
+  /** Returns where to insert a new timer, so that it fires after all timers that are due by `due`. */
   #indexFor(due: number): number {
     let [low, high] = [0, this.#timers.length];
     while (low < high) {

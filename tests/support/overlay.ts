@@ -6,7 +6,7 @@
 import type { Database, DatabaseProvider } from "../../src/providers/provider.ts";
 import { aroundChanges } from "./provider_calls.ts";
 
-/** Returns a provider that passes every database in its responses through `show`. */
+/** Wraps a provider, and replaces each database that it returns with `show(database)`. */
 export function showing(inner: DatabaseProvider, show: (database: Database) => Database): DatabaseProvider {
   return {
     ...inner,

@@ -86,7 +86,8 @@ export class CredentialCache {
       const webIdentityToken = (await readConfigFile(tokenFile, subject, this.options, signal)).trim();
       const call = new Call("info", signal, undefined, [webIdentityToken]);
       const roleSessionName = env("AWS_ROLE_SESSION_NAME") || SESSION_NAME;
-      // By default, the SDK loads this function with a dynamic import, which fails in the image's bundle.
+      // Supply the function that calls STS. Otherwise the AWS SDK loads it with a dynamic import, which does not
+      // work in the bundled code of the container image.
       const roleAssumerWithWebIdentity = getDefaultRoleAssumerWithWebIdentity(this.stsConfig(call));
       const load = fromWebToken({ roleArn, roleSessionName, webIdentityToken, roleAssumerWithWebIdentity });
       return await load().catch((error: unknown) => this.#stsFailed(call, roleArn, error));

@@ -39,7 +39,7 @@ export const recordSchema = z.looseObject({
    * The owner cannot log in while this is true.
    */
   unchecked: z.boolean().optional(),
-  /** What an administrator must do before `unchecked` can be cleared. */
+  /** Why the create cannot finish, with the fix that an administrator must apply. */
   obstacle: z.string().optional(),
   /** The extensions that must still be installed to finish creating the database. */
   pendingExtensions: z.array(z.string()).readonly().optional(),

@@ -1,5 +1,5 @@
 /**
- * The user and operator actions that the clusters under comparison must answer alike.
+ * Requests by users and by the operator. The fake API server and a real one must give the same responses.
  *
  * @module
  */
@@ -19,7 +19,7 @@ import type { Rng } from "../../simulation/harness/random.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import type { ClusterSubject } from "./subjects.ts";
 
-/** What an action works with. It acts on the resource or the Secret at `key`. */
+/** The inputs of an action. `key` names the resource or Secret that it changes or reads. */
 export interface Step extends ClusterSubject {
   readonly rng: Rng;
   readonly key: ObjectKey;

@@ -29,8 +29,8 @@ async function workspace(stack: AsyncDisposableStack) {
 Deno.test("the tutorial works in the demo, without kubectl", async () => {
   await using directory = await tempDirectory();
   await Deno.symlink(`${ROOT}examples`, `${directory.path}/examples`);
-  // The guides run commands with `deno task -q`. Make the shell run main.ts directly instead, because each
-  // task would first build the dashboard and contact the JSR registry.
+  // Each `deno task -q` in the tutorial would build the dashboard and contact the JSR registry. To save that
+  // time, a shell function named `deno` runs main.ts directly.
   const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
   const prelude = `deno() { shift 2; command deno ${main} "$@"; }`;
   const shell = { directory: directory.path, env: shellEnv(), prelude };

@@ -21,7 +21,7 @@ const [PASSWORD, RENEWED] = ["first-0123456789abcdef", "second-0123456789abcdef"
 
 /** Statements that change something. */
 const MUTATES = /^(CREATE|COMMENT|ALTER|SET LOCAL|DROP|DELETE|DO)/;
-/** The short run omits cuts before a statement, which leave the same state as a cut after the previous one. */
+/** When to disconnect. CI omits `before`, which leaves the server as `after` the previous statement does. */
 const CUTS: Cut[] = LONG ? Array(10).fill(["before", "after"]).flat() : ["after"];
 /** The maximum number of concurrent cases. Each uses its own database. */
 const WORKERS = 8;

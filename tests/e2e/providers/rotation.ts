@@ -186,7 +186,7 @@ export const LOGIN_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<voi
   },
 };
 
-/** Like {@linkcode LOGIN_TESTS}, but these change logins hundreds of times. */
+/** Tests that change many passwords. They are listed separately because they are slow on MySQL. */
 export const SLOW_LOGIN_TESTS: typeof LOGIN_TESTS = {
   async "the published login works while a rotation is interrupted after any statement"(f) {
     for (let n = 0, reached = true; reached; n += LONG ? 1 : 3) {

@@ -142,7 +142,7 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
   },
 };
 
-/** Like {@linkcode USER_TESTS}, but these change users hundreds of times. */
+/** Tests that add and remove many users. They are listed separately because they are slow on MySQL. */
 export const SLOW_USER_TESTS: typeof USER_TESTS = {
   async "users can come and go forever, and a new one inherits nothing"(f) {
     const database = await f.create();

@@ -11,7 +11,7 @@ const PERMISSIONS = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--
 async function createUntilKilled(url: string, kill: (confirmed: number) => void): Promise<string[]> {
   const provider = createHttpProvider({ url, clock: systemClock });
   const ids: string[] = [];
-  // Each worker ends with an error when the cloud is killed.
+  // Eight clients create databases until the mock cloud is killed, so their final errors are expected.
   await Promise.allSettled(Array.from({ length: 8 }, async () => {
     for (let i = 0; i < 1_000; i++) kill(ids.push((await provider.create(createRequest(), CALL)).id));
   }));
