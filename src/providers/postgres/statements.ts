@@ -295,12 +295,14 @@ export function endTenantSessions(
       AND pid NOT IN (SELECT pid FROM pg_stat_activity WHERE usesysid IS NOT NULL)`);
 }
 
-/** For half a second, terminates the tenants' sessions that the session `pid` waits for. */
+/**
+ * For half a second, terminates the tenants' sessions that the session `pid` waits for, directly or not.
+ * Autovacuum, for example, locks a database's catalog row while it waits for a transaction that changed the row.
+ */
 export function endBlockers(pid: number): string {
-  return terminate(
-    sessions(`pid = ANY(pg_blocking_pids(${Number(pid)})) AND ${IS_CREATED("usename")}`),
-    "false",
-  );
+  const blockers = `WITH RECURSIVE chain(pid) AS (SELECT ${Number(pid)}
+    UNION SELECT unnest(pg_blocking_pids(chain.pid)) FROM chain) TABLE chain`;
+  return terminate(sessions(`pid IN (${blockers}) AND ${IS_CREATED("usename")}`), "false");
 }
 
 /** Rolls back a prepared transaction. Only its owner may, and only in its database. */

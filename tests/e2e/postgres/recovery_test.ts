@@ -89,6 +89,23 @@ for (const action of ["lock", "adoption by another namespace", "delete"] as cons
 }
 
 onSharedServer(
+  "a transaction that a vacuum also waits for does not block a lock",
+  async (server, provider) => {
+    const [a, b] = [await newTenant(server, provider), await newTenant(server, provider)];
+    await sql(server, `GRANT CONNECT ON DATABASE ${a.database} TO ${b.user} WITH GRANT OPTION`, a.login);
+    await using _ = await hold(server, b.login, `BEGIN; GRANT CONNECT ON DATABASE ${a.database} TO PUBLIC`);
+    // Like autovacuum, this locks the database's catalog row at the end, and then waits for the transaction.
+    const vacuum = sql(server, "VACUUM t", { database: a.database });
+    const waiting = "SELECT 1 FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted";
+    await eventually("the vacuum waits", async () => (await sql(server, waiting)).length > 0);
+    await provider.recovery.lock(a.id, { owner: a.owner, windowSeconds: WEEK }, CALL);
+    await vacuum;
+    assertEquals(await outcome(server, { ...b.login, database: a.database }), FORBIDDEN);
+    for (const { id } of [a, b]) await provider.delete(id, CALL);
+  },
+);
+
+onSharedServer(
   "a tenant that revokes its roles from the operator is still locked out and dropped",
   async (server, provider) => {
     for (const locked of [true, false]) {
