@@ -14,17 +14,25 @@ export type Engine = keyof typeof PLUGINS;
 
 const ALPHABET = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-/** Hashes a password. If none is given, hashes a random one, because an empty hash lets anyone log in. */
-export function hashPassword(engine: Engine, password: string = randomBytes(16).toString("hex")): string {
-  if (engine === "mariadb") return `*${hash("sha1", hash("sha1", password, "buffer")).toUpperCase()}`;
+/**
+ * Hashes a password. If none is given, returns a random hash that no known password matches, because an empty
+ * hash lets anyone log in.
+ */
+export function hashPassword(engine: Engine, password?: string): string {
+  if (engine === "mariadb") {
+    return `*${hash("sha1", hash("sha1", password ?? randomBytes(32), "buffer")).toUpperCase()}`;
+  }
   const salt = randomBytes(10).toString("hex");
-  return `$A$005$${salt}${sha256Crypt(Buffer.from(password), Buffer.from(salt))}`;
+  const digest = password === undefined
+    ? randomBytes(32)
+    : sha256Crypt(Buffer.from(password), Buffer.from(salt));
+  return `$A$005$${salt}${encodeDigest(digest)}`;
 }
 
 /**
  * Implements MySQL's variant of https://www.akkadia.org/drepper/SHA-crypt.txt, which keeps the whole salt.
  */
-function sha256Crypt(password: Buffer, salt: Buffer): string {
+function sha256Crypt(password: Buffer, salt: Buffer): Buffer {
   const sha = (...parts: Buffer[]) => hash("sha256", Buffer.concat(parts), "buffer");
   const repeated = (part: Buffer, times: number) =>
     Buffer.alloc(part.length, sha(Buffer.alloc(part.length * times, part)));
@@ -39,6 +47,11 @@ function sha256Crypt(password: Buffer, salt: Buffer): string {
   for (let i = 0; i < 5_000; i++) {
     digest = sha(i % 2 ? p : digest, i % 3 ? s : none, i % 7 ? p : none, i % 2 ? digest : p);
   }
+  return digest;
+}
+
+/** Encodes 32 bytes with the alphabet and byte order of SHA-crypt. */
+function encodeDigest(digest: Buffer): string {
   const encode = (...indexes: number[]) => {
     const value = indexes.reduce((sum, index) => sum << 8 | digest[index]!, 0);
     return Array.from({ length: indexes.length + 1 }, (_, i) => ALPHABET[value >> 6 * i & 63]).join("");
