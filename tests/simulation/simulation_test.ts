@@ -59,7 +59,9 @@ async function firstFailure(
   return undefined;
 }
 
-Deno.test("A provider that understates its delays causes a violation, and the failing plan can be shrunk", async () => {
+Deno.test("A provider that understates its delays causes a violation, and the failing plan can be shrunk", {
+  ignore: !LONG,
+}, async () => {
   const options = { wrapProvider: overpromising({ readLagSeconds: 0, effectBoundSeconds: 0 }) };
   const found = await firstFailure(150, options, ["S1", "S2", "S4"]);
   assert(found !== undefined, "150 seeds did not find a duplicate or an orphan");

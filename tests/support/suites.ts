@@ -2,7 +2,8 @@
  * Divides the test files outside `tests/e2e/` into suites. `deno task test` runs each file of `tests/suites/`.
  *
  * Deno gives every file that it runs its own V8 isolate, which compiles and optimizes the operator again.
- * A suite imports many test files into one isolate and pays that cost once.
+ * A suite imports many test files into one isolate and pays that cost once. The two suites of scenarios take about
+ * the same time. The third contains the tests that wait for processes and sockets.
  *
  * @module
  */
@@ -14,9 +15,7 @@ const TESTS = new URL("../", import.meta.url);
 /** The path prefixes of each suite. A file belongs to the first suite that matches, and the last matches all. */
 export const SUITES = {
   scenarios_1: ["scenarios/access/", "scenarios/lifecycle/"],
-  scenarios_2: ["scenarios/"],
-  simulation: ["simulation/"],
-  unit: ["unit/"],
+  scenarios_2: ["scenarios/", "simulation/"],
   other: [""],
 } as const;
 

@@ -33,8 +33,8 @@ interface KubeState {
 const STARTUP_TIMEOUT_MS = 120_000;
 /** Longer than any `--timeout` passed to kubectl, so that kubectl reports its own error. */
 const KUBECTL_TIMEOUT_MS = 200_000;
-/** Less frequent garbage collection reduces the CPU time of the Go programs, especially at startup. */
-const GO_ENV = { GOGC: "400" };
+/** With one thread and less frequent garbage collection, the Go programs use less CPU time. */
+const GO_ENV = { GOGC: "400", GOMAXPROCS: "1" };
 
 /** Returns the path of a program in `KUBEBUILDER_ASSETS` or on the PATH. Throws if it is not installed. */
 export async function findBinary(name: string): Promise<string> {

@@ -101,23 +101,28 @@ const withBadLists = (answer: Answer): Setup["wrap"] => (inner, sim) => ({
 for (const [label, answer] of Object.entries(BAD_LISTS)) {
   const wrap = withBadLists(answer);
   for (const readLagMs of LONG ? [0, 20 * SECOND] : [0]) {
-    Deno.test(`Lists that return ${label} change nothing (read lag: ${readLagMs} ms)`, () =>
-      runScenario({ minutes: 20, wrap, plan: { cloud: { readLagMs } } }, async (sim) => {
-        const names = ["a", "b", "c", "d", "e", "f"];
-        sim.create(names);
-        await sim.available(names, 2.9 * MINUTE);
-        const ids = names.map((n) => sim.id(n));
-        const mark = sim.mark();
-        await sim.always(
-          "IDs and endpoints are unchanged",
-          () =>
-            sim.mutations(mark).length === 0 &&
-            names.every((n, i) => sim.id(n) === ids[i] && sim.get(n).status?.endpoint !== undefined),
-          13 * MINUTE - sim.time,
-        );
-        await sim.available(names, 95 * SECOND);
-        assertEquals(sim.mutations(mark), []);
-      }));
+    const ignore = label === "endless pages" && !LONG; // Each such list reads 10,000 pages.
+    Deno.test(
+      `Lists that return ${label} change nothing (read lag: ${readLagMs} ms)`,
+      { ignore },
+      () =>
+        runScenario({ minutes: 20, wrap, plan: { cloud: { readLagMs } } }, async (sim) => {
+          const names = ["a", "b", "c", "d", "e", "f"];
+          sim.create(names);
+          await sim.available(names, 2.9 * MINUTE);
+          const ids = names.map((n) => sim.id(n));
+          const mark = sim.mark();
+          await sim.always(
+            "IDs and endpoints are unchanged",
+            () =>
+              sim.mutations(mark).length === 0 &&
+              names.every((n, i) => sim.id(n) === ids[i] && sim.get(n).status?.endpoint !== undefined),
+            13 * MINUTE - sim.time,
+          );
+          await sim.available(names, 95 * SECOND);
+          assertEquals(sim.mutations(mark), []);
+        }),
+    );
   }
 }
 

@@ -104,15 +104,19 @@ async function install(kind: typeof KIND | typeof CLASS_KIND) {
     create: (name: string, spec: object, status = 201) =>
       send("POST", path, { apiVersion: API_VERSION, kind, metadata: { name }, spec }, status),
     patch: (name: string, patch: object, status = 200) => send("PATCH", `${path}/${name}`, patch, status),
+    remove: (name: string) => send("DELETE", `${path}/${name}`, {}, 200),
   };
 }
 
 Deno.test("the embedded API refuses the same resources as a real API server", async () => {
-  const { create, patch } = await install(KIND);
+  const { create, patch, remove } = await install(KIND);
   for (const [field, fields] of [...INVALID_FIELDS, ...INVALID_COMBINATIONS]) {
     assertStringIncludes(await create(RESOURCE, { ...SPEC, ...fields }, 422), field);
   }
-  for (const fields of VALID_FIELDS) await (await install(KIND)).create(RESOURCE, { ...SPEC, ...fields });
+  for (const fields of VALID_FIELDS) {
+    await create(RESOURCE, { ...SPEC, ...fields });
+    await remove(RESOURCE);
+  }
   await create(RESOURCE, SPEC);
   for (const [, spec] of INVALID_FIELDS) await patch(RESOURCE, { spec }, 422);
   for (const [, spec] of INVALID_COMBINATIONS) await patch(RESOURCE, { spec });

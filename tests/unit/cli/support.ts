@@ -27,7 +27,7 @@ export function denoArgs(args: readonly string[], permissions: readonly string[]
  * cluster.
  */
 export function cleanEnv(extra: Readonly<Record<string, string>> = {}): Record<string, string> {
-  const kept = ["PATH", "HOME", "DENO_DIR", "TMPDIR"].flatMap((name) => {
+  const kept = ["PATH", "HOME", "DENO_DIR", "TMPDIR", "GOGC", "GOMAXPROCS"].flatMap((name) => {
     const value = Deno.env.get(name);
     return value === undefined ? [] : [[name, value] as const];
   });

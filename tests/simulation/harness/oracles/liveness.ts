@@ -381,8 +381,8 @@ function databaseProblem(
     }`;
   }
   if (irreparable) return expectReason(object, "ImmutableFieldChanged", "DriftNotRepairable");
-  const late = world.cloud.databases(ACCOUNT).some((d) => foundLate(object, d));
-  if (late && condition(object, "Synced") === "False/DatabaseExists") return undefined;
+  const reportsExisting = condition(object, "Synced") === "False/DatabaseExists";
+  if (reportsExisting && world.cloud.databases(ACCOUNT).some((d) => foundLate(object, d))) return undefined;
   const expected = full ? "False/StorageFull" : "True/Available";
   const bad = !taken &&
     (condition(object, "Ready") !== expected || condition(object, "Synced") !== expected);

@@ -1,12 +1,12 @@
 /** Tests the `simulate` command: replays and workers. @module */
 import { assert, assertEquals } from "@std/assert";
-import { LONG } from "../support/long.ts";
-import { parseFlags } from "./cli/flags.ts";
-import { runSeeds } from "./harness/batch.ts";
-import { parsePin, pinFlags, type Pins } from "./harness/plans/pins.ts";
-import { denoFlags } from "../unit/cli/support.ts";
+import { LONG } from "../../support/long.ts";
+import { parseFlags } from "../../simulation/cli/flags.ts";
+import { runSeeds } from "../../simulation/harness/batch.ts";
+import { parsePin, pinFlags, type Pins } from "../../simulation/harness/plans/pins.ts";
+import { denoFlags } from "./support.ts";
 
-const ROOT = new URL("../../", import.meta.url).pathname;
+const ROOT = new URL("../../../", import.meta.url).pathname;
 
 /** Runs the command and returns its exit code and combined output. */
 async function simulate(...args: readonly string[]): Promise<{ code: number; lines: string[] }> {

@@ -1,3 +1,0 @@
-import { loadSuite } from "../support/suites.ts";
-
-await loadSuite("unit");
