@@ -98,9 +98,15 @@ export async function startDemo(options: ShellOptions, cloud = "simulated"): Pro
   }
 }
 
-/** Copies the sources to a new temporary directory and returns its path. */
+let checkoutPath: string | undefined;
+
+/**
+ * Copies the sources to a temporary directory and returns its path. Remove it before the next call, which
+ * uses the same path, because Deno caches compiled modules by path.
+ */
 export async function checkOut(): Promise<string> {
-  const directory = await Deno.makeTempDir({ prefix: "docs-" });
+  if (checkoutPath !== undefined) await Deno.mkdir(checkoutPath, { mode: 0o700 });
+  const directory = checkoutPath ??= await Deno.makeTempDir({ prefix: "docs-" });
   const files = ["main.ts", "deno.json", "deno.lock", "npm.import_map.json"];
   for (const name of [...files, "src", "tools", "crds", "deploy", "examples"]) {
     await cp(ROOT + name, `${directory}/${name}`, { recursive: true });

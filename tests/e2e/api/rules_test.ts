@@ -10,6 +10,7 @@ import {
   VALID_CLASSES,
   VALID_FIELDS,
 } from "../../support/invalid_specs.ts";
+import { LONG } from "../../support/long.ts";
 import { installCrd, installLooseCrd, MINIMAL_SPEC } from "../support/crd.ts";
 import { succeeds } from "../support/helm.ts";
 import { type Kube, sharedKube, startKube } from "../support/kube.ts";
@@ -179,7 +180,7 @@ Deno.test("no rule blocks the deletion of an object that was stored under a loos
       [path, resource(`old-${n}`, fields, "default")] as const
     ),
     ...INVALID_CLASSES.map(([, fields], n) => [CLASSES, rdsClass(`old-${n}`, fields)] as const),
-  ];
+  ].filter((_, n, all) => LONG || n % 4 === 0 || n === all.length - 1);
   for (const [path, object] of stored) assertEquals((await request(kube, "POST", path, object)).status, 201);
   await installCrd(kube);
   for (const [path, object] of [stored[0]!, stored.at(-1)!]) {

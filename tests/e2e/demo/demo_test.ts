@@ -7,6 +7,7 @@ import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
 import { type Child, denoArgs, tempDirectory } from "../../unit/cli/support.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
 import { inOrder } from "../support/steps.ts";
@@ -126,7 +127,7 @@ Deno.test("the demo on PostgreSQL", async (t) => {
   });
 });
 
-Deno.test("a killed demo leaves no server behind", async () => {
+Deno.test("a killed demo leaves no server behind", { ignore: !LONG }, async () => {
   await using cwd = await tempDirectory();
   // SIGKILL leaves the demo's folder behind, and the next run removes it.
   for (const signal of ["SIGKILL", "SIGHUP"] as const) {

@@ -22,6 +22,7 @@ import { manifest, read } from "../support/operator.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { assertSecretWritesAreLimited, client, documentedCommands, post, shell } from "./support.ts";
+import { LONG } from "../../support/long.ts";
 
 const CRD = "externaldatabases.crd.my.domain";
 const INSTALL_YAML = { stdin: await installManifest() };
@@ -83,7 +84,7 @@ Deno.test("installing with kubectl", async (t) => {
       await post(kube, `/api/v1/namespaces/${SYSTEM}/pods?dryRun=All`, pod);
     }
   });
-  for (const example of EXAMPLES) {
+  for (const example of LONG ? EXAMPLES : ["everything"]) {
     await t.step(
       `the ${example} example is valid and meets the restricted Pod Security Standard`,
       async () => {

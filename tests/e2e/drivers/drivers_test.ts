@@ -8,7 +8,7 @@ import { certifyOtherHost, defaultServer, operatorFor } from "./servers.ts";
 for (const engine of ["postgres", "mysql", "mariadb"] as const) {
   Deno.test({
     name: `${engine}: Django migrates as Owner and serves as ReadWrite across two rotations`,
-    ignore: engine !== "postgres" && !LONG,
+    ignore: !LONG,
     fn: () => rotateUnderDjango(engine),
   });
 

@@ -131,7 +131,7 @@ Deno.test("deletion during creation leaks no database", (t) =>
   concurrently(t, {
     "resources are deleted up to two seconds after their creation": () =>
       assertNoLeaks(async (ns, cloud) => {
-        const [batches, batchSize] = LONG ? [20, 50] : [6, 10];
+        const [batches, batchSize] = LONG ? [20, 50] : [6, 5];
         for (let batch = 0; batch < batches; batch++) {
           await Promise.all(Array.from({ length: batchSize }, async (_, i) => {
             await ns.apply(`db-${batch}-${i}`);

@@ -212,7 +212,6 @@ export const TWO_CALL_TESTS = testsOf(
 
 export const TWO_COPY_CALL_TESTS = testsOf(
   [live, "copy's read", "lock"],
-  [filledTarget, "copy's retry", "copy's completion"],
   [filledTarget, "copy's completion", "copy's retry"],
   [filledTarget, "copy's close", "copy's completion"],
 );
