@@ -171,27 +171,36 @@ async function assertDeletable(kube: Kube, path: string, what: string): Promise<
   }
 }
 
-Deno.test("no rule blocks the deletion of an object that was stored under a looser schema", async () => {
-  await using kube = await startKube();
-  const { path } = new Namespace(kube, "default");
-  for (const name of [CRD_NAME, CLASS_CRD_NAME]) await installLooseCrd(kube, name);
-  const stored = [
-    ...[...INVALID_FIELDS, ...INVALID_COMBINATIONS].map(([, fields], n) =>
-      [path, resource(`old-${n}`, fields, "default")] as const
-    ),
-    ...INVALID_CLASSES.map(([, fields], n) => [CLASSES, rdsClass(`old-${n}`, fields)] as const),
-  ].filter((_, n, all) => LONG || n % 4 === 0 || n === all.length - 1);
-  for (const [path, object] of stored) assertEquals((await request(kube, "POST", path, object)).status, 201);
-  await installCrd(kube);
-  for (const [path, object] of [stored[0]!, stored.at(-1)!]) {
-    await until("the new schema is enforced", async () => {
-      const renamed = { ...object, metadata: { name: "probe" } };
-      return (await request(kube, "POST", `${path}?dryRun=All`, renamed)).status === 422;
-    });
-  }
-  await Promise.all(
-    stored.map(([path, { metadata, spec }]) =>
-      assertDeletable(kube, `${path}/${metadata.name}`, JSON.stringify(spec))
-    ),
-  );
-});
+Deno.test(
+  "no rule blocks the deletion of an object that was stored under a looser schema",
+  { ignore: !LONG },
+  async () => {
+    await using kube = await startKube();
+    const { path } = new Namespace(kube, "default");
+    for (const name of [CRD_NAME, CLASS_CRD_NAME]) await installLooseCrd(kube, name);
+    const stored = [
+      ...[...INVALID_FIELDS, ...INVALID_COMBINATIONS].map(([, fields], n) =>
+        [path, resource(`old-${n}`, fields, "default")] as const
+      ),
+      ...INVALID_CLASSES.map(([, fields], n) => [CLASSES, rdsClass(`old-${n}`, fields)] as const),
+    ];
+    for (const [path, object] of stored) {
+      assertEquals(
+        (await request(kube, "POST", path, object)).status,
+        201,
+      );
+    }
+    await installCrd(kube);
+    for (const [path, object] of [stored[0]!, stored.at(-1)!]) {
+      await until("the new schema is enforced", async () => {
+        const renamed = { ...object, metadata: { name: "probe" } };
+        return (await request(kube, "POST", `${path}?dryRun=All`, renamed)).status === 422;
+      });
+    }
+    await Promise.all(
+      stored.map(([path, { metadata, spec }]) =>
+        assertDeletable(kube, `${path}/${metadata.name}`, JSON.stringify(spec))
+      ),
+    );
+  },
+);

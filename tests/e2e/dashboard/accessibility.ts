@@ -158,4 +158,5 @@ browserTest(
     await using operator = serveSamples(sampleFleet(4_000, now), [detail, stuck]);
     assertEquals(await inspect(browser, operator.url, Deno.env.get("DASHBOARD_SCREENSHOTS")), []);
   },
+  { ignore: !LONG },
 );

@@ -15,9 +15,10 @@ Deno.test.afterAll(() => browser?.close());
 export function browserTest(
   name: string,
   test: (context: BrowserContext, t: Deno.TestContext) => Promise<void>,
+  { ignore = false } = {},
 ): void {
   // The connection to the browser outlives each test, which the sanitizers would report as a leak.
-  Deno.test(name, { sanitizeOps: false, sanitizeResources: false }, async (t) => {
+  Deno.test(name, { ignore, sanitizeOps: false, sanitizeResources: false }, async (t) => {
     await using context = await browser.createBrowserContext();
     await test(context, t);
   });

@@ -4,6 +4,7 @@ import { serveEmbeddedApi } from "../../../src/demo/kube_api/serve.ts";
 import { kubeContract, SPEC, testCrd } from "../../contract/kube/suite.ts";
 import { findBinary, sharedKube } from "../support/kube.ts";
 import { run } from "../support/process.ts";
+import { LONG } from "../../support/long.ts";
 
 const GROUP = "kubectl.example.com";
 
@@ -82,7 +83,7 @@ async function checkKubectl(kubeconfig: string): Promise<void> {
   await kubectl("delete namespace everyday --wait=false", /deleted/);
 }
 
-Deno.test("A real API server satisfies the contract of the embedded API", async (t) => {
+Deno.test("A real API server satisfies the contract of the embedded API", { ignore: !LONG }, async (t) => {
   const kube = await sharedKube();
   try {
     await kubeContract(t, (path, init) => kube.fetch(path, init));

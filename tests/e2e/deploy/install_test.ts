@@ -162,13 +162,13 @@ Deno.test("installing with Helm", async (t) => {
       // No pods run here, so the error shows which pod kubectl looked for.
       await assertRejects(() => shell(kube, command), Error, 'pods "leader-x7k2p" not found');
     }
-  });
+  }, { ignore: !LONG });
   await step("a rollback restores the CRD of that revision", async () => {
     for (const revision of ["1", "2"]) {
       await succeeds(release("rollback", revision));
       assertEquals(await hasOldColumn(), revision === "1");
     }
-  });
+  }, { ignore: !LONG });
   await step("a second release is refused unless it is limited to namespaces", async () => {
     const install = [
       "install",
@@ -182,7 +182,7 @@ Deno.test("installing with Helm", async (t) => {
     assertMatch(stderr, /ClusterRole.*externaldatabase-operator.*ownership/s);
     await succeeds(helm([...install, "--set=namespaces={team-a}"], kube));
     await succeeds(helm(["uninstall", "second", "-n=elsewhere"], kube));
-  });
+  }, { ignore: !LONG });
   await step("uninstalling keeps the CRDs, resources and finalizers", async () => {
     await succeeds(release("uninstall"));
     assert(!(await admin.ok("get deployments,clusterroles -A -o name")).includes(NAME));
@@ -202,7 +202,7 @@ Deno.test("installing with Helm", async (t) => {
     await succeeds(kube.kubectlWith(INSTALL_YAML, "apply", "-f-"));
     assert((await release("install", CHART)).code !== 0);
     await succeeds(release("install", CHART, "--take-ownership", "--force-conflicts"));
-  });
+  }, { ignore: !LONG });
   await step("the documented command deletes both CRDs", async () => {
     await admin.ok('patch edb orders --type=merge -p {"metadata":{"finalizers":null}}');
     await awaitCrdDeletion(kube, runDocumented("upgrade.md", "kubectl delete crd"));

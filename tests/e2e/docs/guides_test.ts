@@ -6,6 +6,7 @@ import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { checkOut, runDocument, shellEnv, startDemo } from "../../docs/run.ts";
 import { codeBlocks, read, ROOT } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
+import { LONG } from "../../support/long.ts";
 import { denoArgs, tempDirectory } from "../../unit/cli/support.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
@@ -47,15 +48,19 @@ const SIMULATED_GUIDES = [
   "docs/how-to/snapshot.md",
 ];
 
-Deno.test("the guides for database owners work in the demo's simulated cloud", async () => {
-  await using stack = new AsyncDisposableStack();
-  const shell = await workspace(stack);
-  stack.use(await startDemo(shell));
-  const results = await Promise.allSettled(
-    SIMULATED_GUIDES.map(async (path) => runDocument(path, await read(path), shell)),
-  );
-  assertEquals(results.flatMap((result) => result.status === "rejected" ? [`${result.reason}`] : []), []);
-});
+Deno.test(
+  "the guides for database owners work in the demo's simulated cloud",
+  { ignore: !LONG },
+  async () => {
+    await using stack = new AsyncDisposableStack();
+    const shell = await workspace(stack);
+    stack.use(await startDemo(shell));
+    const results = await Promise.allSettled(
+      SIMULATED_GUIDES.map(async (path) => runDocument(path, await read(path), shell)),
+    );
+    assertEquals(results.flatMap((result) => result.status === "rejected" ? [`${result.reason}`] : []), []);
+  },
+);
 
 Deno.test("the guides for application developers work in the demo", async (t) => {
   const step = inOrder(t);

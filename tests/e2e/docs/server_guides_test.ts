@@ -8,6 +8,7 @@ import { CLASSES, TestCluster } from "../providers/cluster.ts";
 import { findBinary } from "../support/kube.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
+import { LONG } from "../../support/long.ts";
 
 const SYSTEM = "externaldatabase-system";
 const INSTALLATION = `${Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/postgresql"}/15`;
@@ -94,7 +95,7 @@ Deno.test("the guides for SQL servers work on PostgreSQL", async (t) => {
       work: () => server.upgradeMajor(INSTALLATION, INSTALLATION),
     });
     await assertIntact();
-  });
+  }, { ignore: !LONG });
   await step("the first server is retired, and its data stays", async () => {
     const { database } = await cluster.secret("orders");
     await Deno.writeTextFile(`${cluster.dir}/servers`, spare.urlOf(OPERATOR), { append: true });

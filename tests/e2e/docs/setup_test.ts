@@ -16,6 +16,7 @@ import { messageOf } from "../support/operator.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
+import { LONG } from "../../support/long.ts";
 
 const [SETUP, IMPORT] = [await read("docs/setup.md"), await read("docs/how-to/import.md")];
 const blocks = (page: string, wanted: string) =>
@@ -134,7 +135,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     // Its own namespace needs no grant to name it.
     await apply("again", { providerId: "db_chosen" });
     assertEquals((await ns.ready("again")).status!.providerId, ids[0]);
-  });
+  }, { ignore: !isPostgres && !LONG });
   if (isPostgres) {
     await step(
       "an import gets a dedicated owner, keeps its extensions and counts unusable objects",
@@ -212,7 +213,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     await apply("hostile", { providerId: hostile }, other);
     await run(/kubectl .*/.exec(await refusal("hostile", "Conflict", other))![0]);
     assertStringIncludes(await ns.kubectl(`get edbclass ${engine} -o jsonpath={.spec.adoption}`), hostile);
-  });
+  }, { ignore: !isPostgres && !LONG });
 }
 
 Deno.test("an administrator sets up PostgreSQL with the operator on their machine", async (t) => {

@@ -11,11 +11,12 @@ import { logsIn, sql } from "../postgres/support.ts";
 import { CLASSES, SECRETS, TestCluster } from "../providers/cluster.ts";
 import { findBinary } from "../support/kube.ts";
 import { startRds } from "../support/rds.ts";
+import { LONG } from "../../support/long.ts";
 
 const GUIDE = "docs/how-to/share-rds-instance.md";
 const SYSTEM = "externaldatabase-system";
 
-Deno.test("an RDS resource's Secret backs a class, also after a rotation", async () => {
+Deno.test("an RDS resource's Secret backs a class, also after a rotation", { ignore: !LONG }, async () => {
   await using stack = new AsyncDisposableStack();
   const rds = stack.adopt(await startRds(), (rds) => rds.stop());
   const server = stack.use(await startProfile({ ...PROFILES["RDS 15 as the master user"], major: 16 }));

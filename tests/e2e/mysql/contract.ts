@@ -55,12 +55,13 @@ for (const engine of LONG ? ENGINES : ["mariadb"] as const) {
     ...NEWER_FORMAT_TESTS,
     ...REPAIR_TESTS,
     ...SPEC_TESTS,
-    ...USERNAME_OPERATOR_TESTS,
+    ...LONG && USERNAME_OPERATOR_TESTS,
   });
 }
 
 for (const engine of ENGINES) {
-  for (const [name, test] of Object.entries({ ...USERNAME_TESTS, ...MYSQL_USERNAME_TESTS })) {
+  const tests = { ...(LONG || engine === "mariadb") && USERNAME_TESTS, ...MYSQL_USERNAME_TESTS };
+  for (const [name, test] of Object.entries(tests)) {
     Deno.test(`${engine}: ${name}`, async () => {
       await using subject = await subjectOn(engine);
       await test(subject);

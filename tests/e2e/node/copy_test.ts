@@ -127,25 +127,23 @@ Deno.test("copies on a real node", async (t) => {
     await assertNothingLeft();
   });
 
-  if (LONG) {
-    await step("a copy survives the loss of its pod, its connection and the operator", async () => {
-      await copy("survivor", "slow");
-      const first = await untilHeld("survivor");
-      await admin.ok(`delete pods --all -n ${JOBS} --force --grace-period=0`);
-      await retryAfterFailure("survivor", "1");
-      const second = await untilHeld("survivor", first.attempt);
-      await psql(kube, adminUri(17), `SELECT pg_terminate_backend(pid) ${second.session}`);
-      await retryAfterFailure("survivor", "2");
-      const third = await untilHeld("survivor", second.attempt);
-      await admin.ok(`delete pods -n ${SYSTEM} -l app=${NAME} --force --grace-period=0`);
-      await psql(kube, adminUri(17), "CREATE ROLE proceed");
-      await admin.ok(`wait --for=condition=Ready edb/survivor --timeout=${POD_TIMEOUT_MS}ms`);
-      assertEquals((await namespace.get("survivor"))?.status?.copy?.attempt, third.attempt);
-      assertEquals(await query("survivor-connection", "TABLE gated"), "1");
-      await psql(kube, adminUri(17), "DROP ROLE proceed");
-      await assertNothingLeft();
-    });
-  }
+  await step("a copy survives the loss of its pod, its connection and the operator", async () => {
+    await copy("survivor", "slow");
+    const first = await untilHeld("survivor");
+    await admin.ok(`delete pods --all -n ${JOBS} --force --grace-period=0`);
+    await retryAfterFailure("survivor", "1");
+    const second = await untilHeld("survivor", first.attempt);
+    await psql(kube, adminUri(17), `SELECT pg_terminate_backend(pid) ${second.session}`);
+    await retryAfterFailure("survivor", "2");
+    const third = await untilHeld("survivor", second.attempt);
+    await admin.ok(`delete pods -n ${SYSTEM} -l app=${NAME} --force --grace-period=0`);
+    await psql(kube, adminUri(17), "CREATE ROLE proceed");
+    await admin.ok(`wait --for=condition=Ready edb/survivor --timeout=${POD_TIMEOUT_MS}ms`);
+    assertEquals((await namespace.get("survivor"))?.status?.copy?.attempt, third.attempt);
+    assertEquals(await query("survivor-connection", "TABLE gated"), "1");
+    await psql(kube, adminUri(17), "DROP ROLE proceed");
+    await assertNothingLeft();
+  }, { ignore: !LONG });
 
   await step("deleting the source while it is read fails the copy, and publishes nothing", async () => {
     // This table fills the pipe, so the dump cannot finish before the restore does.
@@ -182,7 +180,7 @@ Deno.test("copies on a real node", async (t) => {
       "",
     );
     await assertNothingLeft();
-  });
+  }, { ignore: !LONG });
 
   await admin.ok(`delete -f ${ROOT}examples/quickstart/app.yaml --ignore-not-found`);
   await namespace.deleteAll();

@@ -118,7 +118,7 @@ Deno.test("the quickstart", async (t) => {
     await namespace.annotate("orders", "db.my.domain/rotate-password", "1");
     await until("the password changes", async () => (await connection()).password !== before.password);
     await succeeds(psql((await connection()).uri!, "-c", "SELECT 1"));
-  });
+  }, { ignore: !LONG });
 
   await step("the cleanup locks the database and removes the pods", async () => {
     const { uri, database } = await connection();

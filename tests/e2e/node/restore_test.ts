@@ -13,6 +13,7 @@ import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { connect, POD_TIMEOUT_MS } from "./cluster.ts";
 import { adminUri, installTwoServers, psql } from "./two_servers.ts";
+import { LONG } from "../../support/long.ts";
 
 const GUIDE = "docs/how-to/copy.md";
 const SPEC = {
@@ -141,7 +142,7 @@ Deno.test("kubectl edb copy and restore", async (t) => {
     assertEquals((await namespace.ready("orders")).status!.providerId, id);
   });
 
-  await step("the nightly example deletes only the older copies that nothing protects", async () => {
+  await step("--keep deletes only the older copies that nothing protects", async () => {
     const rotated = { labels: { [COPY_LABEL.keep]: "true" } };
     const spec = { version: "17", restoreFrom: { database: { name: "orders" } } };
     for (const name of ["a-old", "b-protected", "c-in-use"]) {
@@ -149,25 +150,32 @@ Deno.test("kubectl edb copy and restore", async (t) => {
     }
     await namespace.ready("c-in-use");
     await edb("restore orders --from=c-in-use --yes", { KILL_AFTER: "^create" });
+    const before = await names();
+    await succeeds(edb("copy orders newest --keep=1"));
+    assertEquals(
+      await names(),
+      [...before, "newest"].filter((name) => name !== "a-old").sort(),
+    );
+    await succeeds(edb("restore orders --from=c-in-use", { stdin: "y\n" }));
+  });
+
+  await step("the nightly example adds a copy that a later run may delete", async () => {
+    const before = await names();
     await follow("Copy every night", await envOf("owner"));
     await namespace.kubectl("create job tonight --from=cronjob/orders-nightly-copy");
     await namespace.kubectl(`wait --for=condition=Complete job/tonight --timeout=${POD_TIMEOUT_MS}ms`);
-    const before = await names();
-    const nightly = before.find((name) => /^orders-\d{8}-\d{6}$/.test(name))!;
+    const after = await names();
+    const nightly = after.find((name) => /^orders-\d{8}-\d{6}$/.test(name))!;
     const { metadata, spec: { deletionPolicy, recoveryWindow } } = await namespace.ready(nightly);
     assertEquals([metadata.labels?.[COPY_LABEL.source], deletionPolicy, recoveryWindow], [
       "orders",
       "Delete",
       "1h",
     ]);
-    assert(before.includes("a-old"));
-    await succeeds(edb("copy orders newest --keep=1"));
-    assertEquals(
-      await names(),
-      [...before, "newest"].filter((name) => name !== "a-old" && name !== nightly).sort(),
-    );
-    await succeeds(edb("restore orders --from=c-in-use", { stdin: "y\n" }));
-  });
+    assertEquals(after, [...before, nightly].sort());
+    await succeeds(edb("copy orders latest --keep=1"));
+    assert(!(await names()).includes(nightly));
+  }, { ignore: !LONG });
 
   await step("a protected database is retained, if the class allows that", async () => {
     await namespace.patch("orders", { spec: { deletionProtection: true } });

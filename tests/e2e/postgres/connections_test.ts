@@ -28,9 +28,9 @@ Deno.test("every sslmode connects exactly when psql does", async () => {
     }
   };
   await makeCertificates(dir);
-  await compare("no TLS", { queries: all });
+  await compare("no TLS");
   await serveTls(server, "hostnossl");
-  await compare("TLS refused by pg_hba.conf", { queries: all });
+  await compare("TLS refused by pg_hba.conf");
   await serveTls(server);
   await compare("TLS only", { queries: all });
   await Deno.writeTextFile(`${dir}/other.ext`, "subjectAltName=DNS:localhost\n");

@@ -127,7 +127,9 @@ for (const major of MAJORS) {
     });
   });
 
-  Deno.test(`PostgreSQL ${major}: a create with a chosen name and extensions recovers after any statement`, async () => {
+  Deno.test(`PostgreSQL ${major}: a create with a chosen name and extensions recovers after any statement`, {
+    ignore: !LONG,
+  }, async () => {
     const extensions = ["tcn"];
     const { create } = await recordCalls(await sharedServer(major), { databaseName: "shop", extensions });
     await cutEach(major, create, async ({ server, proxy, first, second }, n, cut) => {

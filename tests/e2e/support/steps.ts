@@ -1,9 +1,9 @@
 /** Runs test steps in sequence or concurrently. */
 
-/** Returns a function that runs a step and aborts the test if the step fails. */
-export function inOrder(t: Deno.TestContext): (name: string, work: () => Promise<void>) => Promise<void> {
-  return async (name, work) => {
-    if (!await t.step(name, work)) {
+/** Returns a function that runs a step, unless `ignore` is set, and aborts the test if the step fails. */
+export function inOrder(t: Deno.TestContext) {
+  return async (name: string, fn: () => Promise<void>, { ignore = false } = {}): Promise<void> => {
+    if (!await t.step({ name, fn, ignore }) && !ignore) {
       throw new Error(`Skipping the remaining steps because this step failed: ${name}`);
     }
   };
