@@ -46,6 +46,8 @@ Deno.test("relabeling a class and killing a shard under churn cause no duplicate
     for (let i = 0; churning; i++) {
       await ns.apply(`${className}-${COUNT + i}`, { className });
       await ns.patch(`${className}-${i + 1}`, { spec: { sizeGb: 30 } });
+      // If a deletion races with the finalizer write, the kill can leave an orphan, as docs/safety.md says.
+      await ns.waitFor(`${className}-${i}`, ({ metadata }) => metadata.finalizers !== undefined);
       await ns.delete(`${className}-${i}`);
       await delay(CHURN_MS);
     }
