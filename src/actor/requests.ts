@@ -143,7 +143,8 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
   // Count the database as missing in the circuit breaker, unless the resource no longer exists. In that case,
   // nothing would ever remove it from the count.
   if (!stores.resource.removed) env.noteAbsent(uid);
-  env.requestPoll();
+  // If lists show a database that reads by ID do not find, each early poll would cause another read.
+  if (env.clock.monotonic() - stores.cache.reappearedAt >= ctx.view.pollMs) env.requestPoll();
 }
 
 /** Finds and caches the databases that carry the resource's UID tag. */

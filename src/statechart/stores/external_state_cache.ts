@@ -32,6 +32,8 @@ export class ExternalStateCache {
   lastReadAt: number;
   /** When a poll last omitted the database. Only a read by ID shows whether it is missing. */
   unlistedAt = -Infinity;
+  /** When the database was last found again after it had been reported as missing. */
+  reappearedAt = -Infinity;
   #invalidatedAt = -Infinity;
   #mutatedAt = -Infinity;
 
@@ -66,7 +68,10 @@ export class ExternalStateCache {
     if (this.observation === undefined || phaseOf(observation) !== phaseOf(this.observation)) {
       this.phaseSince = observation.sentAt;
     }
-    if (observation.kind === "present") this.unlistedAt = -Infinity;
+    if (observation.kind === "present") {
+      this.unlistedAt = -Infinity;
+      if (this.observation?.kind === "absent") this.reappearedAt = now;
+    }
     this.observation = observation;
     this.lastReadAt = now;
     this.error = undefined;

@@ -63,7 +63,7 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
       const size = LONG ? 30 : 8;
       world.start();
       const names = await fleet(world, size);
-      const mark = world.cloud.ledger.mark();
+      const [mark, from] = [world.cloud.ledger.mark(), world.clock.monotonic()];
       const endFault = inject(world);
       // Make three resources read their own database now, before the next poll lists all databases.
       world.cluster.edit("default", names[0]!, { pollInterval: "10s" });
@@ -73,6 +73,9 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
       world.cluster.delete("default", names[3]!);
       await world.run(LONG ? 4 * POLL_INTERVAL : POLL_INTERVAL + MINUTE);
       assertEquals(world.cloud.ledger.effects({ by: "api", since: mark }), []);
+      const perSecond = world.cloud.ledger.calls({ since: mark }).length / (world.clock.monotonic() - from) *
+        1_000;
+      assert(perSecond < 2, `${perSecond} calls per second`);
       assertEquals(world.cluster.all().length, size);
       for (const { metadata } of world.cluster.all()) assertEquals(metadata.finalizers, [FINALIZER]);
       if (absent) {
