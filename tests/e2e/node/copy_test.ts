@@ -10,6 +10,7 @@ import { NAME, SYSTEM } from "../support/installed.ts";
 import { Namespace, until } from "../support/namespace.ts";
 import { inOrder } from "../support/steps.ts";
 import { connect, POD_TIMEOUT_MS } from "./cluster.ts";
+import { restores } from "./restores.ts";
 import { adminUri, installTwoServers, psql } from "./two_servers.ts";
 import { LONG } from "../../support/long.ts";
 
@@ -184,4 +185,5 @@ Deno.test("copies on a real node", async (t) => {
 
   await admin.ok(`delete -f ${ROOT}examples/quickstart/app.yaml --ignore-not-found`);
   await namespace.deleteAll();
+  await t.step("kubectl edb copy and restore", (t) => restores(t, kube));
 });

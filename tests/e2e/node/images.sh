@@ -1,11 +1,14 @@
 #!/bin/bash
 # Builds the test node's images as archives in $NODE_DIR/images. node.sh runs this in a private mount namespace.
 #
-#   stand_ins   assemble substitutes for the pause, PostgreSQL, kubectl and Deno images from programs on this machine
-#   operator    build the Dockerfiles of the operator and the plugin on the substitutes for Deno's images
+#   stand_ins   assemble substitutes for the pause, PostgreSQL and Deno images from programs on this machine
+#   operator    build the Dockerfile on the substitutes for Deno's images
+#   extras      build the images that only the long tests use: a second one of the operator, and the plugin's
 set -euo pipefail
 repository=$(readlink -f "${0%/*}/../../..")
 build=$NODE_DIR/build
+name=docker.io/library/externaldatabase-operator
+app_version=$(sed -n 's/^appVersion: //p' "$repository/deploy/helm/externaldatabase-operator/Chart.yaml")
 
 buildah() { command buildah --storage-driver=overlay --root="$build/storage" --runroot="$build/run" "$@"; }
 bud() { buildah bud --isolation=chroot --network=host --pull-never --layers=false "$@" > "$build/log" 2>&1 || { cat "$build/log" && false; }; }
@@ -73,10 +76,6 @@ stand_ins() {
   archive localhost/pause:1 '{ "Entrypoint": ["/bin/sleep", "2147483647"] }'
   for major in 15 16 17; do postgres $major; done
 
-  begin
-  cp -L "$(command -v kubectl)" "$root/bin/"
-  base_image "$(grep -o 'registry.k8s.io/kubectl:[^ ]*' "$repository/examples/nightly-copy/Dockerfile")" 'FROM scratch'
-
   # As in Deno's own images, the final stage has no shell, and the pod cannot write to DENO_DIR.
   local version
   version=$(sed -n 's/^ARG DENO_VERSION=//p' "$repository/Dockerfile")
@@ -90,16 +89,22 @@ stand_ins() {
 }
 
 operator() {
-  local name=docker.io/library/externaldatabase-operator version import_map container
-  version=$(sed -n 's/^appVersion: //p' "$repository/deploy/helm/externaldatabase-operator/Chart.yaml")
+  local import_map
   import_map=$(cd "$repository" && deno task -q import-map)
-  bud ${import_map:+--build-arg=STD_SOURCE=npm} -t "$name:$version" "$repository"
-  save "$name:$version"
+  bud ${import_map:+--build-arg=STD_SOURCE=npm} -t "$name:$app_version" "$repository"
+  save "$name:$app_version"
+}
+
+extras() {
+  local container
   # The upgrade test needs a second image. A label is enough to give it another ID.
-  container=$(buildah from --pull-never "$name:$version")
+  container=$(buildah from --pull-never "$name:$app_version")
   buildah config --label=rebuilt=true "$container"
   buildah commit -q --rm "$container" "$name:rebuilt" > /dev/null
   save "$name:rebuilt"
+  begin
+  cp -L "$(command -v kubectl)" "$root/bin/"
+  base_image "$(grep -o 'registry.k8s.io/kubectl:[^ ]*' "$repository/examples/nightly-copy/Dockerfile")" 'FROM scratch'
   bud -f "$repository/examples/nightly-copy/Dockerfile" -t docker.io/library/kubectl-edb:local "$repository"
   save docker.io/library/kubectl-edb:local
 }

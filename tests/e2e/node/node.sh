@@ -16,7 +16,7 @@ self=$(readlink -f "$0")
 here=${self%/*}
 repository=${here%/tests/e2e/node}
 NODE_DIR=$(readlink -m "${NODE_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/externaldatabase-node}")
-tools=$NODE_DIR/tools state=$NODE_DIR/state
+tools=$NODE_DIR/tools state=$NODE_DIR/state images=(operator extras)
 export NODE_DIR PATH=$tools/usr/bin:$tools/usr/sbin:$tools/coredns/bin:${KUBEBUILDER_ASSETS:+$KUBEBUILDER_ASSETS:}$PATH
 
 fail() { echo "$*" >&2 && exit 1; }
@@ -73,7 +73,7 @@ cmd_up() {
   ! is_up || fail "A node is already up in $NODE_DIR. Run \"$0 down\", or set NODE_DIR to start another."
   cmd_down
   cmd_tools
-  build stand_ins operator
+  build stand_ins "${images[@]}"
   mkdir -p "$state"/{lib,log}
   create_cgroups
   setsid unshare --net --mount --pid --ipc --uts --fork --kill-child --mount-proc "$self" init \
@@ -103,7 +103,7 @@ cmd_in() {
 }
 
 cmd_reload() {
-  build operator
+  build "${images[@]}"
   load_images
   # The Deployment's replacement pods start from the new image, which has the same name.
   cmd_in kubectl delete pods -A -l app=externaldatabase-operator
@@ -119,6 +119,7 @@ cmd_test() {
   if ! is_up; then
     trap cmd_down EXIT
     trap 'exit 1' INT TERM
+    [ "${LONG_TESTS:-}" = 1 ] || images=(operator)
     cmd_up
   fi
   # Bash runs a trap during `wait`, but not during a command in the foreground.

@@ -79,7 +79,7 @@ Deno.test("the operator's pod", async (t) => {
   await t.step({
     name: "becomes ready with only an IPv6 address",
     // Only the test node has this RuntimeClass.
-    ignore: !ON_TEST_NODE,
+    ignore: !ON_TEST_NODE || !LONG,
     async fn() {
       await using pod = await start({ runtimeClassName: "ipv6-only" });
       await pod.ready();

@@ -7,12 +7,13 @@ import { read } from "../../docs/support.ts";
 import { client } from "../deploy/support.ts";
 import { ROOT, succeeds } from "../support/helm.ts";
 import { SYSTEM } from "../support/installed.ts";
+import type { Kube } from "../support/kube.ts";
 import { Namespace } from "../support/namespace.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
-import { connect, POD_TIMEOUT_MS } from "./cluster.ts";
-import { adminUri, installTwoServers, psql } from "./two_servers.ts";
+import { POD_TIMEOUT_MS } from "./cluster.ts";
+import { adminUri, psql } from "./two_servers.ts";
 import { LONG } from "../../support/long.ts";
 
 const GUIDE = "docs/how-to/copy.md";
@@ -27,10 +28,9 @@ const SPEC = {
 const killer = (kubectl: string) =>
   `#!/bin/bash\n${kubectl} "$@" || exit\n[[ ! "$*" =~ \${KILL_AFTER:-^$} ]] || kill -KILL $PPID\n`;
 
-Deno.test("kubectl edb copy and restore", async (t) => {
+/** Needs the servers of `installTwoServers`. Changes their class. */
+export async function restores(t: Deno.TestContext, kube: Kube): Promise<void> {
   const step = inOrder(t);
-  await using kube = await connect();
-  await using _ = await installTwoServers(kube);
   const admin = client(kube);
   const namespace = await Namespace.create(kube);
   await namespace.kubectl("create rolebinding tenant --clusterrole=edit --user=tenant");
@@ -214,4 +214,4 @@ Deno.test("kubectl edb copy and restore", async (t) => {
   }
   await namespace.deleteAll();
   await admin.ok(`delete namespace ${namespace.name} --wait=false`);
-});
+}
