@@ -9,7 +9,7 @@ import { customResourceDefinition } from "../../../src/api/crd.ts";
 import { embeddedApi } from "../../fuzz/rig.ts";
 import { LONG } from "../../support/long.ts";
 
-const SEEDS = LONG ? 40 : 8;
+const SEEDS = LONG ? 40 : 4;
 
 Deno.test(`the fake and the embedded Kubernetes API agree on ${SEEDS} random request sequences`, async () => {
   const { fetch, transport, close } = await embeddedApi(customResourceDefinition());

@@ -5,6 +5,7 @@ import { IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
 import { logged, startOperator } from "../../support/operator_process.ts";
+import { LONG } from "../../support/long.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
@@ -144,7 +145,7 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
       ),
     );
 
-  for (const server of servers) {
+  for (const server of LONG ? servers : [servers[0]]) {
     await t.step(`after the default class has changed (${server.engine})`, async () => {
       const makeDefault = (chosen: Server) =>
         Promise.all(

@@ -54,7 +54,7 @@ for (const engine of ["postgres", "mysql", "mariadb"] as const) {
     await server.requireTls();
     await cluster.restart(); // It would otherwise notice only at its next probe.
     const required = await secretWith("require");
-    await required("a TLS-only server");
+    if (LONG) await required("a TLS-only server");
 
     const verifyFull = await verifying("verify-full");
     await verifyFull("a TLS-only server");

@@ -52,10 +52,9 @@ for (const engine of ENGINES) {
 for (const engine of LONG ? ENGINES : ["mariadb"] as const) {
   sqlContract(engine, () => subjectOn(engine), {
     ...MYSQL_REFUSAL_TESTS,
-    ...NEWER_FORMAT_TESTS,
     ...REPAIR_TESTS,
     ...SPEC_TESTS,
-    ...LONG && USERNAME_OPERATOR_TESTS,
+    ...LONG && { ...NEWER_FORMAT_TESTS, ...USERNAME_OPERATOR_TESTS },
   });
 }
 

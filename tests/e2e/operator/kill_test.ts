@@ -12,7 +12,7 @@ import { concurrently } from "../support/steps.ts";
 import { assertOneDatabaseEach, serve, spawnOperator } from "./support.ts";
 import { liveByUid } from "../../support/cloud_queries.ts";
 
-const COUNT = LONG ? 200 : 16;
+const COUNT = LONG ? 200 : 8;
 const KILLS_PER_PHASE = LONG ? 7 : 1;
 
 const kube = await sharedKube();

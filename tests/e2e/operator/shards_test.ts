@@ -14,7 +14,7 @@ import { ShardRig, SHARDS } from "../support/shards.ts";
 
 /** Number of resources per class before the test starts to create, edit and delete resources continuously. */
 const COUNT = LONG ? 100 : 4;
-const CHURN_MS = LONG ? 100 : 1_000;
+const CHURN_MS = LONG ? 100 : 2_000;
 
 /** Returns the pods that sent mutations, in order, and asserts that each started after the previous one ended. */
 function writers(cloud: SimulatedCloud): string[] {

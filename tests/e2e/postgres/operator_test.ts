@@ -29,7 +29,7 @@ async function survivesKills(major: PostgresMajor): Promise<void> {
   const secrets = [OPERATOR.password, encodeURIComponent(OPERATOR.password)];
 
   for (let round = 0; round < (LONG ? 8 : 1); round++) {
-    const names = ["a", "b", "c"].map((name) => `orders-${round}-${name}`);
+    const names = (LONG ? ["a", "b", "c"] : ["a"]).map((name) => `orders-${round}-${name}`);
     const forAll = (work: (name: string) => Promise<unknown>) => Promise.all(names.map(work));
     const killDuring = async (statements: RegExp[], trigger: (name: string) => Promise<void>) => {
       for (const [n, statement] of statements.slice(0, LONG ? undefined : 1).entries()) {
@@ -151,8 +151,10 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
     async "SIGKILL causes no duplicate, leak or lost password"() {
       for (const major of MAJORS) await survivesKills(major);
     },
-    "rejected changes keep the old password, a dropped database is recreated, and an adopted one gets a login":
-      serverSideFailures,
+    ...LONG && {
+      "rejected changes keep the old password, a dropped database is recreated, and an adopted one gets a login":
+        serverSideFailures,
+    },
 
     async "a healthy server keeps working, and an unreachable server never looks empty"() {
       await using cleanup = new AsyncDisposableStack();

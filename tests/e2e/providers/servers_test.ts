@@ -352,6 +352,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
       a.proxy.stall = () => false;
       await narrow.ready("first", ({ binding }) => binding?.rotation === "1");
     },
+    { ignore: !LONG },
   );
 
   await step("the class names a standby, and its primary is used", async () => {

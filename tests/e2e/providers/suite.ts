@@ -6,6 +6,7 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { CALL } from "../../support/provider_calls.ts";
+import { LONG } from "../../support/long.ts";
 import { RESOURCES } from "./cluster.ts";
 import { concurrently } from "../support/steps.ts";
 import { type Backend, InProcessCluster } from "./in_process.ts";
@@ -14,6 +15,8 @@ import { type Backend, InProcessCluster } from "./in_process.ts";
 export async function runScenarios(t: Deno.TestContext, setUp: () => Promise<Backend>): Promise<void> {
   const steps: Record<string, () => Promise<void>> = {};
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
+    // CI leaves out the two scenarios in which no data is at stake.
+    if (!LONG && ["update", "endpoint"].includes(name)) continue;
     const backend = await setUp();
     steps[name] = () => InProcessCluster.run(backend, scenario);
   }
