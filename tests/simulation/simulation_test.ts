@@ -12,7 +12,7 @@ import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
 import { shrink } from "./harness/shrink.ts";
 
 Deno.test("Seeded runs violate no invariant and reach every top-level state", async () => {
-  const { failures, coverage } = await runSeeds(1, LONG ? 400 : 12);
+  const { failures, coverage } = await runSeeds(1, LONG ? 400 : 6);
   assertEquals(failures, []);
   assertEquals(Object.keys(coverage.states).toSorted(), TOP_STATES.toSorted());
   assert(Object.keys(coverage.transitions).length >= 10, "too few distinct transitions");

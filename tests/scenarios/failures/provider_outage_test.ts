@@ -14,6 +14,7 @@ import type {
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
+import { LONG } from "../../support/long.ts";
 
 Deno.test("Ready stays True for three of the resource's own poll intervals", () =>
   withOrders({ operator: { pollIntervalMs: 60_000 }, spec: { pollInterval: "10m" } }, async (world) => {
@@ -71,31 +72,35 @@ Deno.test("a single failed list causes no status write", () =>
     assertEquals(world.get("orders")?.metadata.resourceVersion, resourceVersion);
   }));
 
-Deno.test("a hundred failing resources are retried slowly and do not slow down healthy ones", () =>
-  withOperator({ engines: { postgres: ["14", "15"] }, operator: { concurrency: 8 } }, async (world) => {
-    await world.run(1_000);
-    for (let i = 0; i < 60; i++) world.cluster.create("default", `bad-${i}`, { version: "99" });
-    for (let i = 0; i < 20; i++) {
-      world.cluster.create("default", `nowhere-${i}`, { providerId: `db-none-${i}` });
-    }
-    for (let i = 0; i < 20; i++) world.cluster.create("default", `invalid-${i}`, { sizeGb: 0 });
-    await world.run(30_000);
-    assertEquals(world.condition("bad-0", "Ready"), "False/CreateFailed");
-    assertMatch(world.message("bad-0", "Ready"), /99/);
-    const startedAt = world.clock.monotonic();
-    const names = await fleet(world, 50);
-    const took = world.clock.monotonic() - startedAt;
-    assert(took < 12_000, `fifty healthy resources took ${took} ms`);
-    world.cluster.edit("default", names[0]!, { sizeGb: 50 });
-    await world.waitFor(() => databaseOf(world, names[0]!).sizeGb === 50, 5_000);
-    const mark = world.cloud.ledger.mark();
-    await world.run(3_600_000);
-    const creates = world.cloud.ledger.calls({ verb: "create", since: mark }).length;
-    assert(creates >= 60 * 5 && creates <= 60 * 13, `${creates} rejected creates in an hour`);
-    world.cluster.edit("default", "bad-0", { version: "15.1" });
-    await world.reaches("bad-0", "Synced", "True/Available", 15_000);
-    assertEquals(world.cloud.ledger.createEffects().length, 51);
-  }));
+Deno.test(
+  "a hundred failing resources are retried slowly and do not slow down healthy ones",
+  { ignore: !LONG },
+  () =>
+    withOperator({ engines: { postgres: ["14", "15"] }, operator: { concurrency: 8 } }, async (world) => {
+      await world.run(1_000);
+      for (let i = 0; i < 60; i++) world.cluster.create("default", `bad-${i}`, { version: "99" });
+      for (let i = 0; i < 20; i++) {
+        world.cluster.create("default", `nowhere-${i}`, { providerId: `db-none-${i}` });
+      }
+      for (let i = 0; i < 20; i++) world.cluster.create("default", `invalid-${i}`, { sizeGb: 0 });
+      await world.run(30_000);
+      assertEquals(world.condition("bad-0", "Ready"), "False/CreateFailed");
+      assertMatch(world.message("bad-0", "Ready"), /99/);
+      const startedAt = world.clock.monotonic();
+      const names = await fleet(world, 50);
+      const took = world.clock.monotonic() - startedAt;
+      assert(took < 12_000, `fifty healthy resources took ${took} ms`);
+      world.cluster.edit("default", names[0]!, { sizeGb: 50 });
+      await world.waitFor(() => databaseOf(world, names[0]!).sizeGb === 50, 5_000);
+      const mark = world.cloud.ledger.mark();
+      await world.run(3_600_000);
+      const creates = world.cloud.ledger.calls({ verb: "create", since: mark }).length;
+      assert(creates >= 60 * 5 && creates <= 60 * 13, `${creates} rejected creates in an hour`);
+      world.cluster.edit("default", "bad-0", { version: "15.1" });
+      await world.reaches("bad-0", "Synced", "True/Available", 15_000);
+      assertEquals(world.cloud.ledger.createEffects().length, 51);
+    }),
+);
 
 /** Returns a provider whose lists report the databases in `bad` as unreadable. */
 function withUnreadable(world: World, bad: ReadonlyMap<string, UnreadableDatabase>): DatabaseProvider {

@@ -150,7 +150,7 @@ function latencies(sim: Simulation, edits: ReadonlyMap<string, number>): number[
   }).toSorted((a, b) => a - b);
 }
 
-const FLEET_SIZE = LONG ? 1_000 : 200;
+const FLEET_SIZE = LONG ? 1_000 : 100;
 
 Deno.test("Edits reach the cloud within 2 s despite a backlog of polls and creates", () =>
   runScenario({

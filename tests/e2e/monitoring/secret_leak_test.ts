@@ -5,17 +5,17 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { seededRandom } from "../../../../src/util/random.ts";
-import { SimulatedCloud } from "../../../../src/providers/simulated/cloud.ts";
-import { createCloudHandler } from "../../../../src/providers/simulated/server.ts";
-import { httpProvider, startOperator } from "../../../support/operator_process.ts";
-import { LONG } from "../../../support/long.ts";
-import { CLASSES, RESOURCES, SECRETS, TestCluster } from "../../../e2e/providers/cluster.ts";
-import { fastCloud } from "../../../e2e/support/operator.ts";
-import { serveCollector } from "../../../support/collector.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
+import { createCloudHandler } from "../../../src/providers/simulated/server.ts";
+import { httpProvider, startOperator } from "../../support/operator_process.ts";
+import { LONG } from "../../support/long.ts";
+import { CLASSES, RESOURCES, SECRETS, TestCluster } from "../providers/cluster.ts";
+import { fastCloud } from "../support/operator.ts";
+import { serveCollector } from "../../support/collector.ts";
 
 const TOKENS = { flags: "flags-token-0123456789abcdef", class: "class-token-0123456789abcdef" };
-const SERVER = new URL("../../../../src/dashboard/server/", import.meta.url);
+const SERVER = new URL("../../../src/dashboard/server/", import.meta.url);
 
 /** Finds the server's paths in its source code, so that new routes are checked automatically. */
 async function paths(folder = SERVER): Promise<string[]> {
