@@ -32,14 +32,14 @@ function withOrders(quirks: Quirks, body: (world: World, proxy: CloudProxy) => P
   });
 }
 
-/** Asserts that two poll intervals pass with no changes and few provider calls. */
+/** Asserts that three poll intervals pass with no changes and few provider calls. */
 async function assertIdle(world: World, proxy: CloudProxy): Promise<void> {
   const versions = () => world.cluster.all().map((o) => o.metadata.resourceVersion);
   const before = [versions(), proxy.mutations(), world.events.length];
   const calls = proxy.calls.length;
-  await world.run(2 * POLL_INTERVAL);
+  await world.run(3 * POLL_INTERVAL);
   assertEquals([versions(), proxy.mutations(), world.events.length], before);
-  assert(proxy.calls.length - calls < 27, `${proxy.calls.length - calls} calls`);
+  assert(proxy.calls.length - calls < 40, `${proxy.calls.length - calls} calls`);
 }
 
 const VARIANTS: Record<string, Quirks> = {

@@ -175,21 +175,17 @@ test("a user gets its Secret soon after a long conflict ends", {}, async (rig, w
   assert(rig.works(rig.secret("orders-admin")));
 });
 
-test(
-  "a user whose Secret name is taken delays no other user",
-  { rotation: { ...ROTATION, interval: "2h" } },
-  async (rig, world) => {
-    world.secrets.store.create({ metadata: keyOf("orders-admin"), type: "Opaque", data: {} }, "user");
-    rig.edit({ users: [ADMIN, APP] });
-    await world.run(5_000);
-    assertEquals(world.condition("orders", "Synced"), "False/SecretConflict");
-    assertStringIncludes(world.message("orders"), "spec.users[0].secretRef.name");
-    assert(rig.works(rig.secret("orders-app")));
-    await world.run(2 * HOUR + MINUTE);
-    assertEquals(rig.secret().username, "alternate");
-    assertEquals(rig.secret("orders-app").username, "app_ReadWrite_alt");
-  },
-);
+test("a user whose Secret name is taken delays no other user", { rotation: ROTATION }, async (rig, world) => {
+  world.secrets.store.create({ metadata: keyOf("orders-admin"), type: "Opaque", data: {} }, "user");
+  rig.edit({ users: [ADMIN, APP] });
+  await world.run(5_000);
+  assertEquals(world.condition("orders", "Synced"), "False/SecretConflict");
+  assertStringIncludes(world.message("orders"), "spec.users[0].secretRef.name");
+  assert(rig.works(rig.secret("orders-app")));
+  await world.run(6 * HOUR + MINUTE);
+  assertEquals(rig.secret().username, "alternate");
+  assertEquals(rig.secret("orders-app").username, "app_ReadWrite_alt");
+});
 
 // After a timeout, every user waits for the effect bound, which here outlasts any backoff.
 Deno.test("a user whose requests time out does not starve the next user", () =>

@@ -99,7 +99,7 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
     for (const [before, restarts] of [[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const) {
       await inWorld({}, async (world) => {
         let process = world.start();
-        const names = await fleet(world, 8, { deletionPolicy });
+        const names = await fleet(world, 20, { deletionPolicy });
         const endFault = hideDatabases(world, true);
         await world.run(before);
         for (const name of names) world.cluster.delete("default", name);
@@ -108,12 +108,12 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
           await world.run(2 * POLL_INTERVAL);
         }
         await world.run(3 * POLL_INTERVAL);
-        assertEquals(world.cluster.all().length, 8, `deleted ${before} ms after the account went empty`);
+        assertEquals(world.cluster.all().length, 20, `deleted ${before} ms after the account went empty`);
         for (const name of names) assertEquals(world.condition(name, "Synced"), "False/MassAbsence");
         endFault();
         await world.waitFor(() => world.cluster.all().length === 0, 3 * POLL_INTERVAL);
         const left = world.cloud.databases();
-        assertEquals(left.length, deletionPolicy === "Retain" ? 8 : 0);
+        assertEquals(left.length, deletionPolicy === "Retain" ? 20 : 0);
         assert(left.every((d) => d.tags[TAG.retained] !== undefined), "retained databases must be tagged");
       });
     }
