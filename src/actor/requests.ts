@@ -143,7 +143,8 @@ export function storeRead({ env, stores, ctx }: OperationRun, observation: Obser
   // Count the database as missing in the circuit breaker, unless the resource no longer exists. In that case,
   // nothing would ever remove it from the count.
   if (!stores.resource.removed) env.noteAbsent(uid);
-  // If lists show a database that reads by ID do not find, each early poll would cause another read.
+  // Ask for an early poll of the account, unless the database recently came back. A provider can keep listing
+  // a database that it cannot find by ID. Polls and reads would then trigger each other in a tight loop.
   if (env.clock.monotonic() - stores.cache.reappearedAt >= ctx.view.pollMs) env.requestPoll();
 }
 

@@ -1,4 +1,4 @@
-/** The version check, license notices and lock files. tests/e2e/deploy checks the SBOM of a real bundle. */
+/** Tests the release tools without building a bundle. tests/e2e/deploy/sbom_test.ts builds one. */
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { copyNotices } from "../../tools/release/notices.ts";
 import { readFile, runtimePackages } from "../../tools/release/packages.ts";

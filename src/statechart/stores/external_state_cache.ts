@@ -32,7 +32,7 @@ export class ExternalStateCache {
   lastReadAt: number;
   /** When a poll last omitted the database. Only a read by ID shows whether it is missing. */
   unlistedAt = -Infinity;
-  /** When the database was last found again after it had been reported as missing. */
+  /** When the cached read last changed from "not found" to found. */
   reappearedAt = -Infinity;
   #invalidatedAt = -Infinity;
   #mutatedAt = -Infinity;

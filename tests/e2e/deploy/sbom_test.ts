@@ -1,4 +1,4 @@
-/** Bundles the operator and checks its SBOM. tests/e2e/node compares the SBOM with a built image. */
+/** Checks which files the operator's bundle contains, and that its software bill of materials (SBOM) is correct. */
 import { assert, assertEquals } from "@std/assert";
 import { Ajv } from "ajv";
 import { Buffer } from "node:buffer";

@@ -28,7 +28,7 @@ const SPEC = {
 const killer = (kubectl: string) =>
   `#!/bin/bash\n${kubectl} "$@" || exit\n[[ ! "$*" =~ \${KILL_AFTER:-^$} ]] || kill -KILL $PPID\n`;
 
-/** Needs the servers of `installTwoServers`. Changes their class. */
+/** Runs the steps. Call `installTwoServers` first. Run this last, because it edits the class `postgres`. */
 export async function restores(t: Deno.TestContext, kube: Kube): Promise<void> {
   const step = inOrder(t);
   const admin = client(kube);

@@ -46,7 +46,8 @@ Deno.test("relabeling a class and killing a shard under churn cause no duplicate
     for (let i = 0; churning; i++) {
       await ns.apply(`${className}-${COUNT + i}`, { className });
       await ns.patch(`${className}-${i + 1}`, { spec: { sizeGb: 30 } });
-      // If a deletion races with the finalizer write, the kill can leave an orphan, as docs/safety.md says.
+      // Delete only after the finalizer is set. Otherwise, the resource can vanish while its database is being
+      // created, and killing the operator then leaks that database (see "Limits" in docs/safety.md).
       await ns.waitFor(`${className}-${i}`, ({ metadata }) => metadata.finalizers !== undefined);
       await ns.delete(`${className}-${i}`);
       await delay(CHURN_MS);

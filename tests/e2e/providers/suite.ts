@@ -15,7 +15,7 @@ import { type Backend, InProcessCluster } from "./in_process.ts";
 export async function runScenarios(t: Deno.TestContext, setUp: () => Promise<Backend>): Promise<void> {
   const steps: Record<string, () => Promise<void>> = {};
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
-    // CI leaves out the two scenarios in which no data is at stake.
+    // To keep CI short, these two scenarios run only in `deno task test:long`.
     if (!LONG && ["update", "endpoint"].includes(name)) continue;
     const backend = await setUp();
     steps[name] = () => InProcessCluster.run(backend, scenario);
