@@ -8,6 +8,7 @@
  * @module
  */
 import type { ClassRecovery } from "../api/class_schema.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
 import type { Cluster } from "../kube/port.ts";
 import { type Database, type DatabaseProvider, ProviderError } from "../providers/provider.ts";
 import type { View } from "../resource/view.ts";
@@ -23,6 +24,8 @@ import { type ClientAccount, ProviderClient } from "./client.ts";
 import { GrantKeeper } from "./grant_keeper.ts";
 import { AccountIdentity } from "./identity.ts";
 import { Inventory } from "./inventory.ts";
+import { leftBehindOf, resourceAsHeir } from "./left_behind.ts";
+import { OldDatabaseGuard } from "./old_database_guard.ts";
 import { OrphanDetector } from "./orphan_detector.ts";
 import { type ListResult, type PollConsumer, Poller } from "./poller.ts";
 import { Purger } from "./purger.ts";
@@ -135,7 +138,15 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     this.purger = new Purger({ ...shared, account: this });
     const grants = new GrantKeeper(this.client, resources, scope, servers, stopped);
     const onRemoved = (id: string) => inventory.update(id, undefined, clock.monotonic());
-    const consumers = [this, resources, this.orphans, grants, new TransferSweeper({ ...shared, onRemoved })];
+    const sweeper = new TransferSweeper({ ...shared, onRemoved });
+    const consumers = [
+      this,
+      resources,
+      this.orphans,
+      grants,
+      sweeper,
+      new OldDatabaseGuard({ ...shared, inventory }),
+    ];
     this.poller = new Poller({ ...shared, periodMs, clusterId: scope.clusterId, consumers });
   }
 
@@ -156,6 +167,14 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
   /** Returns the class's databases as they were last seen, including locked and retained ones. */
   databases(): Database[] {
     return this.inventory.databases.filter((database) => this.#scope.includes(database));
+  }
+
+  /** Returns the databases that moves have left behind, and that are a resource's restore points. */
+  leftBehind(object: ExternalDatabase): Database[] {
+    const heir = this.inventory.kept.size === 0 ? undefined : resourceAsHeir(object);
+    return heir === undefined
+      ? []
+      : leftBehindOf(this.inventory, heir).filter((old) => this.#scope.includes(old));
   }
 
   /** Poll interval in milliseconds. */

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { TAG } from "../api/constants.ts";
 import { type Clock, LONG_AGO, NEVER } from "../util/clock.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
@@ -371,6 +372,17 @@ export class ProviderClient {
       this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
     };
     return this.#mutate({ ...how, verb: "purge", id, call }, "delete");
+  }
+
+  /** Drops what a move has left behind, because its successor is being erased. Succeeds if it is already gone. */
+  async purgeLeftBehind({ id, tags }: Database, how: MutationCall): Promise<void> {
+    const request = { owner: tags[TAG.uid] ?? "" };
+    await this.transfer(id, (transfers, o) => transfers.purgeLeftBehind(id, request, o), how).catch(
+      (error: unknown) => {
+        if (!(error instanceof ProviderError) || error.errorClass !== "absent") throw error;
+      },
+    );
+    this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
   }
 
   /** Calls the provider's {@linkcode Transfers}. Requests and responses can hold passwords, so the history gets neither. */

@@ -6,7 +6,8 @@
  * @module
  */
 import { TAG } from "../api/constants.ts";
-import { keyText, type ObjectMeta } from "../api/schema.ts";
+import { lastingId } from "../api/provider_id.ts";
+import { keyText, type ObjectKey, type ObjectMeta } from "../api/schema.ts";
 import type { Database, UnreadableDatabase } from "../providers/provider.ts";
 import { isReleased } from "../resource/model/database.ts";
 import { taggedSecrets } from "../resource/model/policies_tag.ts";
@@ -72,13 +73,23 @@ export class Inventory {
   }
 
   /** Returns the databases tagged with the resource's namespace and name. */
-  named(metadata: ObjectMeta): readonly InventoryEntry[] {
+  named(metadata: ObjectKey): readonly InventoryEntry[] {
     return this.#byKey.get(keyText(metadata)) ?? [];
   }
 
   /** Returns the databases tagged with the resource's namespace and name but another UID. */
   namesakes(metadata: ObjectMeta): readonly InventoryEntry[] {
     return this.named(metadata).filter(({ tags }) => tags[TAG.uid] !== metadata.uid);
+  }
+
+  /** Returns the database with this ID, unless it is unknown or cannot be read. */
+  get(id: string): Database | undefined {
+    return this.#byId.get(id)?.database;
+  }
+
+  /** Returns the databases that have had a transfer, and that are the database `id` before or after a move. */
+  sidesOf(id: string): Database[] {
+    return (this.#byKey.get(movesKey(id)) ?? []).flatMap(({ database }) => database ?? []);
   }
 
   /** Returns the databases of the namespace's other resources that one of these Secrets leads to, or last did. */
@@ -115,12 +126,17 @@ export class Inventory {
   }
 }
 
-/** Returns one key for the resource that the tags name, if they name one, and one for each of its Secrets. */
+/** Returns one key for the resource that the tags name, if they name one, one for each of its Secrets, and one for its moves. */
 function keysOf(entry: InventoryEntry): ReadonlySet<string> {
   const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = entry.tags;
   if (namespace === undefined || name === undefined || uid === undefined) return new Set();
   const secrets = taggedSecrets(entry).map((checksum) => secretKey(namespace, checksum));
-  return new Set([keyText({ namespace, name }), ...secrets]);
+  const moves = entry.database?.transfers === undefined ? [] : [movesKey(entry.id)];
+  return new Set([keyText({ namespace, name }), ...secrets, ...moves]);
+}
+
+function movesKey(id: string): string {
+  return `/moves/${lastingId(id)}`;
 }
 
 function secretKey(namespace: string, checksum: string): string {

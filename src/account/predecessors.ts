@@ -5,7 +5,7 @@
  */
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { isLeftBehind, serverOf } from "../providers/provider.ts";
+import { type Database, isLeftBehind, isSameDatabase, serverOf } from "../providers/provider.ts";
 import { isReleased, isSuperseded } from "../resource/model/database.ts";
 import { isNamesake } from "../resource/model/predecessors.ts";
 import { specOf } from "../resource/model/spec.ts";
@@ -13,6 +13,7 @@ import { secretNames } from "../resource/model/users.ts";
 import type { Predecessor } from "../resource/view.ts";
 import type { ProviderAccount } from "./account.ts";
 import type { InventoryEntry } from "./inventory.ts";
+import { lastLeftBehind, successorOf } from "./left_behind.ts";
 
 /**
  * Returns a resource's predecessors, sorted by ID. Classes can share a server or a cloud account, so each database
@@ -28,6 +29,7 @@ export function findPredecessors(
   const found = new Map<string, Predecessor>();
   for (const account of accounts) {
     for (const { id, tags, database, error } of candidatesIn(account, object, resourceOf)) {
+      if (database && isLeftBehind(database) && !standsForSuccessor(database, object, accounts)) continue;
       const className = tags[TAG.className] ?? account.name;
       const home = accounts.find(({ name }) => name === className);
       // Only its own class learns at once that a database was locked or purged.
@@ -63,13 +65,29 @@ function candidatesIn(
   const secrets = object.status?.providerId === undefined ? secretNames(object) : [];
   const entries = [...inventory.namesakes(object.metadata), ...inventory.servedBy(object.metadata, secrets)];
   return entries.filter(({ id, tags, database }) => {
-    if (database && isLeftBehind(database)) return false;
+    if (database && isLeftBehind(database)) return true;
     const isRequested = [id, database?.identifier, database?.databaseName].includes(requested);
     if (isSuperseded({ tags }) && !isRequested) return false;
     // A replica inherits the tag with the Secret names, but no Secret leads to it.
     const recordedId = resourceOf(tags[TAG.uid]!)?.status?.providerId;
     return isNamesake(object, { tags }) || recordedId === undefined || recordedId === id;
   });
+}
+
+/**
+ * Returns whether the database that a move left behind is the only sign of an earlier resource's data, because no class
+ * can see its successor.
+ */
+function standsForSuccessor(
+  old: Database,
+  { status }: ExternalDatabase,
+  accounts: readonly ProviderAccount[],
+): boolean {
+  // The resource that had the successor reports it as missing instead.
+  if ([status?.providerId, status?.lostProviderId].some((id) => isSameDatabase(id, old.id))) return false;
+  return accounts.every(({ inventory }) =>
+    successorOf(inventory, old) === undefined && lastLeftBehind(inventory, old) === old
+  );
 }
 
 /** Returns whether `account` has listed the place where `other` found the database `id`. */

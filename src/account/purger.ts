@@ -6,29 +6,28 @@
  *
  * @module
  */
-import type { ClassRecovery } from "../api/class_schema.ts";
 import { TAG } from "../api/constants.ts";
 import { durationMs, parseDuration } from "../api/duration.ts";
 import { type ExternalDatabase, keyText } from "../api/schema.ts";
 import { listAll } from "../kube/list_all.ts";
 import type { Cluster } from "../kube/port.ts";
-import { type Database, isLeftBehind, isSameDatabase, ProviderError } from "../providers/provider.ts";
-import { isRetained, isSuperseded } from "../resource/model/database.ts";
-import { keepsOldDatabase } from "../resource/model/replaced.ts";
+import { type Database, isLeftBehind, movedTo, ProviderError } from "../providers/provider.ts";
+import { isReleased, isRetained } from "../resource/model/database.ts";
+import { predatesRecreation } from "../resource/model/replaced.ts";
 import { isOriginal } from "../resource/model/ownership.ts";
 import { taggedPolicies } from "../resource/model/policies_tag.ts";
-import { expectsDataOf } from "../resource/model/predecessors.ts";
 import { DEFAULT_WINDOW } from "../resource/model/recovery_window.ts";
-import { hasFinalizer, isTerminating } from "../resource/model/resource.ts";
-import { specOf } from "../resource/model/spec.ts";
 import type { Tenant } from "../resource/model/tenancy.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { type Clock, LONG_AGO } from "../util/clock.ts";
 import { messageOf, quote } from "../util/text.ts";
 import type { CircuitBreaker } from "./circuit_breaker.ts";
 import type { MutationCall, ProviderClient } from "./client.ts";
+import type { Inventory } from "./inventory.ts";
+import { databaseAsHeir, lastLeftBehind, leftBehindOf, successorOf } from "./left_behind.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import type { Poller } from "./poller.ts";
+import { dependsOn } from "./purge_dependents.ts";
 import type { AccountResources } from "./resources.ts";
 import type { ClassScope } from "./scope.ts";
 
@@ -51,7 +50,8 @@ export interface PurgerOptions {
   readonly resources: Pick<AccountResources, "all" | "isSynced" | "warn">;
   readonly account: {
     readonly breaker: Pick<CircuitBreaker, "isOpen">;
-    readonly poller: Pick<Poller, "listedAt">;
+    readonly poller: Pick<Poller, "listedAt" | "requestPoll">;
+    readonly inventory: Inventory;
     /** The poll interval in milliseconds. */
     readonly periodMs: number;
     /** Returns the locked and retained databases in the scope. */
@@ -72,6 +72,16 @@ interface Purge {
   /** The resource that depended on the database in the last attempt, as `namespace/name`. */
   dependent?: string | undefined;
 }
+
+/**
+ * What has become of the database that took an old one's place.
+ *
+ * - `inService`: it has the data, so the old one may go. This also stands for any database that no move has left.
+ * - `released`: its resource was deleted, and the old one goes with its purge.
+ * - `gone`: the old one has the last data, and goes only if no resource wants that.
+ * - `damaged`: it exists, but may lack the data.
+ */
+type Succession = "inService" | "released" | "gone" | "damaged";
 
 /** The resources of a namespace at the monotonic time `at`. */
 interface Listing {
@@ -158,10 +168,9 @@ export class Purger {
 
   /** Purges a database if it is due. Returns the obstacle, if there is one. */
   async #purge(id: string, purge: Purge, signal: AbortSignal): Promise<string | undefined> {
-    const { client, clock, log, account, resources } = this.#o;
-    const how = { priority: "poll", context: { signal }, precondition: () => {} } as const;
-    const { value: database } = await client.get(id, how.priority, how.context);
-    const { lock, tags } = database;
+    const { client, clock, account } = this.#o;
+    const { value: database } = await client.get(id, "poll", { signal });
+    const { lock } = database;
     // A database that was locked again has a new entry in `#purges`, with its own schedule.
     if (lock?.purgeAt !== purge.purgeAt || !account.kept().some((each) => each.id === id)) return undefined;
     if (lock.remainingSeconds > 0) {
@@ -174,34 +183,86 @@ export class Purger {
     if (isRetained(database)) return "It is tagged as retained. Adopt it to unlock it.";
 
     // The data of a database in the state Deleting is already lost, so only its logins and record remain.
-    const intact = database.state !== "Deleting";
-    if (intact && await this.#extendWindow(database, purge, signal)) return undefined;
-    if (intact && database.dropStatement !== undefined) {
-      return void await this.#reportDrop(database, purge, signal);
-    }
-    const unseenMs = Math.min(-lock.remainingSeconds * 1_000, clock.monotonic() - purge.seenDueAt);
-    if (intact && unseenMs > OVERDUE_MS + account.periodMs) {
-      const { value } = await client.postponePurge(id, POSTPONE_SECONDS, how);
-      const note = `The purge of database ${quote(id)} was due at ${lock.purgeAt}. It is postponed to ` +
-        `${value.lock?.purgeAt}, in case the server was restored to get the database back. To recover ` +
-        "it, apply its resource again.";
-      log.log("warn", note, { code: "PurgePostponed", providerId: id });
-      return void resources.warn("PurgePostponed", note);
+    if (database.state === "Deleting") return void await this.#drop(database, unconditional(signal));
+    if (await this.#extendWindow(database, purge, signal)) return undefined;
+    if (database.dropStatement !== undefined) return void await this.#reportDrop(database, purge, signal);
+    if (await this.#postponeIfOverdue(database, -lock.remainingSeconds * 1_000, purge, signal)) {
+      return undefined;
     }
     purge.seenDueAt = clock.monotonic();
 
-    await client.purge(
-      id,
-      { owner: tags[TAG.uid] ?? "" },
-      intact ? this.#ifUnused(database, purge, signal) : how,
-    );
+    const succession = await this.#successionOf(database, signal);
+    if (succession === "released") return undefined;
+    if (succession === "damaged") {
+      return "The database that took its place in a move is not in service, or was created again. See its resource's conditions.";
+    }
+    const how = this.#ifUnused(database, purge, signal, succession === "gone");
+    await this.#dropLeftBehind(database, how);
+    return void await this.#drop(database, how);
+  }
+
+  async #drop(database: Database, how: MutationCall): Promise<void> {
+    const { client, log, account } = this.#o;
+    const { id, tags } = database;
+    await client.purge(id, { owner: tags[TAG.uid] ?? "" }, how);
     log.log("info", "Purged a deleted database after its recovery window", {
       code: "DatabasePurged",
       providerId: id,
       namespace: tags[TAG.namespace],
       name: tags[TAG.crName],
     });
-    return undefined;
+    if (isLeftBehind(database)) account.poller.requestPoll(); // A status lists it as a restore point.
+  }
+
+  /** Drops what a deleted database's moves have left behind. That goes first, because nothing leads to it afterward. */
+  async #dropLeftBehind(database: Database, how: MutationCall): Promise<void> {
+    const { client, account, scope } = this.#o;
+    if (isLeftBehind(database)) return;
+    for (const old of leftBehindOf(account.inventory, databaseAsHeir(database))) {
+      if (scope.includes(old)) await client.purgeLeftBehind(old, how);
+    }
+  }
+
+  /** Reads the successor of a move's old database. Throws if its server is unreachable or not listed. */
+  async #successionOf(old: Database, signal: AbortSignal): Promise<Succession> {
+    const { client, account } = this.#o;
+    if (!isLeftBehind(old)) return "inService";
+    const id = successorOf(account.inventory, old)?.id ?? movedTo(lastLeftBehind(account.inventory, old))!;
+    const read = await client.get(id, "poll", { signal }).catch((error: unknown) => {
+      if (error instanceof ProviderError && error.errorClass === "absent") return undefined;
+      throw new Error(`It has moved to ${quote(id)}, which cannot be read: ${messageOf(error)}`);
+    });
+    if (read === undefined) {
+      const hasDeletedHeir = account.kept().some((each) =>
+        !isLeftBehind(each) &&
+        leftBehindOf(account.inventory, databaseAsHeir(each)).some(({ id }) => id === old.id)
+      );
+      return hasDeletedHeir ? "released" : "gone";
+    }
+    const { value: successor } = read;
+    if (isReleased(successor) && !isLeftBehind(successor)) return "released";
+    const isServing = ["Available", "Modifying"].includes(successor.state) &&
+      successor.problem?.kind !== "Conflict";
+    return isServing && !predatesRecreation(old, successor) ? "inService" : "damaged";
+  }
+
+  /** Postpones a purge that has been due for a long time without the operator seeing that. */
+  async #postponeIfOverdue(
+    { id, lock }: Database,
+    overdueMs: number,
+    { seenDueAt }: Purge,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { client, clock, log, account, resources } = this.#o;
+    if (Math.min(overdueMs, clock.monotonic() - seenDueAt) <= OVERDUE_MS + account.periodMs) return false;
+    const { value } = await client.postponePurge(id, POSTPONE_SECONDS, unconditional(signal));
+    const note = `The purge of database ${quote(id)} was due at ${lock?.purgeAt}. It is postponed to ` +
+      `${value.lock?.purgeAt}, in case the server was restored to get the database back. ${
+        isLeftBehind(value) ? "It stays a restore point." : "To recover it, apply its resource again."
+      }`;
+    log.log("warn", note, { code: "PurgePostponed", providerId: id });
+    resources.warn("PurgePostponed", note);
+    return true;
   }
 
   /**
@@ -215,8 +276,7 @@ export class Purger {
     const windowMs = durationMs(taggedPolicies(database)?.recoveryWindow) ?? parseDuration(DEFAULT_WINDOW);
     const seconds = Math.ceil((firstSeenAt + windowMs - clock.monotonic()) / 1_000);
     if (seconds <= 0) return false;
-    const how = { priority: "poll", context: { signal }, precondition: () => {} } as const;
-    await client.postponePurge(database.id, seconds, how, { [TAG.extendedBy]: mark });
+    await client.postponePurge(database.id, seconds, unconditional(signal), { [TAG.extendedBy]: mark });
     return true;
   }
 
@@ -235,7 +295,7 @@ export class Purger {
   }
 
   /** Returns the options of a request that is sent only if no resource depends on the database. */
-  #ifUnused(database: Database, purge: Purge, signal: AbortSignal): MutationCall {
+  #ifUnused(database: Database, purge: Purge, signal: AbortSignal, isLastData = false): MutationCall {
     let listing: Listing;
     return {
       priority: "poll",
@@ -243,18 +303,19 @@ export class Purger {
       prepare: async () => {
         listing = await this.#list(database.tags[TAG.namespace] ?? "", signal);
       },
-      precondition: () => this.#assertUnused(database, purge, listing),
+      precondition: () => this.#assertUnused(database, purge, listing, isLastData),
     };
   }
 
-  #assertUnused(database: Database, purge: Purge, { items, tenant }: Listing): void {
-    if (this.#o.account.breaker.isOpen) {
+  #assertUnused(database: Database, purge: Purge, { items, tenant }: Listing, isLastData: boolean): void {
+    const { account: { breaker, inventory }, scope: { recovery }, resources } = this.#o;
+    if (breaker.isOpen) {
       throw new Error(
         "Many databases of this class disappeared at once. The purge waits until each is back or replaced, or its resource is deleted.",
       );
     }
-    const user = [...items, ...this.#o.resources.all()].find((object) =>
-      dependsOn(object, database, tenant, this.#o.scope.recovery)
+    const user = [...items, ...resources.all()].find((object) =>
+      dependsOn(object, { database, isLastData, tenant, recovery, inventory })
     );
     const current = user && keyText(user.metadata);
     // A resource that has gone holds up one more attempt, because its tenant may be about to apply it again.
@@ -288,29 +349,6 @@ function awaitsAdministrator({ state, tags }: Database): boolean {
   return state !== "Deleting" && TAG.dropReported in tags;
 }
 
-/**
- * Returns whether a resource records a locked database, could get an empty one once the locked one is gone, or
- * got an empty one without knowing of it. Only the database's own namespace can wait for it. Otherwise, any tenant could keep
- * another's data from being purged by asking for its name.
- */
-function dependsOn(
-  object: ExternalDatabase,
-  database: Database,
-  tenant: Tenant,
-  recovery: ClassRecovery | undefined,
-): boolean {
-  const { id, tags, databaseName } = database;
-  const { metadata, status = {} } = object;
-  if (isTerminating(object) && !hasFinalizer(object)) return false;
-  if (status.providerId === id || status.internal?.repointingTo === id) return true;
-  if (metadata.namespace !== tags[TAG.namespace]) return false;
-  const spec = specOf(object);
-  // Even a move's old database stays for such a resource, because only its record leads to the new one.
-  if (spec.providerId === id) return true;
-  if (isLeftBehind(database)) return isSameDatabase(status.providerId, id) && keepsOldDatabase(object);
-  const isSuccessor = !isSuperseded(database) &&
-    expectsDataOf(object, { id, tags, database, recovery }, tenant);
-  const wantsName = status.providerId === undefined && databaseName !== undefined &&
-    spec.databaseName === databaseName;
-  return isSuccessor || wantsName;
+function unconditional(signal: AbortSignal): MutationCall {
+  return { priority: "poll", context: { signal }, precondition: () => {} };
 }

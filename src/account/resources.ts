@@ -28,6 +28,6 @@ export interface AccountResources {
   onUnreadable(error: ProviderError, once?: boolean): void;
   /** Reconciles the account's resources again: all of them, or those whose `Synced` condition is not True. */
   resync(which: "all" | "unsynced"): void;
-  /** Records a Warning Event on the account's class, if it has one. */
-  warn(reason: string, note: string): void;
+  /** Records a Warning Event on the account's class, if it has one, and on the resource that it `concerns`. */
+  warn(reason: string, note: string, concerns?: ExternalDatabase): void;
 }

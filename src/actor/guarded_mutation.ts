@@ -207,7 +207,13 @@ export class Mutation {
   /** Removes what a missing database left on its server. */
   async purge(id: string): Promise<void> {
     const { env, ctx } = this.run;
-    await this.#send("purge", id, (how) => env.client.purge(id, { owner: ctx.object.metadata.uid }, how));
+    const request = { owner: ctx.object.metadata.uid, isReplacement: !isTerminating(ctx.object) };
+    await this.#send("purge", id, (how) => env.client.purge(id, request, how));
+  }
+
+  /** Drops what a move of the resource's database has left behind. `isAllowed` is an additional precondition. */
+  async purgeLeftBehind(old: Database, isAllowed: Check): Promise<void> {
+    await this.#send("update", old.id, (how) => this.run.env.client.purgeLeftBehind(old, how), isAllowed);
   }
 
   /**

@@ -11,6 +11,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import { KubeError } from "../kube/port.ts";
 import type { Database } from "../providers/provider.ts";
 import { usageToReport } from "../resource/model/quota.ts";
+import { leftBehindStatus } from "../resource/queries/restore_points.ts";
 import { type Context, forSecret, type Host } from "../resource/context.ts";
 import { classifyDatabase, classifyResource } from "../statechart/events.ts";
 import { type DatabaseMachine, databaseMachine } from "../statechart/machine.ts";
@@ -291,7 +292,10 @@ export class ActorRunner implements Host {
     const used = this.object.status?.observed?.used;
     const same = database === known ||
       (usageToReport(database, used) === used && equal(known, { ...database, usedBytes: known?.usedBytes }));
-    const unchanged = this.hibernating && same && equal(cache.clones, clones);
+    // What a move has left behind is listed in the status, and changes without the database doing so.
+    const unchanged = this.hibernating && same && equal(cache.clones, clones) &&
+      (database.transfers === undefined && this.object.status?.leftBehind === undefined ||
+        equal(this.object.status?.leftBehind, leftBehindStatus(this.stores.context())));
     this.stores.putObservation({ kind: "present", database, sentAt });
     cache.putClones(clones);
     cache.pollSucceeded();

@@ -1,14 +1,24 @@
 /**
- * Explains what deleting a resource does to its database.
+ * Explains what deleting a resource does to its database and its restore points.
  *
  * @module
  */
 import { ANNOTATION } from "./constants.ts";
-import { durationMs } from "./duration.ts";
+import { durationMs, parseDuration } from "./duration.ts";
+import { MIN_REPLACED_WINDOW } from "./replaced_window.ts";
+import type { RestorePoint } from "./restore_points.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
 
-/** Returns one sentence, based on `status.policies` and on the settings that take precedence over them. */
-export function deletionEffect({ metadata, spec, status }: ExternalDatabase): string {
+/**
+ * Returns sentences that are based on `status.policies`, and on the settings that take precedence over them.
+ *
+ * @param now The time in milliseconds since the epoch.
+ */
+export function deletionEffect(
+  { metadata, spec, status }: ExternalDatabase,
+  points: readonly RestorePoint[],
+  now: number,
+): string {
   if (metadata.annotations?.[ANNOTATION.abandon] === metadata.uid) {
     return "Deleting this resource abandons the database without changing it, if the class allows that.";
   }
@@ -18,20 +28,48 @@ export function deletionEffect({ metadata, spec, status }: ExternalDatabase): st
   if (spec.managementPolicy === "ObserveOnly") return "Deleting this resource does not change the database.";
   // The status does not say who created an adopted database. Only SQL servers report a recovery window.
   const mayBeImported = status.adopted && status.policies.recoveryWindow !== undefined;
-  const effect = policyEffect(status.policies) +
+  const effect = policyEffect(status.policies, points, now) +
     (mayBeImported ? " (an imported database is only locked, until an administrator drops it)" : "");
-  if (spec.paused) return `A deletion waits while spec.paused is true, and then ${effect}.`;
+  const rest = pointsEffect(status.policies, points);
+  if (spec.paused) return `A deletion waits while spec.paused is true, and then ${effect}.${rest}`;
   return spec.deletionProtection && status.policies.deletionPolicy !== "Retain"
-    ? `A deletion is blocked until spec.deletionProtection is false, and then ${effect}.`
-    : `Deleting this resource ${effect}.`;
+    ? `A deletion is blocked until spec.deletionProtection is false, and then ${effect}.${rest}`
+    : `Deleting this resource ${effect}.${rest}`;
 }
 
+type Policies = NonNullable<ExternalDatabaseStatus["policies"]>;
+
 function policyEffect(
-  { deletionPolicy, recoveryWindow }: NonNullable<ExternalDatabaseStatus["policies"]>,
+  { deletionPolicy, recoveryWindow }: Policies,
+  points: readonly RestorePoint[],
+  now: number,
 ): string {
   if (deletionPolicy === "Retain") return "keeps the database and its data";
   if (deletionPolicy === "Snapshot") return "deletes the database after a final snapshot";
-  return durationMs(recoveryWindow)
+  const windowMs = durationMs(recoveryWindow) ?? 0;
+  // Replaced data goes with the database, so the database waits for the window that the restore promised.
+  const promisedUntil = Math.max(
+    ...points.filter(({ kind }) => kind === "Replaced").map(({ dataTime, purgeAt }) =>
+      purgeAt === undefined ? Date.parse(dataTime) + parseDuration(MIN_REPLACED_WINDOW) : Date.parse(purgeAt)
+    ),
+  );
+  if (promisedUntil > now + windowMs) {
+    const time = new Date(promisedUntil).toISOString().replace(/\.\d+/, "");
+    return `locks the database, which can be recovered until ${time}, because the data that a restore replaced is kept that long`;
+  }
+  return windowMs > 0
     ? `locks the database, which can be recovered for ${recoveryWindow} before it is dropped`
     : "deletes the database and its data, with no undo";
+}
+
+/** Returns sentences that each start with a space. */
+function pointsEffect({ deletionPolicy }: Policies, points: readonly RestorePoint[]): string {
+  const copies = points.filter(({ kind }) => kind === "Copy").length;
+  const others = points.length - copies;
+  const fate = deletionPolicy === "Retain" ? "kept" : "dropped";
+  const withCopies = copies === 1
+    ? " Its copy stays until you delete that too."
+    : ` Its ${copies} copies stay until you delete them too.`;
+  return (others > 0 ? ` The data that restores replaced or moves left behind is ${fate} with it.` : "") +
+    (copies > 0 ? withCopies : "");
 }

@@ -17,6 +17,8 @@ import { tagsSchema } from "./tags.ts";
 import {
   copiedFromSchema,
   endedTransferSchema,
+  leftBehindSchema,
+  MAX_KEPT_DATA,
   replacedSchema,
   TRANSFER_LIMITS,
   transferSchema,
@@ -316,8 +318,11 @@ export const statusSchema = z.object({
   transferHistory: z.array(endedTransferSchema).max(TRANSFER_LIMITS.history).optional().describe(
     "The last five transfers that were accepted, newest first. Checks and refused requests are not listed.",
   ),
-  replaced: z.array(replacedSchema).max(32).optional().describe(
+  replaced: z.array(replacedSchema).max(MAX_KEPT_DATA).optional().describe(
     "The data that restores have replaced, oldest first. Applications cannot connect to it.",
+  ),
+  leftBehind: z.array(leftBehindSchema).max(MAX_KEPT_DATA).optional().describe(
+    "The data that moves have left on earlier servers, oldest first. Applications cannot connect to it.",
   ),
   copiedFrom: copiedFromSchema.optional().describe("The origin of the copy in spec.restoreFrom.database."),
   lostProviderId: z.string().max(253).optional().describe(

@@ -43,7 +43,7 @@ export interface TransferSource {
   readonly uid: string;
   readonly providerId: string;
   readonly className: string;
-  /** For an undo, the name of the replaced data of that database. */
+  /** The name of that database's replaced or left-behind data, if the transfer reads that instead. */
   readonly replaced?: string | undefined;
 }
 

@@ -20,12 +20,18 @@ const common = {
   time: z.iso.datetime({ offset: true }),
 };
 
-const requestSchema = z.discriminatedUnion("kind", [
+const requestSchema = z.union([
   z.strictObject({
     ...common,
     kind: z.literal("Restore"),
     /** The resource whose data is restored, in the same namespace. */
     copy: z.strictObject({ name: z.string().max(253).regex(/^[a-z0-9][a-z0-9.-]*$/), uid: z.string() }),
+  }),
+  z.strictObject({
+    ...common,
+    kind: z.literal("Restore"),
+    /** A name in `status.leftBehind`. */
+    leftBehind: z.string().max(63),
   }),
   z.strictObject({
     ...common,
@@ -47,9 +53,9 @@ const requestSchema = z.discriminatedUnion("kind", [
 export type TransferRequest = z.infer<typeof requestSchema>;
 
 /** What a request asks for, without the fields that tie it to one resource at one time. */
-export type TransferIntent = {
-  [Kind in TransferRequest["kind"]]: Omit<Extract<TransferRequest, { kind: Kind }>, keyof typeof common>;
-}[TransferRequest["kind"]];
+export type TransferIntent = WithoutCommon<TransferRequest>;
+
+type WithoutCommon<Request> = Request extends unknown ? Omit<Request, keyof typeof common> : never;
 
 /** Returns the request in an annotation, or `undefined` if it is invalid. */
 export function parseTransferRequest(annotation: string | undefined): TransferRequest | undefined {

@@ -26,7 +26,9 @@ const fields = {
   request: z.string().max(32).describe("ID of the request: a checksum of the annotation that this answers."),
   time: time.describe("When the phase began."),
   source: sourceSchema.extend({
-    replaced: z.string().max(63).optional().describe("For an undo, the name of the replaced data."),
+    replaced: z.string().max(63).optional().describe(
+      "Name of the replaced or left-behind data that is read instead of the database in service.",
+    ),
   }).optional().describe("The database that is read."),
   target: z.string().max(253).optional().describe(
     "ID of the database that gets the data. For a move, its ID on the new server.",
@@ -78,5 +80,23 @@ export const copiedFromSchema = z.object({
 export const replacedSchema = z.object({
   name: z.string().max(63).describe("Name of the database on its server."),
   replacedAt: time.describe("When a restore replaced it."),
-  purgeAt: time.optional().describe("When it is dropped. Unset if it is kept."),
+  purgeAt: time.optional().describe(
+    "When it is dropped, if the resource's database is in service then. Unset if it is kept.",
+  ),
+});
+
+/** The most entries that `status.replaced` and `status.leftBehind` can each have. */
+export const MAX_KEPT_DATA = 32;
+
+/** Schema of an entry of `status.leftBehind`. */
+export const leftBehindSchema = z.object({
+  name: z.string().max(63).describe("Name of the restore point."),
+  kind: z.enum(["Moved", "Replaced"]).describe(
+    "Moved for the database as the move left it. Replaced for data that an earlier restore replaced.",
+  ),
+  providerId: z.string().max(253).describe("ID that the database had on that server."),
+  dataTime: time.describe("The moment that the data is from."),
+  purgeAt: time.optional().describe(
+    "When it is dropped, if the resource's database is in service then. Unset if it is kept.",
+  ),
 });

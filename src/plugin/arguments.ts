@@ -90,7 +90,7 @@ export interface Command {
   readonly version: string | undefined;
   /** A name in `spec.users`. */
   readonly user: string | undefined;
-  /** The name of the copy to make or to restore. A restore without one is an undo. */
+  /** The name of the copy to make, or of the point to restore. A restore without one is an undo. */
   readonly copy: string | undefined;
   /** The class of the copy to make. */
   readonly className: string | undefined;
@@ -169,7 +169,7 @@ export function parseCommand(args: readonly string[]): Command | undefined {
 
 function checkRestoreSource(name: string, from: string | undefined, undo: boolean): void {
   const isValid = undo ? from === undefined : from && bare(from) && bare(from) !== bare(name);
-  if (!isValid) throw usageError("restore needs either --from with the name of a copy, or --undo");
+  if (!isValid) throw usageError("restore needs either --from with the name of a restore point, or --undo");
 }
 
 function onlyServer([server, another]: readonly string[]): string {

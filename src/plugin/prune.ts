@@ -6,6 +6,7 @@
 import { COPY_LABEL } from "../api/constants.ts";
 import { deletionEffect } from "../api/deletion_effect.ts";
 import { durationMs } from "../api/duration.ts";
+import { restorePointsOf } from "../api/restore_points.ts";
 import { isOpen } from "../api/transfer.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Invocation } from "./arguments.ts";
@@ -61,7 +62,7 @@ function needs(other: ExternalDatabase, copy: ExternalDatabase): boolean {
 }
 
 async function deleteCopy(invocation: Invocation, copy: ExternalDatabase): Promise<void> {
-  const { kubectl, print } = invocation;
+  const { kubectl, clock, print } = invocation;
   const { name } = copy.metadata;
   await kubectl.patch(copy, { spec: { recoveryWindow: PRUNED_WINDOW } });
   // Tenants cannot read the class, so only the status shows the window that applies within its limits.
@@ -74,7 +75,7 @@ async function deleteCopy(invocation: Invocation, copy: ExternalDatabase): Promi
   await kubectl.delete(name);
   const { endpoint, policies } = shortened.status ?? {};
   if (endpoint === undefined) return print(`${name} deleted. It was never ready.`);
-  print(`${name} deleted. ${deletionEffect(shortened)}`);
+  print(`${name} deleted. ${deletionEffect(shortened, restorePointsOf(shortened, []), clock.now())}`);
   if (durationMs(policies?.recoveryWindow) === 0) return;
   const manifest = shellQuote(JSON.stringify(undoManifest({ ...shortened, spec: copy.spec })));
   print("To get it back, run:");

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { copyRequestOf } from "../api/copy_request.ts";
 import { canonicalEngine } from "../api/engines.ts";
+import { momentOf } from "../api/restore_points.ts";
 import type { Binding, Condition, ExternalDatabase } from "../api/schema.ts";
 import type { Access } from "../api/users.ts";
 
@@ -73,13 +73,6 @@ export function requirePostgres(database: ExternalDatabase): ExternalDatabase {
   if (deletionTimestamp) throw new Error(`${name} is being deleted.`);
   if (status?.providerId === undefined) throw new Error(`${name} has no database. ${problemOf(database)}`);
   return database;
-}
-
-/** Returns the time that a copy's data is from or, until that is known, when the copy was requested. */
-export function momentOf(copy: ExternalDatabase): string {
-  const { metadata, spec, status } = copy;
-  const copiedAt = status?.copiedFrom?.time ?? spec.restoreFrom?.time;
-  return copiedAt ?? copyRequestOf(copy)?.id ?? metadata.creationTimestamp ?? "";
 }
 
 /** Returns those of a namespace's resources that copy the resource `name`, with the newest data first. */

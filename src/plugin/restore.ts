@@ -4,13 +4,14 @@
  * @module
  */
 import { replacedWindow } from "../api/replaced_window.ts";
+import { asRestorePoint, isCopyOf, type RestorePoint, restorePointsOf } from "../api/restore_points.ts";
 import { isOpen } from "../api/transfer.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { TransferIntent } from "../api/transfer_request.ts";
 import { equal } from "../util/equal.ts";
 import type { Invocation } from "./arguments.ts";
 import { confirm } from "./programs.ts";
-import { copiesOf, momentOf, requirePostgres, unreadiness } from "./resource.ts";
+import { requirePostgres, unreadiness } from "./resource.ts";
 import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
 import { acceptedIntent } from "./transfer_status.ts";
@@ -22,11 +23,14 @@ interface Incoming {
   readonly description: string;
 }
 
-/** Restores a database from a copy, or undoes the last restore. If that is already under way, follows it. */
+/** Restores a database from a restore point, or from any resource of its namespace. If that is already under way, follows it. */
 export async function restore(invocation: Invocation): Promise<void> {
   const { kubectl, name, copy, print } = invocation;
   const target = requirePostgres(await kubectl.database(name));
-  const incoming = copy === undefined ? lastReplaced(target) : await chosenCopy(invocation, target, copy);
+  if (target.status?.endpoint === undefined) {
+    throw new Error(`${name} has never been ready, so it has no data to replace. ${unreadiness(target)}`);
+  }
+  const incoming = await chosenData(invocation, target);
   const requested = isOpen(target.status?.transfer)
     ? requireSameRestore(invocation, target, incoming)
     : await checkAndRequest(invocation, target, incoming);
@@ -34,22 +38,32 @@ export async function restore(invocation: Invocation): Promise<void> {
   print(`${name} is restored${copy === undefined ? "" : ` from ${copy}`}.`);
 }
 
-function lastReplaced({ metadata, status }: ExternalDatabase): Incoming {
-  const last = status?.replaced?.at(-1);
-  if (last === undefined) {
-    throw new Error(`${metadata.name} has no replaced data, so there is nothing to undo.`);
-  }
-  return {
-    intent: { kind: "Undo", replaced: last.name },
-    description: `the data that it had until ${last.replacedAt}`,
-  };
+async function chosenData(invocation: Invocation, target: ExternalDatabase): Promise<Incoming> {
+  const { name, copy } = invocation;
+  // No resource has an underscore in its name.
+  if (copy !== undefined && !copy.includes("_")) return await chosenCopy(invocation, target, copy);
+  const points = restorePointsOf(target, []);
+  const point = points.find((each) => copy === undefined ? each.kind === "Replaced" : each.name === copy);
+  if (point !== undefined) return { intent: point.intent, description: describeKept(point) };
+  const problem = copy === undefined
+    ? "no replaced data, so there is nothing to undo"
+    : `no restore point ${copy}`;
+  throw new Error(
+    `${name} has ${problem}. To list its restore points, run: ${
+      kubectlCommand(invocation, `edb status ${name}`)
+    }`,
+  );
+}
+
+function describeKept({ kind, dataTime }: RestorePoint): string {
+  return `the data that it had until ${kind === "Moved" ? `its move at ${dataTime}` : dataTime}`;
 }
 
 async function chosenCopy(invocation: Invocation, target: ExternalDatabase, copy: string): Promise<Incoming> {
   const { kubectl, name } = invocation;
   const source = requirePostgres(await kubectl.database(copy));
-  const isItsCopy = copiesOf(name, [source]).length > 0;
-  if (!isItsCopy && copiesOf(copy, [target]).length > 0) {
+  const isItsCopy = isCopyOf(source, target);
+  if (!isItsCopy && isCopyOf(target, source)) {
     throw new Error(
       `${name} is a copy of ${copy}, and this would overwrite it. If you want that, restore it from a new copy of ${copy}. ` +
         "You probably meant: " +
@@ -57,10 +71,11 @@ async function chosenCopy(invocation: Invocation, target: ExternalDatabase, copy
     );
   }
   if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
-  const moment = source.spec.restoreFrom ? `, which was copied at ${momentOf(source)}` : "";
+  const { intent, dataTime } = asRestorePoint(source);
+  const moment = source.spec.restoreFrom ? `, which was copied at ${dataTime}` : "";
   const caution = isItsCopy ? "" : `. ${copy} is not a copy of ${name}`;
   return {
-    intent: { kind: "Restore", copy: { name: copy, uid: source.metadata.uid } },
+    intent,
     description: `the data in ${copy}${moment}${caution}`,
   };
 }

@@ -5,13 +5,14 @@
  */
 import { KIND } from "../api/constants.ts";
 import { deletionEffect } from "../api/deletion_effect.ts";
+import { type RestorePoint, restorePointsOf } from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type AcceptedTransfer, type EndedTransfer, isOpen } from "../api/transfer.ts";
 import { alignColumns } from "../util/columns.ts";
 import { formatDuration } from "../util/format_duration.ts";
 import type { Invocation } from "./arguments.ts";
 import type { ClusterAccess, CoreEvent } from "./kubectl.ts";
-import { copiesOf, momentOf, usersOf } from "./resource.ts";
+import { unreadiness, usersOf } from "./resource.ts";
 import { nounOf } from "./transfer_status.ts";
 
 const MAX_EVENTS = 10;
@@ -26,20 +27,19 @@ export async function status({ kubectl, name, clock, print }: Invocation): Promi
   };
   const database = await kubectl.find(name);
   if (database === undefined) throw new Error(await notFound(kubectl, name));
+  const points = restorePointsOf(database, await kubectl.list());
   table([
     ...healthRows(database),
     ...transferRows(database, clock.now()),
     ...databaseRows(database),
-    ["Deletion:", deletionEffect(database)],
+    ["Deletion:", deletionEffect(database, points, clock.now())],
   ]);
   section(["USER", "ACCESS", "SECRET", "NEXT ROTATION"], userRows(database, clock.now()));
-  section(["COPY", "STATUS", "AGE"], copyRows(copiesOf(name, await kubectl.list()), clock.now()));
-  const { replaced = [], transferHistory = [] } = database.status ?? {};
-  for (const line of historyLines(transferHistory)) print(line);
-  section(
-    ["REPLACED DATA", "REPLACED AT", "PURGE"],
-    replaced.map(({ name, replacedAt, purgeAt = "<kept>" }) => [name, replacedAt, purgeAt]),
-  );
+  section(["RESTORE POINT", "KIND", "DATA FROM", "EXPIRES"], points.map(pointRow));
+  if (points.some(({ purgeAt }) => purgeAt) && unreadiness(database)) {
+    print("No restore point expires while the database is not ready.");
+  }
+  for (const line of historyLines(database.status?.transferHistory ?? [])) print(line);
   section(
     ["LAST SEEN", "TYPE", "REASON", "MESSAGE"],
     eventRows(await kubectl.events(`uid=${database.metadata.uid}`), clock.now()),
@@ -150,12 +150,8 @@ function userRows(database: ExternalDatabase, now: number): string[][] {
   });
 }
 
-function copyRows(copies: readonly ExternalDatabase[], now: number): string[][] {
-  return copies.map((copy) => [
-    copy.metadata.name,
-    copy.status?.conditions?.find(({ type }) => type === "Ready")?.reason ?? "Pending",
-    formatDuration(Math.max(0, now - Date.parse(momentOf(copy)))),
-  ]);
+function pointRow({ name, kind, dataTime, purgeAt = "<kept>", unready }: RestorePoint): string[] {
+  return [name, unready === undefined ? kind : `${kind} (${unready})`, dataTime, purgeAt];
 }
 
 function seenAt({ series, eventTime, metadata }: CoreEvent): number {

@@ -158,7 +158,7 @@ function requireReachable(invocation: Invocation, database: ExternalDatabase): v
 /** Returns a sentence, after a space, on how to use a copy whose source has lost its server. Empty without a copy. */
 function withoutServer(invocation: Invocation): string {
   const { name, copy } = invocation;
-  if (copy === undefined) return "";
+  if (copy === undefined || copy.includes("_")) return "";
   const command = kubectlCommand(invocation, `edb copy ${copy} ${name}-restored`);
   return ` If the server is lost, run "${command}", and give your applications the Secret ${name}-restored-connection.`;
 }

@@ -64,9 +64,38 @@ export interface TransferRecord {
   /** Set while a staging database may exist. */
   readonly hasStaging?: true | undefined;
   /** Set from the acceptance of a move, unless that has ended without a commit. */
-  readonly move?: { readonly to: string; readonly stage: MoveStage } | undefined;
+  readonly move?: {
+    readonly to: string;
+    readonly stage: MoveStage;
+    /** The new server's `host:port`, from the switch on. */
+    readonly address?: string | undefined;
+  } | undefined;
+  /** Set while the data that a complete move has left behind exists. */
+  readonly left?: {
+    /** Its name as a restore point. */
+    readonly name: string;
+    /** When the move switched, in RFC 3339 format. The data has every write until then. */
+    readonly time: string;
+    /** Whether someone has let its owner log in again. */
+    readonly isOpen: boolean;
+  } | undefined;
+  /** The last few moves that brought the database here, oldest first. */
+  readonly arrivals?: readonly Arrival[] | undefined;
+  /** When someone was found to have dropped the database and created it again, unless a restore has followed. */
+  readonly recreatedAt?: string | undefined;
   /** The replaced databases that still exist, oldest first. */
   readonly replaced: readonly ReplacedDatabase[];
+}
+
+/** A complete move, as the new database's record has it. It still counts if the old server forgets the move. */
+export interface Arrival {
+  /** The ID of the old database. */
+  readonly from: string;
+  readonly request: string;
+  /** The generation that the move gave both records. */
+  readonly generation: number;
+  /** When the move switched, in RFC 3339 format. */
+  readonly time: string;
 }
 
 /** An external database, as read from its provider. */
@@ -146,13 +175,14 @@ export interface Database {
  * - `UnknownState`: `providerState` is not recognized, so the database may or may not accept connections.
  * - `Stopped`, `StorageFull`: it does not serve its clients until a user acts.
  * - `Offline`: it is `Modifying` and accepts no connections meanwhile, as during a restart.
+ * - `DataLost`: it is `Failed` because someone began to drop it, and only a restore helps.
  * - `Conflict`: it has another owner on its server, or its record is lost. The operator does not delete it.
  * - `Unfinished`: its create was interrupted, so it stays `Provisioning` until it is repaired.
  * - `Blocked`: like `Unfinished`, but a repair succeeds only after an administrator has acted.
  * - `Exposed`: other tenants can connect to it, and it stays `Modifying` until it is repaired.
  */
 export type Problem =
-  | { readonly kind: "UnknownState" | "Stopped" | "StorageFull" | "Offline" | "Unfinished" }
+  | { readonly kind: "UnknownState" | "Stopped" | "StorageFull" | "Offline" | "Unfinished" | "DataLost" }
   | { readonly kind: "Conflict" | "Blocked" | "Exposed"; readonly message: string };
 
 /** Returns whether a database's create stopped partway, and needs a repair to go on. */
@@ -166,7 +196,7 @@ export function movedTo({ transfers }: Pick<Database, "transfers">): string | un
   return stage === "switched" || stage === "retired" ? to : undefined;
 }
 
-/** Returns whether a complete move has left this database behind. No resource can have it again. */
+/** Returns whether a complete move has left this database behind. It is then only a restore point. */
 export function isLeftBehind({ transfers }: Pick<Database, "transfers">): boolean {
   return transfers?.move?.stage === "retired";
 }

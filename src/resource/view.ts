@@ -121,6 +121,10 @@ export interface View {
    * this class's databases have been listed, and while `awaitedClass` is set.
    */
   readonly predecessors: readonly Predecessor[] | undefined;
+  /** The databases that moves have left behind, as last seen, if they are this resource's restore points. */
+  readonly leftBehind?: readonly Database[] | undefined;
+  /** Returns the resources of this one's namespace. It visits all resources, so call it only when data is missing. */
+  readonly neighbors?: (() => readonly ExternalDatabase[]) | undefined;
   /** Another class that has neither listed its databases nor failed yet. */
   readonly awaitedClass?: string | undefined;
   /** Why the last attempt to list the provider's databases failed, if it did. */

@@ -69,6 +69,7 @@ export type LogCode =
   | "ProviderCloseFailed"
   | "ProviderConnected"
   | "ProviderUnreachable"
+  | "OldDatabaseOpen"
   | "PurgeBlocked"
   | "PurgeSuspended"
   | "PurgePostponed"

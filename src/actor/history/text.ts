@@ -87,7 +87,9 @@ function requestChanges(before: ExternalDatabase, after: ExternalDatabase): stri
   if (annotation === undefined) return ["transfer request removed"];
   const request = parseTransferRequest(annotation);
   if (request === undefined) return ["invalid transfer request"];
-  const what = request.kind === "Restore" ? `restore from ${request.copy.name}` : request.kind.toLowerCase();
+  const what = request.kind === "Restore"
+    ? `restore from ${"copy" in request ? request.copy.name : request.leftBehind}`
+    : request.kind.toLowerCase();
   return [request.generation === undefined ? `check of ${what} requested` : `${what} requested`];
 }
 

@@ -26,6 +26,7 @@ import { isObserveOnly, newDatabaseText, requestedId, specOf } from "../../resou
 import { expectedAccount, isOtherAccount } from "../../resource/queries/account.ts";
 import { discoveredDatabase } from "../../resource/queries/discovery.ts";
 import { isDeleteRequested, successorOf, taggedDatabases } from "../../resource/queries/observation.ts";
+import { restoreAdvice } from "../../resource/queries/restore_points.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { ExternalStateCache } from "../../resource/stores/external_state_cache.ts";
 import { MAX_OWNERSHIP_AGE_MS } from "../../resource/view.ts";
@@ -293,7 +294,7 @@ export async function clearId(run: OperationRun): Promise<void> {
     type: "Warning",
     reason: "DatabaseReplaced",
     action: "Recreate",
-    note: `Database ${quote(lost)} is missing and its data is gone. ` +
-      `Creating ${newDatabaseText(object)}. Restore the data from a backup.`,
+    note: `Database ${quote(lost)} is missing and its data is gone. Creating ${newDatabaseText(object)}. ` +
+      (restoreAdvice(run.stores.context()) ?? "Restore the data from a backup."),
   });
 }

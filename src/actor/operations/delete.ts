@@ -20,7 +20,9 @@ import { recoveryWindowOf } from "../../resource/model/recovery_window.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { snapshotOf } from "../../resource/model/snapshot.ts";
 import { specOf } from "../../resource/model/spec.ts";
-import { databaseOf, everAvailable } from "../../resource/queries/observation.ts";
+import { databaseOf, everAvailable, quotedId } from "../../resource/queries/observation.ts";
+import { restoreAdvice } from "../../resource/queries/restore_points.ts";
+import { OperationError } from "../../resource/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
 import { type OperationRun } from "../env.ts";
 import { guardedMutation, type Mutation } from "../guarded_mutation.ts";
@@ -57,6 +59,8 @@ export function deleteDatabase(run: OperationRun): Promise<void> {
     const snapshot = snapshotOf(object, database);
     const isAllowed = (now: Context) =>
       env.crd.isEstablished && snapshotOf(now.object, database) === snapshot;
+    // These go first, because nothing leads to them once the database is gone.
+    for (const old of ctx.view.leftBehind ?? []) await mutation.purgeLeftBehind(old, isAllowed);
     await mutation.delete(database.id, snapshot, isAllowed);
     reportDelete(run, database.id, snapshot);
   });
@@ -72,7 +76,7 @@ export function lock(run: OperationRun): Promise<void> {
       return await setRetained(mutation, database, false);
     }
     const ownSeconds = parseDuration(recoveryWindowOf(stores.context().object)) / 1_000;
-    const windowSeconds = Math.max(ownSeconds, promisedSeconds(database));
+    const windowSeconds = Math.max(ownSeconds, promisedSeconds(database, stores.context().view.leftBehind));
     const locked = await mutation.lock(database.id, windowSeconds, () => env.crd.isEstablished);
     const others = locked.lock?.otherLogins ?? [];
     if (others.length === 0) return;
@@ -93,7 +97,9 @@ export function purge(run: OperationRun): Promise<void> {
     await mutation.purge(run.ctx.object.status?.providerId ?? "").catch(async (error: unknown) => {
       // The provider refuses if the database exists again.
       if (error instanceof ProviderError && error.errorClass === "busy") await readRecorded(run);
-      throw error;
+      if (!(error instanceof ProviderError) || error.code !== "DataRemains") throw error;
+      const advice = [`Database ${quotedId(run.ctx)} was not found.`, restoreAdvice(run.ctx), error.message];
+      throw new OperationError("rejected", advice.filter(Boolean).join(" "), { code: error.code });
     });
   });
 }

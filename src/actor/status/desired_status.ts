@@ -31,6 +31,7 @@ import { desiredSpec, requestedId, specOf, specProblem } from "../../resource/mo
 import { openAttempts } from "../../resource/model/update_attempts.ts";
 import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
+import { leftBehindStatus } from "../../resource/queries/restore_points.ts";
 import { supportsRecovery } from "../../resource/view.ts";
 import { CONDITION_TYPES, type ConditionType } from "../../resource/vocabulary.ts";
 import { equal } from "../../util/equal.ts";
@@ -117,6 +118,9 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
 
   rememberChoices(status, ctx);
   setRelated(status, ctx);
+  const leftBehind = leftBehindStatus(ctx);
+  if (leftBehind !== undefined) status.leftBehind = leftBehind;
+  else drop(status, "leftBehind");
   setBindings(status, ctx);
   acknowledgeRequests(status, ctx, report);
   return status;

@@ -16,7 +16,7 @@ export function replacedStatus(
   if (!record?.replaced.length) return undefined;
   return record.replaced.map((each) => {
     const replacedAt = Date.parse(each.replacedAt);
-    const age = purgeAgeOf(object, each);
+    const age = purgeAgeOf(object, record, each);
     return {
       name: each.name,
       replacedAt: rfc3339(replacedAt),

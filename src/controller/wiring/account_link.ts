@@ -7,7 +7,7 @@ import type { AccountHost, ProviderAccount } from "../../account/account.ts";
 import type { ProviderCall } from "../../account/call_context.ts";
 import type { ListResult } from "../../account/poller.ts";
 import type { AccountResources } from "../../account/resources.ts";
-import { API_VERSION, CLASS_KIND } from "../../api/constants.ts";
+import { API_VERSION, CLASS_KIND, KIND } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { ProviderError } from "../../providers/provider.ts";
 import { isSynced, type OperatorParts } from "./parts.ts";
@@ -75,10 +75,12 @@ export class AccountLink implements AccountHost, AccountResources {
     supervisor.onAccountChanged(this.account, which === "all");
   }
 
-  warn(reason: string, note: string): void {
-    const metadata = this.parts.classes.get(this.account.name)?.metadata;
-    if (metadata === undefined) return;
-    const regarding = { apiVersion: API_VERSION, kind: CLASS_KIND, metadata };
-    this.parts.deps.recorder.record({ regarding, type: "Warning", reason, action: "Purge", note });
+  warn(reason: string, note: string, concerns?: ExternalDatabase): void {
+    const subjects = [[CLASS_KIND, this.parts.classes.get(this.account.name)], [KIND, concerns]] as const;
+    for (const [kind, object] of subjects) {
+      if (object === undefined) continue;
+      const regarding = { apiVersion: API_VERSION, kind, metadata: object.metadata };
+      this.parts.deps.recorder.record({ regarding, type: "Warning", reason, action: "Purge", note });
+    }
   }
 }

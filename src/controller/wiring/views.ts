@@ -40,6 +40,8 @@ export class Views {
       predecessors: object !== undefined && account.listed && awaitedClass === undefined
         ? findPredecessors(object, [account, ...others], this.#activeResource, account)
         : undefined,
+      leftBehind: object && account.leftBehind(object),
+      neighbors: object && (() => this.#resourcesIn(object.metadata.namespace)),
       awaitedClass,
       secrets: object === undefined ? [] : secretInformer.of(object.metadata),
       secretsListed: secretInformer.listed,
@@ -59,6 +61,10 @@ export class Views {
       .filter(({ name }) => classes.get(name)?.metadata.deletionTimestamp === undefined)
       .map(({ name }) => ({ name, allowed: classes.specOf(name)?.allowed }))
       .filter(({ allowed }) => allowed?.engines?.map(canonicalEngine).includes(engine) ?? true);
+  }
+
+  #resourcesIn(namespace: string): ExternalDatabase[] {
+    return [...this.parts.reflector.values()].filter(({ metadata }) => metadata.namespace === namespace);
   }
 
   /** Returns a resource, unless it is gone or the operator has finished deleting it. */

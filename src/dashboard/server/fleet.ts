@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { lastingId } from "../../api/provider_id.ts";
 import { needsUserAction, primaryCondition } from "../../resource/conditions/attention.ts";
 
 /** The cause that a condition gives. */
@@ -59,9 +60,9 @@ export interface CopySource {
   readonly providerId: string;
 }
 
-/** Returns a key that is equal for a copy's source and for the row of that source. */
-export function sourceKey({ namespace, name, providerId }: CopySource | FleetRow): string {
-  return `${namespace}/${name}/${providerId}`;
+/** Returns a key that is equal for a copy's source and for the row of that source, also after a move or a rename. */
+export function sourceKey({ namespace, providerId = "" }: CopySource | FleetRow): string {
+  return `${namespace}/${lastingId(providerId)}`;
 }
 
 /** A database whose resource no longer exists. */

@@ -13,10 +13,15 @@ export interface PurgeRequest {
    * database over since the caller read it, and the call fails as `busy`.
    */
   readonly owner: string;
+  /**
+   * Set if an empty database is to take the place of a missing one. The call then fails as `rejected`, with the code
+   * `DataRemains`, while data that a restore replaced exists.
+   */
+  readonly isReplacement?: boolean | undefined;
 }
 
 /** A request to lock a database. */
-export interface LockRequest extends PurgeRequest {
+export interface LockRequest extends Pick<PurgeRequest, "owner"> {
   /** How long the database can be recovered, in seconds from now by the server's clock. */
   readonly windowSeconds: number;
 }

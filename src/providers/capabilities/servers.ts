@@ -56,24 +56,7 @@ export interface ServerLoad extends Pick<ServerStatus, "address"> {
   readonly sessions: readonly SessionCount[];
 }
 
-/** Returns the identity of the server that holds a database, for a provider that reports `servers`. */
-export function serverOf(id: string): string {
-  return id.split("/", 1)[0]!;
-}
-
-/** Returns the ID that a database has after a move to the server with this identity. */
-export function idOnServer(id: string, server: string): string {
-  return server + id.slice(serverOf(id).length);
-}
-
-/**
- * Returns whether two IDs are those of one database, before or after moves. Only a generated name, which ends in a
- * digest, shows that. Any two servers can have a database with the same chosen name.
- */
-export function isSameDatabase(a: string | undefined, b: string | undefined): boolean {
-  if (a === undefined || b === undefined) return false;
-  return a === b || (/\/.*_[a-z2-7]{20}$/.test(a) && idOnServer(a, serverOf(b)) === b);
-}
+export { idOnServer, isSameDatabase, serverOf } from "../../api/provider_id.ts";
 
 /** Lets the caller of a create take part in choosing its SQL server. */
 export interface Placement {

@@ -4,7 +4,7 @@
  * | Kind | Source | Target | Commit |
  * | --- | --- | --- | --- |
  * | Copy | another database | the resource's new, empty database | mark it complete |
- * | Restore | another database | a staging database | swap the names |
+ * | Restore | another database, or what a move left behind | a staging database | swap the names |
  * | Undo | replaced data | the resource's database, without a program | swap the names |
  * | Move | the resource's database, with its writers stopped | a database on another server | switch |
  *
@@ -24,6 +24,7 @@
  */
 import type { TransferKind } from "../../api/transfer.ts";
 import type { CallOptions } from "../call.ts";
+import type { Arrival } from "../database.ts";
 
 /** Names one attempt of a transfer. */
 export interface TransferRef {
@@ -38,7 +39,7 @@ export interface TransferRef {
     readonly id: string;
     /** The UID in the source's owner tag. */
     readonly owner: string;
-    /** For an undo, the name of the replaced data. */
+    /** The name of the replaced or left-behind data to read, instead of the database in service. */
     readonly replaced?: string | undefined;
   };
   /** The ID of the database that gets the data. */
@@ -160,7 +161,19 @@ export interface Target<Described = unknown, Opened = Described> {
   discard(options: CallOptions): Promise<void>;
 }
 
-/** Offers the sources and targets of transfers. Only their methods, and `purgeReplaced`, do I/O. */
+/** A request to take a database out of service again, because a move has already done so once. */
+export interface RetireRequest {
+  /** The UID in the database's owner tag. */
+  readonly owner: string;
+  /** The move, according to the record of the database `to`, whose server has the `address`. */
+  readonly arrival: Arrival;
+  readonly to: string;
+  readonly address: string | undefined;
+  /** How long the database is kept. Without it, the database is retained. */
+  readonly windowSeconds: number | undefined;
+}
+
+/** Offers the sources and targets of transfers, and removes what those have taken out of service. */
 export interface Transfers {
   source(transfer: TransferRef): Source;
   target(transfer: TransferRef): Target;
@@ -170,4 +183,14 @@ export interface Transfers {
     request: { readonly owner: string; readonly name: string },
     options: CallOptions,
   ): Promise<void>;
+  /**
+   * Drops what a move has left behind, even if it is retained or not due, because its successor is being erased.
+   * Otherwise, it fails like `Recovery.purge`. Fails as `absent` if it is already gone.
+   */
+  purgeLeftBehind(id: string, request: { readonly owner: string }, options: CallOptions): Promise<void>;
+  /**
+   * Closes and releases a move's old database that is open again, as after its server was restored from a backup. Its
+   * data stays as it is. Fails as `rejected` if its record has a later transfer than the move.
+   */
+  retire(id: string, request: RetireRequest, options: CallOptions): Promise<void>;
 }

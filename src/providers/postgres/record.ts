@@ -80,7 +80,8 @@ export const recordSchema = z.looseObject({
     }).optional(),
     /**
      * A move to the ID `to`. Until an attempt is aborted, `digest` is a checksum of what the attempt's target was made
-     * from. The move has stopped the roles in `logins`, when the database had seen this many `writes`.
+     * from. The move has stopped the roles in `logins`, when the database had seen this many `writes`. The
+     * switch adds its time and the new server's `address`.
      */
     move: z.looseObject({
       to: z.string(),
@@ -88,7 +89,13 @@ export const recordSchema = z.looseObject({
       digest: z.string().optional(),
       logins: z.array(z.string()).optional(),
       writes: z.string().optional(),
+      switchedAt: z.iso.datetime().optional(),
+      address: z.string().optional(),
     }).optional(),
+    arrivals: z.array(
+      z.looseObject({ from: z.string(), request: z.string(), generation: z.int(), time: z.iso.datetime() }),
+    ).optional(),
+    recreatedAt: z.iso.datetime().optional(),
     /** The live database's `instance`, if the operator created that. It tells an import's original from the rest. */
     created: z.string().optional(),
     /** The replaced databases that the operator created. It drops no others. */

@@ -15,8 +15,8 @@ import type { Locale } from "./settings.ts";
 export const STORE = "externaldatabase";
 /** A regular expression for the names of the operator's own databases. No tenant's database can have one. */
 export const STORES = `^${STORE}(_[a-z0-9_]{1,46})?$`;
-/** A regular expression for the names of staging and replaced databases. See `catalog/siblings.ts`. */
-export const SIBLINGS = "^db_(staging|replaced)__[a-z2-7]{20}_[0-9]{13}$";
+/** A regular expression for the names of a database's siblings. See `catalog/siblings.ts`. */
+export const SIBLINGS = "^db_(staging|replaced|moved)__[a-z2-7]{20}_[0-9]{13}$";
 /** The table of records. */
 export const RECORDS = `${STORE}.records`;
 

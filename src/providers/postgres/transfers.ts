@@ -6,6 +6,7 @@
 import type { TransferKind } from "../../api/transfer.ts";
 import type { Source, Target, TransferRef, Transfers } from "../provider.ts";
 import { copyTarget } from "./copy/target.ts";
+import { purgeLeftBehind, retire } from "./move/old_database.ts";
 import { moveSource } from "./move/source.ts";
 import { moveTarget } from "./move/target.ts";
 import { purgeReplaced } from "./restore/purge.ts";
@@ -36,5 +37,8 @@ export function createTransfers(perform: Perform): Transfers {
     },
     purgeReplaced: (id, { owner, name }, options) =>
       steps.change(id, options, (step) => purgeReplaced(step, owner, name)),
+    purgeLeftBehind: (id, { owner }, options) =>
+      steps.change(id, options, (step) => purgeLeftBehind(step, owner)),
+    retire: (id, request, options) => steps.change(id, options, (step) => retire(step, request)),
   };
 }

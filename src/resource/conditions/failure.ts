@@ -65,6 +65,8 @@ function reasonOfCode(failure: Failure): Reason | undefined {
     case "SecretConflict":
     case "SnapshotFailed":
       return failure.code;
+    case "DataRemains":
+      return "ExternalMissing";
     case "RecordsLost":
       return "DatabaseExists";
     case "NameTaken":
@@ -149,7 +151,7 @@ export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unkn
 /** Returns the condition for a failed operation. Its message has the error, the retry delay and advice. `user` is the name in `spec.users` that the operation was for. */
 export function failureCondition(failure: Failure, user?: string, usualReason?: Reason): ConditionValue {
   const reason = failureReason(failure, usualReason);
-  if (isRefusal(failure) && failure.operation !== "writeSecret") {
+  if ((isRefusal(failure) && failure.operation !== "writeSecret") || failure.code === "DataRemains") {
     return no(reason, oneLine(failure.message));
   }
   const what = OPERATION_LABELS[failure.operation];

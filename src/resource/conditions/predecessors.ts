@@ -5,12 +5,13 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
-import type { Database } from "../../providers/provider.ts";
+import { restoreCommand } from "../../api/restore_points.ts";
+import { type Database, isLeftBehind, serverOf } from "../../providers/provider.ts";
 import { quote, quoteAll, sentence } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { isReleased } from "../model/database.ts";
 import { isOriginal } from "../model/ownership.ts";
-import { hasSkipped, isNamesake, isSkippable, sharedSecret } from "../model/predecessors.ts";
+import { belongsTo, hasSkipped, isNamesake, isSkippable, sharedSecret } from "../model/predecessors.ts";
 import { isNew } from "../model/resource.ts";
 import { newDatabaseText } from "../model/spec.ts";
 import { tenancyOf, wasLostBy } from "../model/tenancy.ts";
@@ -39,12 +40,37 @@ export function databaseExists(ctx: Context): ConditionValue {
     return no("DatabaseExists", `${message} ${sentence(error ?? "")}`);
   }
   if (first.hasResource && !isNamesake(object, first)) return secretInUse(ctx, first);
+  if (matches.length <= 1 && isLeftBehind(first.database)) return movedAway(ctx, first, first.database);
   const cause = matches.length > 1
     ? `Several databases have this namespace and name: ${idsOf(matches)}. Select one with spec.providerId.`
     : otherTenant(ctx, first.database, first.recovery ?? {}) ??
       `Database ${quote(first.id)} ${obstacleOf(ctx, first, first.database)}.`;
   const purge = found === expected ? "" : purgeNotice(ctx, first.database);
   return no("DatabaseExists", `${cause} ${freshStartAdvice(ctx)}${purge}`);
+}
+
+/** The earlier resource's database has moved, and only the one that it left behind can be seen. */
+function movedAway(ctx: Context, { className, recovery = {} }: Predecessor, old: Database): ConditionValue {
+  const { to = "", address = serverOf(to) } = old.transfers?.move ?? {};
+  const isListed = ctx.view.servers?.some(({ identity }) => identity === serverOf(to));
+  const fix = isListed
+    ? "That server no longer has it. Ask an administrator whether a backup of the server does."
+    : `Ask an administrator to list that server in the Secret of class ${quote(className)}.`;
+  const tenancy = otherTenant(ctx, old, recovery);
+  const canRestore = tenancy === undefined && old.transfers?.left !== undefined;
+  return no(
+    "DatabaseExists",
+    [
+      `The earlier resource's database has moved to the server ${address}, as ${quote(to)}.`,
+      fix,
+      tenancy,
+      freshStartAdvice(ctx),
+      canRestore &&
+      `You can then get back the data from before the move with "${
+        restoreCommand(ctx.object, old.transfers.left)
+      }".`,
+    ].filter(Boolean).join(" "),
+  );
 }
 
 function secretInUse({ object }: Context, predecessor: Predecessor): ConditionValue {
@@ -150,6 +176,14 @@ export function predecessorFound(ctx: Context): ConditionValue | undefined {
   const answer = late.every((each) => isSkippable(ctx.object, each, tenantOf(ctx)))
     ? "spec.ifExists to Create"
     : `spec.providerId to ${quotedId(ctx)}`;
+  const old = late.map(({ database }) => database!).find(isLeftBehind);
+  if (old !== undefined) {
+    return no(
+      "DatabaseExists",
+      `This resource got a new database, but an earlier one has moved to the server ${old.transfers?.move?.address}. ` +
+        `To get that back, ask an administrator to list that server in the class. To keep the new one, set ${answer}.`,
+    );
+  }
   return no(
     "DatabaseExists",
     `This resource got a new database, but class ${quote(late[0]!.className)} has an earlier one: ` +
@@ -161,6 +195,14 @@ export function predecessorFound(ctx: Context): ConditionValue | undefined {
 /** Returns the text of the Warning about a predecessor that the resource has skipped. */
 export function skippedNotice(ctx: Context, predecessor: Predecessor): string {
   const { id, database, recovery = {} } = predecessor;
+  if (database?.transfers?.left !== undefined && belongsTo(tenantOf(ctx), predecessor)) {
+    return `Skipped the database of the earlier resource ${
+      resourceOf(predecessor)
+    }, which has moved and cannot be ` +
+      `found. To get back its data from before the move, run "${
+        restoreCommand(ctx.object, database.transfers.left)
+      }".`;
+  }
   const purge = database?.lock && !database.dropStatement && `It will be purged at ${database.lock.purgeAt}.`;
   return [
     `Skipped database ${quote(id)} of the earlier resource ${resourceOf(predecessor)}.`,

@@ -81,10 +81,9 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     means:
       "The database was not found, or is being deleted outside the operator. This reason also appears if you apply the saved object of a copy from `kubectl edb copy` after its data was purged. The operator does not fill that copy with today's data.",
     operator:
-      "With `onMissing: Recreate`, waits for `--missing-grace-period` and then creates a new database, empty or from `spec.restoreFrom`. Creates nothing if `onMissing` is `Report` or a clone such as a replica exists.",
+      "With `onMissing: Recreate`, waits for `--missing-grace-period` and then creates a new database, empty or from `spec.restoreFrom`. Creates nothing if `onMissing` is `Report`, if a clone such as a replica exists, or if data that a restore replaced is left.",
     user:
-      "To get the data back, first make sure that `spec.onMissing` is `Report`. On a PostgreSQL server, restore a copy with `kubectl edb restore`. Without a copy, restore a backup, and set `spec.providerId` to the restored database. To start with an empty database instead, set `spec.onMissing` to `Recreate`.",
-    commands: [`${PATCH} '{"spec":{"onMissing":"Recreate"}}'`],
+      "To get the data back, first make sure that `spec.onMissing` is `Report`. On a PostgreSQL server, run the restore command in the message, or choose another restore point from `kubectl edb status`. Without a restore point, restore a backup, and set `spec.providerId` to the restored database. Only if the data is not needed, set `spec.onMissing` to `Recreate` for an empty database.",
   },
   MassAbsence: {
     actionBy: "user",
@@ -295,7 +294,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   DatabaseExists: {
     actionBy: "user",
     means:
-      "An earlier resource with the same name or Secret name left a database that you may want back, but the operator cannot give it to this resource. For example, the namespace was re-created, or the spec names another engine. If this resource is Ready, it already has a new database, and the earlier one was found later.",
+      "An earlier resource with the same name or Secret name left a database that you may want back, but the operator cannot give it to this resource. For example, the namespace was re-created, the spec names another engine, or the database has moved to a server that the class does not list. If this resource is Ready, it already has a new database, and the earlier one was found later.",
     operator:
       "Creates nothing, so that the application does not start on an empty database. A locked database is not purged meanwhile.",
     user:

@@ -36,7 +36,7 @@ export function subjectOf(
 ): string {
   if (kind === "Move") return `the database to ${endpointOf(view, target)}`;
   if (kind === "Undo") return `the replaced data ${source.replaced}`;
-  return source.name;
+  return source.replaced ?? source.name;
 }
 
 /** Returns a condition that says what the transfer is doing, after a sentence that names it. */

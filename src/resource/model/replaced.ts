@@ -6,7 +6,7 @@
 import { parseDuration } from "../../api/duration.ts";
 import { MIN_REPLACED_WINDOW, replacedWindow } from "../../api/replaced_window.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import type { Database, ReplacedDatabase } from "../../providers/provider.ts";
+import type { Database, ReplacedDatabase, TransferRecord } from "../../providers/provider.ts";
 import { deletionPolicyOf } from "./policies.ts";
 import { recoveryWindowOf } from "./recovery_window.ts";
 import { specOf } from "./spec.ts";
@@ -24,8 +24,10 @@ export function replacedWindowSeconds(object: ExternalDatabase): number | undefi
  */
 export function purgeAgeOf(
   object: ExternalDatabase,
-  { windowSeconds }: ReplacedDatabase,
+  { recreatedAt }: TransferRecord,
+  { windowSeconds, replacedAt }: ReplacedDatabase,
 ): number | undefined {
+  if (isBefore(replacedAt, recreatedAt)) return undefined;
   const current = replacedWindowSeconds(object);
   return windowSeconds === undefined || current === undefined ? undefined : Math.max(windowSeconds, current);
 }
@@ -35,18 +37,26 @@ export function dueReplaced(
   object: ExternalDatabase,
   database: Database | undefined,
 ): ReplacedDatabase | undefined {
-  return database?.transfers?.replaced.find((each) =>
-    each.ageSeconds >= (purgeAgeOf(object, each) ?? Infinity)
-  );
+  const record = database?.transfers;
+  return record?.replaced.find((each) => each.ageSeconds >= (purgeAgeOf(object, record, each) ?? Infinity));
+}
+
+/** Returns whether a move's old database has data from before someone dropped its successor and created it again. */
+export function predatesRecreation({ transfers: old }: Database, { transfers }: Database): boolean {
+  return isBefore(old?.replaced[0]?.replacedAt ?? old?.left?.time, transfers?.recreatedAt);
+}
+
+function isBefore(dataTime: string | undefined, recreatedAt: string | undefined): boolean {
+  return dataTime !== undefined && recreatedAt !== undefined &&
+    Date.parse(dataTime) <= Date.parse(recreatedAt);
 }
 
 /** Returns for how many more seconds a deletion must keep the database, because its replaced data goes with it. */
-export function promisedSeconds({ transfers }: Database): number {
+export function promisedSeconds(database: Database, leftBehind: readonly Database[] = []): number {
   const least = parseDuration(MIN_REPLACED_WINDOW) / 1_000;
-  const remaining = transfers?.replaced.map(({ windowSeconds = least, ageSeconds }) =>
-    windowSeconds - ageSeconds
-  );
-  return Math.ceil(Math.max(0, ...remaining ?? []));
+  const remaining = [database, ...leftBehind].flatMap(({ transfers }) => transfers?.replaced ?? [])
+    .map(({ windowSeconds = least, ageSeconds }) => windowSeconds - ageSeconds);
+  return Math.ceil(Math.max(0, ...remaining));
 }
 
 /**

@@ -4,7 +4,7 @@
  * @module
  */
 import { copyRequestOf } from "../../api/copy_request.ts";
-import type { Database } from "../../providers/provider.ts";
+import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import { quoteAll } from "../../util/text.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import type { Context } from "../context.ts";
@@ -37,7 +37,7 @@ export function adoptionTarget(ctx: Context): string | undefined {
   const predecessors = predecessorsOf(ctx)?.filter((each) => isNamesake(object, each));
   const sole = predecessors?.length === 1 && ifExistsOf(object) === "Adopt" ? predecessors[0] : undefined;
   return object.status?.providerId ?? requestedId(object) ?? recoveryTarget(ctx)?.id ??
-    (sole?.inAccount ? sole.id : undefined);
+    (sole?.inAccount && !isLeftBehind(sole.database ?? {}) ? sole.id : undefined);
 }
 
 /** Returns whether the operator has already sent the request that tags the database to adopt. */

@@ -8,7 +8,7 @@ import { TAG } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
 import { majorVersionParts } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import type { Database } from "../../providers/provider.ts";
+import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { isReleased } from "../model/database.ts";
@@ -117,6 +117,7 @@ export function isRecoverable(ctx: Context, database: Database): boolean {
 
 /** Returns why a database is not recovered, as a clause for a message, if the cause is in the database. */
 export function recoveryObstacle(ctx: Context, database: Database): string | undefined {
+  if (isLeftBehind(database)) return "it has moved to another server";
   if (!isOwnPredecessor(ctx, database)) {
     return "it is a clone, or comes from another cluster, another class or an earlier namespace with this name";
   }

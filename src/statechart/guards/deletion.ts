@@ -215,7 +215,8 @@ function isDeletable(ctx: Context): boolean {
  * operator must not drop is locked even if its window is 0s.
  */
 function hasRecoveryWindow(ctx: Context): boolean {
-  if (databaseOf(ctx).dropStatement !== undefined || promisedSeconds(databaseOf(ctx)) > 0) return true;
+  const database = databaseOf(ctx);
+  if (database.dropStatement !== undefined || promisedSeconds(database, ctx.view.leftBehind) > 0) return true;
   return supportsRecovery(ctx.view) && parseDuration(recoveryWindowOf(ctx.object)) > 0 &&
     everAvailable(ctx) &&
     !leftUnrecordedCreate(ctx) && !(isDeleteRequested(ctx) && databaseOf(ctx).state === "Failed");

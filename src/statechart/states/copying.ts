@@ -10,6 +10,7 @@ import { copyGone } from "../../resource/conditions/predecessors.ts";
 import { causeThen } from "../../resource/conditions/provider_failure.ts";
 import { MAX_ATTEMPTS } from "../../resource/model/transfer.ts";
 import { quotedId } from "../../resource/queries/observation.ts";
+import { restoreFirst } from "../../resource/queries/restore_points.ts";
 import { IGNORE, type StateConfig, waiting } from "../setup.ts";
 
 /** The state of a copy whose transfer has failed. */
@@ -38,7 +39,9 @@ export const copyIncomplete: StateConfig = waiting({
       `Database ${quotedId(ctx)} is an unfinished copy and cannot be used. ` +
         (ctx.object.status?.endpoint === undefined
           ? "To finish it, set spec.restoreFrom.database and managementPolicy Full. Otherwise, delete this resource."
-          : "It was complete before, so it is not copied again. Ask an administrator to restore a later backup."),
+          : `It was complete before, so it is not copied again. ${
+            restoreFirst(ctx, "Ask an administrator to restore a later backup.")
+          }`),
     ),
   on: { "secret.outdated": IGNORE },
 });

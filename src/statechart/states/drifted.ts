@@ -45,10 +45,11 @@ import {
   quotedId,
 } from "../../resource/queries/observation.ts";
 import { recoveryObstacle } from "../../resource/queries/recovery.ts";
+import { restoreFirst } from "../../resource/queries/restore_points.ts";
 import { failedAttempts, unexplainedAttempts } from "../../resource/queries/rollback.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";
-import { DEFAULT_MISSING_GRACE, supportsRecovery } from "../../resource/view.ts";
+import { DEFAULT_MISSING_GRACE } from "../../resource/view.ts";
 import {
   changing,
   confirmingAbsence,
@@ -363,17 +364,8 @@ function unrepairable(ctx: Context): ConditionValue {
 }
 
 function notFound(ctx: Context): ConditionValue {
-  return no(
-    "ExternalMissing",
-    `Database ${quotedId(ctx)} was not found at the provider. ${restoreAdvice(ctx)}${lossAdvice(ctx)}`,
-  );
-}
-
-/** Returns the start of the advice for a database that may have a copy on a SQL server. */
-function restoreAdvice({ object, view }: Context): string {
-  const hasCopies = supportsRecovery(view) && view.provider?.fields?.includes("restoreFrom.database");
-  if (!hasCopies || isObserveOnly(object) || copyRequestOf(object) !== undefined) return "";
-  return `If you have a copy, run "kubectl edb restore ${object.metadata.name} --from=COPY". If not: `;
+  const advice = restoreFirst(ctx, lossAdvice(ctx));
+  return no("ExternalMissing", `Database ${quotedId(ctx)} was not found at the provider. ${advice}`);
 }
 
 function lossAdvice(ctx: Context): string {
@@ -410,11 +402,13 @@ function cloneFound(ctx: Context): ConditionValue {
     );
   }
   const clones = blockingDatabases(ctx).map((d) => d.id).filter((id) => id !== ctx.object.status?.providerId);
+  const adopt =
+    "To adopt one, set spec.providerId to its ID. An administrator must allow the adoption of a clone " +
+    "in the class's spec.adoption.";
   return no(
     "ExternalMissing",
     `Database ${quotedId(ctx)} is missing. The operator does not recreate it, because possible clones have ` +
-      `this resource's tags: ${quoteAll(clones)}. To adopt one, set spec.providerId to its ID. An ` +
-      "administrator must allow the adoption of a clone in the class's spec.adoption.",
+      `this resource's tags: ${quoteAll(clones)}. ${restoreFirst(ctx, adopt)}`,
   );
 }
 
@@ -436,6 +430,8 @@ function conflict(ctx: Context): ConditionValue {
     );
 }
 
+const REPAIR = "Ask an administrator to repair it at the provider.";
+
 function unhealthy(ctx: Context): ConditionValue {
   const id = quotedId(ctx);
   if (databaseOf(ctx).problem?.kind === "Stopped") {
@@ -448,7 +444,9 @@ function unhealthy(ctx: Context): ConditionValue {
     case "Failed":
       return no(
         "DatabaseFailed",
-        `Database ${id} has failed. It may hold data, so the operator does not replace it. Ask an administrator to repair it at the provider.`,
+        `Database ${id} has failed. It may hold data, so the operator does not replace it. ${
+          databaseOf(ctx).problem?.kind === "DataLost" ? restoreFirst(ctx, REPAIR) : REPAIR
+        }`,
       );
     case "Locked":
       return lockedCondition(databaseOf(ctx), "Apply that resource again, or delete this one.");

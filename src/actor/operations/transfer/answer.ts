@@ -83,10 +83,12 @@ function refuseUnreadableCopy({ ctx }: OperationRun, intent: TransferRequest): (
     if (intent.kind !== "Restore" || !(error instanceof ProviderError) || error.errorClass === "rejected") {
       throw error;
     }
-    const name = `${ctx.object.metadata.namespace}/${intent.copy.name}`;
+    const name = "copy" in intent
+      ? `${ctx.object.metadata.namespace}/${intent.copy.name}`
+      : intent.leftBehind;
     throw new OperationError(
       "rejected",
-      `Cannot read ${name}: ${sentence(error.message)} Try again, or choose another copy.`,
+      `Cannot read ${name}: ${sentence(error.message)} Try again, or choose another restore point.`,
     );
   };
 }

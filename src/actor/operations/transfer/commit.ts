@@ -25,7 +25,7 @@ export async function commitTransfer(run: OperationRun): Promise<void> {
   try {
     await guarded(run, transfer, (ctx) => classifyTransfer(ctx) === "target.filled", async (on) => {
       // A resource that returns learns the age of a copy from this tag.
-      if (presentDatabase(stores.context())?.copy?.attempt === transfer.attempt) {
+      if (transfer.kind === "Copy" && presentDatabase(stores.context())?.copy?.attempt === transfer.attempt) {
         await on.mutation.updateTags(transfer.target, { [TAG.copiedAt]: transfer.dataTime ?? null });
       }
       await on.decider((target, options) => target.commit(windowSeconds, options));

@@ -10,6 +10,7 @@ import { deciderOf, ProviderError } from "../../../providers/provider.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { subjectOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
 import { CLEANUP_MS, openTransfer, phaseTime } from "../../../resource/model/transfer.ts";
+import { leftBehindStatus } from "../../../resource/queries/restore_points.ts";
 import {
   canCallProvider,
   interruptionOf,
@@ -79,7 +80,10 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
     message: next === "Complete" ? completion(run, transfer) : message,
   });
   const earlier = object.status?.transferHistory?.filter(({ request }) => request !== ended.request) ?? [];
-  await writeTransfer(run, ended, { transferHistory: [ended, ...earlier].slice(0, TRANSFER_LIMITS.history) });
+  await writeTransfer(run, ended, {
+    transferHistory: [ended, ...earlier].slice(0, TRANSFER_LIMITS.history),
+    leftBehind: leftBehindStatus(run.stores.context()),
+  });
   emitResult(run, ended);
 }
 
@@ -119,8 +123,11 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
 function completion({ ctx }: OperationRun, transfer: OpenTransfer): string {
   const { kind, source, dataTime } = transfer;
   const what = `${TRANSFER_WORDS[kind].done} ${subjectOf(ctx.view, transfer)}`;
-  if (kind === "Move") return `${what}. The old one, ${source.providerId}, stays closed on its server.`;
-  return dataTime === undefined ? `${what}.` : `${what} as of ${dataTime}.`;
+  if (kind === "Move") {
+    return `${what}. The old one, ${source.providerId}, stays closed on its server, as a restore point.`;
+  }
+  // A closed database's data is older than its dump.
+  return dataTime === undefined || source.replaced !== undefined ? `${what}.` : `${what} as of ${dataTime}.`;
 }
 
 /** The one rule for notices: they stay in the status, and those of a complete transfer are also a Warning. */

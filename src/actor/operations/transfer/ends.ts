@@ -5,6 +5,7 @@
  * @module
  */
 import type { ProviderClient } from "../../../account/client.ts";
+import { TAG } from "../../../api/constants.ts";
 import type { TransferSource } from "../../../api/transfer.ts";
 import type { TransferIntent } from "../../../api/transfer_request.ts";
 import { isTerminating } from "../../../resource/model/resource.ts";
@@ -68,7 +69,8 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
       return { ...own, source: record, client, isAuthorized };
     }
     case "Restore":
-      return { ...own, ...await findCopy(run, intent.copy) };
+      if ("copy" in intent) return { ...own, ...await findCopy(run, intent.copy) };
+      return { ...own, source: { ...own.source, ...findLeftBehind(run, intent.leftBehind) } };
     case "Undo":
       return { ...own, source: { ...own.source, replaced: intent.replaced } };
     case "Move":
@@ -93,6 +95,21 @@ async function findCopy(
   } catch (error) {
     throw error instanceof OperationError && error.errorClass === "busy" ? refuse("is not available") : error;
   }
+}
+
+/** Finds the resource's data on an earlier server. Its owner tag is still that of the resource that moved it. */
+function findLeftBehind(
+  { stores }: OperationRun,
+  name: string,
+): Pick<TransferSource, "uid" | "providerId" | "replaced"> {
+  const old = stores.context().view.leftBehind?.find(({ transfers }) =>
+    [transfers?.left, ...transfers?.replaced ?? []].some((each) => each?.name === name)
+  );
+  if (old !== undefined) return { uid: old.tags[TAG.uid] ?? "", providerId: old.id, replaced: name };
+  throw new OperationError(
+    "rejected",
+    `The restore point ${name} no longer exists, or the operator cannot reach its server. Choose another.`,
+  );
 }
 
 async function findDestinations(run: OperationRun, request: MoveRequest): Promise<Ends["targets"]> {

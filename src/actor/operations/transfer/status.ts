@@ -12,6 +12,7 @@ import type { AcceptedTransfer, OpenPhase, OpenTransfer, TransferStatus } from "
 import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
 import { ProviderError } from "../../../providers/provider.ts";
 import { KubeError } from "../../../kube/port.ts";
+import { kindOf } from "../../../resource/conditions/transfer.ts";
 import { type AttemptFailure, mayRetry, openTransfer } from "../../../resource/model/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { sentence, truncateText, withoutUnsafe } from "../../../util/text.ts";
@@ -76,9 +77,13 @@ export function failAttempt(
   return advance(run, transfer, { phase: "Aborting", next, failures: transfer.failures + 1, message });
 }
 
+const RESTORE_WITHOUT_RECORD =
+  "Ask an administrator for a later backup of the server. Without one, stop the " +
+  "applications, set spec.onMissing to Recreate, wait until the resource is Ready, and restore again.";
+
 /** Returns what an error of a step means for its attempt. Rethrows a cancellation or a bug. */
 export function failureOf(
-  { signal }: OperationRun,
+  { signal, ctx }: OperationRun,
   error: unknown,
 ): { failure: AttemptFailure; message: string } {
   if (signal.aborted || error instanceof SupersededError) throw error;
@@ -88,10 +93,9 @@ export function failureOf(
     return { failure: ["forbidden", "invalid"].includes(error.kind) ? "failed" : "interrupted", message };
   }
   if (error instanceof ProviderError && errorClass === "absent") {
-    return {
-      failure: "refused",
-      message: "The server has neither the database nor the operator's record of it.",
-    };
+    const cause = "The server has neither the database nor the operator's record of it.";
+    const isRestore = ["Restore", "Undo"].includes(kindOf(ctx));
+    return { failure: "refused", message: isRestore ? `${cause} ${RESTORE_WITHOUT_RECORD}` : cause };
   }
   const isRefused = errorClass === "rejected" || (error instanceof OperationError && code === "NotAllowed");
   return { failure: isRefused ? "refused" : "interrupted", message };

@@ -7,6 +7,7 @@
  *
  * @module
  */
+import type { RestorePoint } from "../../../api/restore_points.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { ClassStatus } from "../../../api/class_schema.ts";
 import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
@@ -162,13 +163,20 @@ export interface ConditionView {
   readonly unwritten: boolean;
 }
 
+/** A restore point. It has no `command` if it cannot be restored now. */
+export interface RestorePointView extends Omit<RestorePoint, "intent"> {
+  readonly command?: string | undefined;
+}
+
 /** Response of `/api/databases/{namespace}/{name}`. */
 export interface DatabaseDetail {
   readonly row: FleetRow;
   /** The innermost active state of the statechart, as a dotted path such as `Available.inSync`. */
   readonly activeState: string;
   readonly actor: ActorActivity;
-  /** The resources whose databases are copies of this one. */
+  /** The data that the operator can put back, newest first. */
+  readonly restorePoints?: Excerpt<RestorePointView>;
+  /** The resources whose databases are copies of this one, apart from the restore points. */
   readonly copiedTo?: Excerpt<FleetRow>;
   /** The connection Secrets that have been written. `user` is a name in `spec.users`, or absent for the main user. */
   readonly secrets: readonly {

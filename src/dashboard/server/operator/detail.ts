@@ -27,15 +27,25 @@ import {
 } from "./rows.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { deletionEffect } from "../../../api/deletion_effect.ts";
+import { restoreCommand, restorePointsOf } from "../../../api/restore_points.ts";
+import type { ExternalDatabase } from "../../../api/schema.ts";
+import { restoresInPlace } from "../../../resource/queries/restore_points.ts";
+import { excerptOf } from "../api/snapshot.ts";
 import { bindingOf, loginOf, usersOf } from "../../../resource/model/users.ts";
 import { desiredSpec, specOf, specProblem } from "../../../resource/model/spec.ts";
 import { mayBeShown, presentDatabase } from "../../../resource/queries/observation.ts";
 import type { ConditionType } from "../../../resource/vocabulary.ts";
 
-/** Returns a resource's state, conditions, policies, failures and history. */
-export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Clock): DatabaseDetail {
+/** Returns a resource's state, conditions, policies, failures and history. `resources` has its copies. */
+export function detailOf(
+  runner: RunnerView,
+  history: HistoryAnswer,
+  clock: Clock,
+  resources: readonly ExternalDatabase[] = [],
+): DatabaseDetail {
   const { object, stores } = runner;
   const { observation } = stores.cache;
+  const points = restorePointsOf(object, resources);
   return {
     row: toRow(runner, clock),
     activeState: activePath(runner) ?? stateOf(runner),
@@ -52,7 +62,13 @@ export function detailOf(runner: RunnerView, history: HistoryAnswer, clock: Cloc
     generation: object.metadata.generation,
     observedGeneration: object.status?.observedGeneration || undefined,
     deletionRequestedAt: object.metadata.deletionTimestamp,
-    deletion: deletionEffect(object),
+    deletion: deletionEffect(object, points, clock.now()),
+    restorePoints: excerptOf(points.map(({ intent: _, ...point }) => ({
+      ...point,
+      command: point.unready === undefined && restoresInPlace(stores.context())
+        ? restoreCommand(object, point)
+        : undefined,
+    }))),
     policies: effectivePolicies(runner),
     copies: Array.isArray(object.status?.observed?.related) ? object.status.observed?.related : undefined,
     failures: stores.failures.map((f) => ({

@@ -3,6 +3,8 @@
  *
  * @module
  */
+import { isCopyOf } from "../../../api/restore_points.ts";
+import type { ExternalDatabase } from "../../../api/schema.ts";
 import type { Clock } from "../../../util/clock.ts";
 import type { History } from "../../../actor/history/history.ts";
 import type { Operator } from "../../../controller/manager.ts";
@@ -41,8 +43,9 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
         found,
         findHistory(uid) ?? { namespace, name, uid, dropped: 0, entries: [] },
         clock,
+        Array.from(operator.supervisor.runners, ({ object }) => object),
       );
-      return { ...detail, copiedTo: copiesOf(detail.row, operator, clock) };
+      return { ...detail, copiedTo: otherCopiesOf(found.object, detail.row, operator, clock) };
     },
     history: findHistory,
     lastDeleted: (namespace, name) => history.lastGone(namespace, name)?.toJSON(),
@@ -64,10 +67,16 @@ export function fleetView({ operator, history, clock, phase }: FleetViewOptions)
   };
 }
 
-function copiesOf(row: FleetRow, { supervisor }: Operator, clock: Clock): Excerpt<FleetRow> {
+/** Returns the copies that are not restore points, because they are in another namespace. */
+function otherCopiesOf(
+  object: ExternalDatabase,
+  row: FleetRow,
+  { supervisor }: Operator,
+  clock: Clock,
+): Excerpt<FleetRow> {
   const copies = supervisor.runners.filter((runner) => {
     const source = sourceOf(runner);
-    return source !== undefined && sourceKey(source) === sourceKey(row);
+    return source !== undefined && sourceKey(source) === sourceKey(row) && !isCopyOf(runner.object, object);
   });
   return excerptOf(Array.from(copies, (runner) => toRow(runner, clock)));
 }

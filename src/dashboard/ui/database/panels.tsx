@@ -35,14 +35,17 @@ export function Failures({ failures }: Pick<DatabaseDetail, "failures">): JSX.El
 }
 
 /** Warns that the database was replaced by a new one. */
-export function Replacement({ row: { replaced } }: Pick<DatabaseDetail, "row">): JSX.Element | null {
+export function Replacement(
+  { row: { replaced }, restorePoints }: Pick<DatabaseDetail, "row" | "restorePoints">,
+): JSX.Element | null {
   if (replaced === undefined) return null;
   return (
     <section class="panel failures" aria-labelledby="replacement-heading">
       <h2 id="replacement-heading">Database replaced</h2>
       <p>
         <code>{displayText(replaced.providerId)}</code> went missing and was replaced by a new database{" "}
-        <RelativeTime at={replaced.at} />. Its data can be recovered only from a backup.
+        <RelativeTime at={replaced.at} />. Its data can be recovered only from{" "}
+        {restorePoints?.total ? "a restore point or a backup" : "a backup"}.
       </p>
     </section>
   );
@@ -87,12 +90,12 @@ export function DatabaseLink({ namespace, name }: ResourceName): JSX.Element {
   return <Link href={databasePath(namespace, name)}>{displayText(`${namespace}/${name}`)}</Link>;
 }
 
-/** Lists the copies of the database, if there are any. */
+/** Lists the database's copies in other namespaces, if there are any. */
 export function Copies({ total, items }: Excerpt<FleetRow>): JSX.Element | null {
   if (total === 0) return null;
   return (
     <section class="panel copies" aria-labelledby="copies-heading">
-      <h2 id="copies-heading">Copies</h2>
+      <h2 id="copies-heading">Copies in other namespaces</h2>
       <ul class="long-list">
         {items.map((row) => (
           <li key={row.uid}>

@@ -15,6 +15,7 @@ import { CopyButton } from "../copy.tsx";
 import { Access, Copies, DatabaseLink, Failures, Properties, Replacement } from "./panels.tsx";
 import { Fields } from "./fields.tsx";
 import { History } from "./history.tsx";
+import { BestRestore, RestorePoints } from "./restore_points.tsx";
 import { Undo } from "./recoverable.tsx";
 import { detailText, indexAt, moveSelection, presentFrame, stepFrame } from "./steps.ts";
 import { HistoryControls } from "./history_controls.tsx";
@@ -128,11 +129,12 @@ export function DatabaseContent({ detail, gone }: {
       </div>
       {gone && <Undo rows={recoverable.value} />}
       {!gone && reason !== "Available" && (
-        <p class={`panel lead tone-${health.tone}`}>
+        <div class={`panel lead tone-${health.tone}`}>
           <ReasonLink reason={reason} /> {displayText(message)}
-        </p>
+          {reason === "ExternalMissing" && <BestRestore {...detail} />}
+        </div>
       )}
-      <Replacement row={row} />
+      <Replacement {...detail} />
       <div class="columns">
         <section class="panel chart-panel" aria-labelledby="chart-heading">
           <h2 id="chart-heading">{entry ? `Step ${entry.n}` : "Now"}</h2>
@@ -144,6 +146,7 @@ export function DatabaseContent({ detail, gone }: {
           <Conditions row={row} conditions={detail.conditions} />
           <Failures failures={detail.failures} />
           <Fields {...detail} />
+          {!gone && <RestorePoints {...detail} />}
           {detail.copiedTo && <Copies {...detail.copiedTo} />}
         </div>
         <div class="right">

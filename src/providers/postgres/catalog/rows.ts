@@ -25,7 +25,7 @@ export interface ServerInfoRow extends SetupRow {
   readonly now: Date;
 }
 
-/** A staging or replaced database. The fields are those of a {@linkcode CatalogRow}. */
+/** A staging, replaced or moved database. The fields are those of a {@linkcode CatalogRow}. */
 export interface SiblingRow {
   readonly name: string;
   readonly instance: string;
@@ -44,6 +44,8 @@ export interface CatalogRow extends ServerInfoRow {
   readonly usernames?: Readonly<Record<number, string | undefined>> | null;
   /** Whether the operator created the role that owns the database. */
   readonly owner_created?: boolean | null;
+  /** Whether the role that owns the database can log in. */
+  readonly owner_can_log_in?: boolean | null;
   /** Whether the role that should own the database exists. */
   readonly has_role: boolean;
   /** The stamp of the database's owner. See `catalog/stamp.ts`. */
@@ -72,7 +74,7 @@ export interface CatalogRow extends ServerInfoRow {
   readonly extensions?: readonly number[];
   /** Whether another session holds the database's mutex, an advisory lock. Unrelated to the record's `lock`. */
   readonly locked: boolean | null;
-  /** The staging and replaced databases of the owner role, ordered by name. */
+  /** The siblings that belong to the owner role, ordered by name. */
   readonly siblings?: readonly SiblingRow[] | null;
   /** Size on disk in bytes. Null if it was not measured. */
   readonly size: number | null;
@@ -106,6 +108,7 @@ const DETAILS = `n.key, n.name, r.record, r.owner AS recorded_owner, c.usernames
   EXISTS (SELECT 1 FROM pg_roles WHERE rolname = CASE WHEN n.key ~ '${GENERATED}'
     THEN coalesce(c.usernames ->> '0', n.key) ELSE coalesce(r.owner, n.key) END::name) AS has_role,
   ${IS_CREATED("pg_get_userbyid(d.datdba)")} AS owner_created,
+  (SELECT rolcanlogin FROM pg_roles WHERE oid = d.datdba) AS owner_can_log_in,
   ${STAMP("d.datdba")} AS stamp, ${LACKS_GRANT("f.connect_roles")} AS lacks_grant,
   pg_get_userbyid(d.datdba)::text AS owner, ${STORE_OID} || '/' || d.oid AS instance,
   has_database_privilege('public', d.oid, 'CONNECT') AS public, d.datacl IS NULL AS pristine,

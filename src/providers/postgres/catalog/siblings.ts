@@ -1,5 +1,6 @@
 /**
  * Finds a database's siblings: the staging and replaced databases of its restores, which have the same owner role.
+ * The database that a move has left behind also becomes a sibling, if its name is needed again.
  *
  * A sibling's name says whose it is and when it was made, so a lost or outdated record hides none. Tenants can
  * neither create nor rename databases. Only the record says whether replaced data may be dropped.
@@ -9,9 +10,10 @@
 import type { TransferRecord } from "../../provider.ts";
 import { databaseName } from "../../sql/names.ts";
 import type { DatabaseRecord } from "../record.ts";
+import { HALF_DROPPED } from "../statements.ts";
 import { type CatalogRow, isRecreated, type SiblingRow } from "./rows.ts";
 
-type Kind = "staging" | "replaced";
+type Kind = "staging" | "replaced" | "moved";
 type Family = { readonly row: CatalogRow; readonly record: DatabaseRecord | undefined };
 
 /** A replaced database that exists. */
@@ -53,15 +55,45 @@ export function replacedOf({ row, record }: Family): Replaced[] {
   });
 }
 
+/** The data that a complete move has left behind. */
+export interface LeftData extends Pick<SiblingRow, "name" | "limit"> {
+  /** Its name as a restore point, which is also the one that it gets as a sibling. */
+  readonly point: string;
+  readonly time: string;
+}
+
+/** Returns the data that a complete move has left behind, if that very database still exists. */
+export function leftDataOf({ row, record }: Family): LeftData | undefined {
+  const { stage, switchedAt: time } = record?.transfers?.move ?? {};
+  if (stage !== "retired" || time === undefined) return undefined;
+  const point = siblingPrefix(row.key, "moved") + Date.parse(time);
+  const { name, instance, limit } = siblingsOf(row, "moved").find((each) => each.name === point) ?? row;
+  if (limit === null || limit === HALF_DROPPED || isRecreated({ instance }, record)) return undefined;
+  return { name, limit, point, time };
+}
+
+/** Returns the ledger with the time at which someone was found to have created the database again, if anyone has. */
+export function withRecreation({ row, record }: Family): DatabaseRecord["transfers"] {
+  const transfers = record?.transfers;
+  return transfers && isRecreated(row, record)
+    ? { ...transfers, recreatedAt: row.now.toISOString() }
+    : transfers;
+}
+
 /** Describes a database's transfers. */
 export function transferRecordOf(family: Family): TransferRecord {
-  const { generation = 0, last, staging, move } = family.record?.transfers ?? {};
+  const { generation = 0, last, staging, move, arrivals, recreatedAt } = withRecreation(family) ?? {};
+  const left = leftDataOf(family);
   const hasStaging = staging !== undefined || siblingsOf(family.row, "staging").length > 0;
   return {
     generation,
     ...(last && { last }),
     ...(hasStaging && { hasStaging: true }),
-    ...(move && { move: { to: move.to, stage: move.stage } }),
+    ...(move && { move: { to: move.to, stage: move.stage, ...(move.address && { address: move.address }) } }),
+    ...(left &&
+      { left: { name: left.point, time: left.time, isOpen: family.row.owner_can_log_in === true } }),
+    ...(arrivals && { arrivals }),
+    ...(recreatedAt && { recreatedAt }),
     replaced: replacedOf(family).map(({ name, ageSeconds, windowSeconds }) => ({
       name,
       replacedAt: new Date(timeOf(name)).toISOString(),
@@ -71,7 +103,7 @@ export function transferRecordOf(family: Family): TransferRecord {
   };
 }
 
-/** Returns the staging and the replaced databases. */
+/** Returns the siblings of every kind. */
 export function allSiblings({ row }: Family): SiblingRow[] {
-  return [...siblingsOf(row, "staging"), ...siblingsOf(row, "replaced")];
+  return [...siblingsOf(row, "staging"), ...siblingsOf(row, "replaced"), ...siblingsOf(row, "moved")];
 }

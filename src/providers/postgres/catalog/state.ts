@@ -8,6 +8,7 @@ import type { Database } from "../../provider.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { HALF_DROPPED } from "../statements.ts";
 import { type CatalogRow, isCreated, isRecreated } from "./rows.ts";
+import { siblingsOf } from "./siblings.ts";
 import type { Standing } from "./standing.ts";
 
 type State = Pick<Database, "state" | "providerState" | "mayHoldData" | "problem">;
@@ -23,12 +24,13 @@ export const NOT_EMPTY = "DatabaseNotEmpty";
 
 const AVAILABLE: State = { state: "Available", providerState: "Available" };
 const COPYING: State = { state: "Provisioning", providerState: "Copying" };
+const MOVED: State = { state: "Failed", providerState: "Moved", mayHoldData: true };
 const DELETING: State = { state: "Deleting", providerState: "Deleting" };
 
 /** Returns the state of a database with this standing. */
 export function stateOf(standing: Standing, row: CatalogRow, record: DatabaseRecord | undefined): State {
   if (record?.lock !== undefined) {
-    const isGone = standing === "missing" || standing === "nameTaken";
+    const isGone = (standing === "missing" || standing === "nameTaken") && !keepsOldData(row, record);
     return isGone || record.deleting ? DELETING : { state: "Locked", providerState: "Locked" };
   }
   switch (standing) {
@@ -69,7 +71,13 @@ function stateWithoutDatabase(
     return unfinishedCreate(row, record);
   }
   if (record.copy?.stage === "discarding") return COPYING;
-  return { state: "Failed", providerState: DROPPED };
+  return keepsOldData(row, record) ? MOVED : { state: "Failed", providerState: DROPPED };
+}
+
+/** Returns whether a move has left siblings behind. They stay listed even if no database has the record's name. */
+function keepsOldData(row: CatalogRow, { transfers }: DatabaseRecord): boolean {
+  const siblings = [...siblingsOf(row, "moved"), ...siblingsOf(row, "replaced")];
+  return transfers?.move?.stage === "retired" && siblings.length > 0;
 }
 
 function unfinishedCreate(row: CatalogRow, { obstacle }: DatabaseRecord): State {
@@ -94,7 +102,7 @@ function departure({ transfers }: DatabaseRecord): State | undefined {
     case "switched":
       return { state: "Modifying", providerState: "Moving", problem: { kind: "Offline" } };
     case "retired":
-      return { state: "Failed", providerState: "Moved", mayHoldData: true };
+      return MOVED;
     default:
       return undefined;
   }
@@ -102,7 +110,9 @@ function departure({ transfers }: DatabaseRecord): State | undefined {
 
 /** Returns the state of a database that someone else has made unusable. */
 function damage(row: CatalogRow): State | undefined {
-  if (row.limit === HALF_DROPPED) return { state: "Failed", providerState: "DropInterrupted" };
+  if (row.limit === HALF_DROPPED) {
+    return { state: "Failed", providerState: "DropInterrupted", problem: { kind: "DataLost" } };
+  }
   if (!row.connectable) return { state: "Failed", providerState: "ConnectionsRefused" };
   return undefined;
 }

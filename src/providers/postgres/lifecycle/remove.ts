@@ -23,9 +23,9 @@ import {
 } from "../../sql/recovery.ts";
 import { releasesName } from "../../sql/requests.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { allSiblings, siblingPrefix } from "../catalog/siblings.ts";
+import { allSiblings, siblingPrefix, siblingsOf, withRecreation } from "../catalog/siblings.ts";
 import { NOT_EMPTY } from "../catalog/state.ts";
-import { dropSibling, requireDisposable, withRequestEnded } from "./siblings.ts";
+import { dropSibling, requireDisposable, requireNoDataLeft, withRequestEnded } from "./siblings.ts";
 import { closeSiblings } from "../users/sibling_access.ts";
 import { endAccess, endPrepared, force, otherLogins } from "../users/access.ts";
 import { explainRefusal, refuseRenamed, regainRoles } from "../users/altered_users.ts";
@@ -71,7 +71,7 @@ export function lock(server: Server, id: DatabaseId, call: Call, request: LockRe
     const found = await server.get(call, session, id);
     const { name, row, database } = found;
     const [stamp, stamping] = raiseStamp(found, STEP.lock);
-    const record = { ...withRequestEnded(removable(found)), stamp };
+    const record = { ...withRequestEnded({ ...removable(found), transfers: withRecreation(found) }), stamp };
     checkOwner(name, record.tags, request);
     if (record.lock !== undefined && database.state === "Deleting") return database;
     await regainRoles(session, found);
@@ -102,25 +102,37 @@ export function purge(server: Server, id: DatabaseId, call: Call, request: Purge
     if (found?.record !== undefined) await regainRoles(session, found);
     const roles = await ownRoles(session, keyOf(id));
     if (found === undefined) return await dropRoles(session, keyOf(id), roles);
-    const { name, row, record, conflict } = found;
+    const { name, row, record, conflict, database } = found;
     if (record !== undefined) checkOwner(name, record.tags, request);
-    if (found.exists || conflict !== undefined) {
-      checkDue(name, record?.lock, row.now.getTime());
-      if (conflict !== undefined || isRecreated(row, record) || hasMissed(found, STEP.lock)) {
-        throw replacedByHand(name);
-      }
-      const [guest] = await session.query<{ name: string }>(TENANT_LOGIN, [name]);
-      const login = row.public === true ? "PUBLIC" : (roles.find((role) => role.canLogIn) ?? guest)?.name;
-      if (login !== undefined) throw unlockedByHand(name, login);
-      const [user] = await session.query<{ name: string }>(
-        "SELECT usename::text AS name FROM pg_stat_activity WHERE datname = $1 AND usename IS NOT NULL LIMIT 1",
-        [name],
-      );
-      checkNoWriters(name, await writersOf(session, found, roles));
-      if (user !== undefined) throw inUse(name, user.name);
-    }
-    await destroy(session, found, record!, roles).catch((error) => explainRefusal(session, found, error));
+    if (request.isReplacement) requireNoDataLeft(found);
+    const hasData = found.exists || conflict !== undefined || siblingsOf(row, "moved").length > 0;
+    if (hasData || database.state === "Locked") checkDue(name, record?.lock, row.now.getTime());
+    await destroyUnused(session, found, roles);
   });
+}
+
+/** Like {@linkcode destroy}, for a closed database. Throws `rejected` if someone has replaced, reopened or used it. */
+export async function destroyUnused(
+  session: Session,
+  found: CatalogEntry,
+  roles: readonly OwnRole[],
+): Promise<void> {
+  const { name, row, record, conflict } = found;
+  const instances = [...found.exists ? [row] : [], ...siblingsOf(row, "moved")];
+  const isReplaced = instances.some((each) => isRecreated(each, record)) || hasMissed(found, STEP.lock);
+  if (conflict !== undefined || isReplaced) throw replacedByHand(name);
+  if (found.exists) {
+    const [guest] = await session.query<{ name: string }>(TENANT_LOGIN, [name]);
+    const login = row.public === true ? "PUBLIC" : (roles.find((role) => role.canLogIn) ?? guest)?.name;
+    if (login !== undefined) throw unlockedByHand(name, login);
+    const [user] = await session.query<{ name: string }>(
+      "SELECT usename::text AS name FROM pg_stat_activity WHERE datname = $1 AND usename IS NOT NULL LIMIT 1",
+      [name],
+    );
+    checkNoWriters(name, await writersOf(session, found, roles));
+    if (user !== undefined) throw inUse(name, user.name);
+  }
+  await destroy(session, found, record!, roles).catch((error) => explainRefusal(session, found, error));
 }
 
 /** Drops a database that the operator created, without a recovery window. */
@@ -145,8 +157,9 @@ export async function freeName(session: Session, name: string, tags: Database["t
     [name],
   );
   if (dropped === undefined || !releasesName(parseRecord(recordSchema, dropped.record).tags, tags)) return;
-  const replaced = "SELECT FROM pg_database WHERE starts_with(datname, $1)";
-  if ((await session.query(replaced, [siblingPrefix(dropped.key, "replaced")])).length > 0) return;
+  const kept = "SELECT FROM pg_database WHERE starts_with(datname, $1) OR starts_with(datname, $2)";
+  const prefixes = [siblingPrefix(dropped.key, "replaced"), siblingPrefix(dropped.key, "moved")];
+  if ((await session.query(kept, prefixes)).length > 0) return;
   await dropRoles(session, dropped.key, await ownRoles(session, dropped.key));
 }
 

@@ -7,7 +7,7 @@ import { type Database, isUnfinished } from "../../provider.ts";
 import type { Call } from "../../sql/call.ts";
 import type { DatabaseId } from "../../sql/names.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { replacedOf } from "../catalog/siblings.ts";
+import { replacedOf, withRecreation } from "../catalog/siblings.ts";
 import { absent, mutexHeld } from "../errors.ts";
 import type { Server } from "../server/server.ts";
 import type { Session } from "../session.ts";
@@ -38,7 +38,11 @@ export function restrictAccess(server: Server, id: DatabaseId, call: Call): Prom
   return withRoles(server, id, call, async (session, found) => {
     const { name, owner, record, row, database } = found;
     if (database.problem?.kind !== "Exposed") return;
-    const save = saveRecord(found, { ...record!, instance: row.instance ?? undefined });
+    const save = saveRecord(found, {
+      ...record!,
+      transfers: withRecreation(found),
+      instance: row.instance ?? undefined,
+    });
     const statements = [revokeAccess(name, owner), reopenDatabase(name, owner, row.limit), save];
     await force(session, [owner], statements.join("; "));
   });

@@ -5,7 +5,8 @@
  * @module
  */
 import { printable } from "../../classify.ts";
-import { ProviderError } from "../../provider.ts";
+import { isLeftBehind, ProviderError } from "../../provider.ts";
+import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import type { SiblingRow } from "../catalog/rows.ts";
 import { type Replaced, replacedOf, timeOf } from "../catalog/siblings.ts";
@@ -75,14 +76,24 @@ export function requireWindowEnded({ name, ageSeconds, windowSeconds = 0 }: Repl
  * If someone else dropped it, they may hold the only data that is left.
  */
 export function requireDisposable(found: CatalogEntry): void {
+  const isLost = !found.exists && !isLeftBehind(found.database);
   for (const replaced of replacedOf(found).toReversed()) {
-    if (found.exists ? !replaced.created : !isDue(replaced)) throw stillKept(found, replaced.name);
+    if (isLost ? !isDue(replaced) : !replaced.created) throw stillKept(found, replaced.name, isLost);
     requireWindowEnded(replaced);
   }
 }
 
-function stillKept({ exists, name: live, owner }: CatalogEntry, name: string): ProviderError {
-  const cause = exists
+/** Throws `rejected` if a missing database has replaced data. That needs the roles, which an empty one would not have. */
+export function requireNoDataLeft(found: CatalogEntry): void {
+  const [oldest] = replacedOf(found);
+  if (found.exists || oldest === undefined) return;
+  const text = "The operator creates no empty database while data that a restore replaced exists. " +
+    askToRun(`DROP DATABASE ${oldest.name}`, "to discard that data for good");
+  throw new ProviderError("rejected", text, { code: "DataRemains" });
+}
+
+function stillKept({ name: live, owner }: CatalogEntry, name: string, isLost: boolean): ProviderError {
+  const cause = !isLost
     ? "The operator has no record of creating the data that a restore replaced."
     : "Data that a restore replaced is still kept. To get it back, an administrator can run: " +
       `GRANT ALL ON DATABASE ${name} TO ${identifier(owner)}; ALTER DATABASE ${name} RENAME TO ${

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { TAG } from "../../../api/constants.ts";
 import { printable } from "../../classify.ts";
 import { checksum } from "../../../util/checksum.ts";
 import {
@@ -15,11 +14,9 @@ import {
   type TransferRef,
 } from "../../provider.ts";
 import { enabledIn, userAt } from "../../sql/logins.ts";
-import { newLock } from "../../sql/recovery.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
-import { replacedOf } from "../catalog/siblings.ts";
-import { raiseStamp, STEP } from "../catalog/stamp.ts";
+import { withRecreation } from "../catalog/siblings.ts";
 import type { Description } from "../dump/description.ts";
 import type { Connection } from "../dump/program.ts";
 import { readSettings } from "../dump/settings.ts";
@@ -37,17 +34,9 @@ import { closeSource, describeSource } from "../transfer/source.ts";
 import type { Recorded, Step, Steps } from "../transfer/step.ts";
 import { admit } from "../transfer/temporary_login.ts";
 import { withRequestEnded } from "../lifecycle/siblings.ts";
-import { closeSibling } from "../users/sibling_access.ts";
 import { type LocaleOptions, readLocale } from "../transfer/staging.ts";
 import type { Session } from "../session.ts";
-import {
-  allowLogin,
-  disableLogin,
-  endTenantSessions,
-  identifier,
-  literal,
-  saveRecord,
-} from "../statements.ts";
+import { allowLogin, endTenantSessions, identifier, literal, saveRecord } from "../statements.ts";
 import { force } from "../users/access.ts";
 import { refuseRenamed, regainRoles } from "../users/altered_users.ts";
 import { excessProblem } from "../users/privileges.ts";
@@ -55,6 +44,7 @@ import { copyLoginName, ownRoles } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
 import { cannotMove } from "./errors.ts";
 import { type Globals, loginNames, readGlobals } from "./globals.ts";
+import { closeOld } from "./old_database.ts";
 import { openWrite, requireNoWriters } from "./writers.ts";
 
 /** What the new server needs to make the same database, without its contents. */
@@ -93,6 +83,9 @@ async function describe({ session }: Step, found: Recorded): Promise<Blueprint> 
     throw cannotMove("The operator did not create the database, so it cannot move it.");
   }
   await requireSwappable(session, found);
+  if (found.database.state !== "Available") {
+    throw cannotMove(`The database is in state ${found.database.providerState}. Restore it first.`);
+  }
   await refuseRenamed(session, found);
   const roles = await ownRoles(session, found.key);
   await requireQuiet(session, found, roles.map(({ name }) => name));
@@ -137,7 +130,7 @@ async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): P
   const save = saveLedger(found, { ...ledger, move: { ...move, digest: digestOf(blueprint) } });
   return {
     ...blueprint,
-    record: { ...found.record, transfers: ledger },
+    record: { ...found.record, transfers: { ...ledger, recreatedAt: withRecreation(found)?.recreatedAt } },
     connection: await admit(step, found, transfer.owner, login, save),
     mayStart: `(SELECT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolname = session_user) = ${
       startSignal(transfer)
@@ -224,8 +217,8 @@ async function restartLogins(
   return users.filter((name) => stopped.includes(name)).map((name) => allowLogin(name, true));
 }
 
-/** Makes the new database the live one, if the old one is still as it was when it was copied. */
-export async function switchOver(step: Step, transfer: TransferRef): Promise<void> {
+/** Makes the new database the live one, if the old one is still as it was when it was copied. `address` is the new server's. */
+export async function switchOver(step: Step, transfer: TransferRef, address: string): Promise<void> {
   const { session } = step;
   const found = await readUnchanged(step, transfer.owner);
   if (movedTo(found.database) === transfer.target) return;
@@ -246,51 +239,11 @@ export async function switchOver(step: Step, transfer: TransferRef): Promise<voi
         "Ask an administrator to stop whatever wrote to it, and move again.",
     );
   }
-  // With the stamp, a record from an older backup cannot make this database live again.
-  const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
-  const transfers: Ledger = {
+  await closeOld(session, found, {
     ...ledger,
     last: { ...ledger.last, outcome: "committed" },
-    move: { to: move.to, stage: "switched" },
-  };
-  const forgotten = { logins: [], verifier: undefined, verifiers: undefined };
-  const save = saveRecord(found, {
-    ...found.record,
-    ...forgotten,
-    transfers,
-    stamp,
-    instance: found.row.instance!,
+    move: { to: move.to, stage: "switched", switchedAt: found.row.now.toISOString(), address },
   });
-  await force(
-    session,
-    own,
-    [save, ...stamping, ...own.map(disableLogin), closeSibling(found, found.name)].join("; "),
-  );
-}
-
-/** Marks the old database as replaced, and as either locked or retained. */
-export async function retire(
-  { session, readRecord }: Step,
-  windowSeconds: number | undefined,
-): Promise<void> {
-  const found = await readRecord();
-  const { transfers } = found.record;
-  if (transfers?.move?.stage !== "switched") return;
-  const record: DatabaseRecord = {
-    ...found.record,
-    transfers: { ...transfers, move: { ...transfers.move, stage: "retired" } },
-  };
-  const owner = record.tags[TAG.uid]!;
-  const tags = { ...record.tags, [TAG.superseded]: owner };
-  // Purging this database also drops the data that earlier restores replaced, so it must wait for their windows.
-  const promised = replacedOf(found).map((each) => (each.windowSeconds ?? Infinity) - each.ageSeconds);
-  const seconds = Math.max(windowSeconds ?? Infinity, ...promised);
-  const release = Number.isFinite(seconds)
-    ? { tags, lock: newLock(undefined, { owner, windowSeconds: seconds }, [], found.row.now.getTime()) }
-    : { tags: { ...tags, [TAG.retained]: owner } };
-  await session.mutate(
-    `${saveRecord(found, { ...record, ...release })}; ${endTenantSessions(found.name, [])}`,
-  );
 }
 
 /** Throws `rejected` if anyone whom the operator does not stop could write. Returns the count of writes so far. */

@@ -7,15 +7,7 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
-import { TAG } from "../../../api/constants.ts";
-import {
-  type Database,
-  isLeftBehind,
-  movedTo,
-  type Target,
-  type TemporaryLogin,
-  type TransferRef,
-} from "../../provider.ts";
+import { isLeftBehind, movedTo, type Target, type TemporaryLogin, type TransferRef } from "../../provider.ts";
 import { enabledIn } from "../../sql/logins.ts";
 import { loginName } from "../../sql/names.ts";
 import { askToRun } from "../../sql/servers.ts";
@@ -29,6 +21,7 @@ import { setSettings } from "../dump/settings.ts";
 import { readExtensions } from "../lifecycle/extensions.ts";
 import { destroy } from "../lifecycle/remove.ts";
 import type { DatabaseRecord } from "../record.ts";
+import { completed } from "../transfer/completion.ts";
 import { accept, generationOf, outcomeOf } from "../transfer/request.ts";
 import { makeStaging } from "../transfer/staging.ts";
 import { hasRecord, type Recorded, sizeOf, type Step, type Steps } from "../transfer/step.ts";
@@ -41,7 +34,11 @@ import { copyLoginName, creatorGrants, isNameInUse, ownerLogins, ownRoles } from
 import { visit } from "../users/visit.ts";
 import { cannotMove } from "./errors.ts";
 import { applyGlobals, createRoles, lostGlobals } from "./globals.ts";
-import { abort, type Blueprint, type OpenedBlueprint, retire, switchOver } from "./source.ts";
+import { giveUpName, release } from "./old_database.ts";
+import { abort, type Blueprint, type OpenedBlueprint, switchOver } from "./source.ts";
+
+/** How many earlier servers a record remembers, in case one of them is restored from a backup. */
+const MAX_ARRIVALS = 8;
 
 /** A target that no application has used. */
 interface Unopened extends Recorded {
@@ -64,17 +61,20 @@ export function moveTarget(
       change(newId, options, (step) => prepare(step, transfer, login, source)),
     size: (options) => read(newId, options, (step) => sizeOf(step, [step.id.name])),
     async commit(_, options) {
-      await change(newId, options, (step) => complete(step, transfer));
-      await change(oldId, options, (step) => switchOver(step, transfer));
+      const address = await change(newId, options, async (step) => {
+        await complete(step, transfer);
+        return step.server.label;
+      });
+      await change(oldId, options, (step) => switchOver(step, transfer, address));
     },
     abort: (mayRetry, options) => change(oldId, options, (step) => abort(step, transfer, mayRetry)),
     // The new database opens before the old one is released, so that a resource without a status always finds one.
     async finish(windowSeconds, options) {
-      const { database: old } = await read(oldId, options, (step) => step.readRecord());
-      if (movedTo(old) !== newId) throw cannotMove("The old server has no record of the switch.");
-      if (isLeftBehind(old)) return;
+      const old = await read(oldId, options, (step) => step.readRecord());
+      if (movedTo(old.database) !== newId) throw cannotMove("The old server has no record of the switch.");
+      if (isLeftBehind(old.database)) return;
       await change(newId, options, (step) => open(step, old));
-      await change(oldId, options, (step) => retire(step, windowSeconds));
+      await change(oldId, options, (step) => release(step, windowSeconds));
     },
     async discard(options) {
       const target = await read(newId, options, (step) => readUnopened(step, transfer));
@@ -157,7 +157,13 @@ function firstRecord(
     instance: undefined,
     stamp: undefined,
     connectRoles: undefined,
-    transfers: transfers && { generation: transfers.generation, last: transfers.last },
+    transfers: transfers &&
+      {
+        generation: transfers.generation,
+        last: transfers.last,
+        arrivals: transfers.arrivals,
+        recreatedAt: transfers.recreatedAt,
+      },
     copy: {
       attempt,
       stage: "opened",
@@ -172,15 +178,16 @@ async function clearNames(step: Step, transfer: TransferRef, source: Blueprint):
   const { session, id } = step;
   const earlier = await step.readAny();
   if (earlier !== undefined && isLeftBehind(earlier.database)) {
-    const [kept] = [...earlier.exists ? [earlier] : [], ...allSiblings(earlier)];
+    const kept = await giveUpName(session, earlier) ?? allSiblings(earlier)[0]?.name;
     if (kept !== undefined) {
       throw cannotMove(
-        `The server still keeps data from before an earlier move of this database. ${
-          askToDrop(step, kept.name)
+        `The server still keeps a restore point from before an earlier move of this database. ${
+          askToDrop(step, kept)
         }`,
       );
     }
-    await remove(step, earlier);
+    // A database that someone else has put in its place keeps the name.
+    if (!earlier.exists) await remove(step, earlier);
   } else if (isUnopened(earlier)) {
     const { attempt, move } = earlier.record.copy;
     const isLate = move.request === transfer.request
@@ -257,7 +264,7 @@ async function complete(step: Step, transfer: TransferRef): Promise<void> {
 }
 
 /** Makes the database the resource's own, and gives its logins their passwords. */
-async function open({ session, id, read }: Step, old: Pick<Database, "id" | "tags">): Promise<void> {
+async function open({ session, read }: Step, old: Recorded): Promise<void> {
   const found = await read();
   if (found.conflict !== undefined) throw cannotMove(found.conflict);
   const record = found.record!;
@@ -270,12 +277,16 @@ async function open({ session, id, read }: Step, old: Pick<Database, "id" | "tag
   );
   const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
   const transfers = record.transfers!;
+  const { generation, last, arrivals = [] } = transfers;
+  const time = old.record.transfers?.move?.switchedAt ?? found.row.now.toISOString();
+  const arrival = { from: old.database.id, request: last.request, generation, time };
   const save = saveRecord(found, {
-    ...record,
-    server: id.server,
-    tags: old.tags[TAG.original] === old.id ? { ...old.tags, [TAG.original]: found.database.id } : old.tags,
-    copy: undefined,
-    transfers: { ...transfers, last: { ...transfers.last, outcome: "committed" } },
+    ...completed(found, { ...record, tags: old.record.tags }),
+    transfers: {
+      ...transfers,
+      last: { ...last, outcome: "committed" },
+      arrivals: [...arrivals.filter(({ from }) => from !== arrival.from), arrival].slice(-MAX_ARRIVALS),
+    },
     logins,
     stamp,
   });

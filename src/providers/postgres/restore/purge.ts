@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { replacedOf } from "../catalog/siblings.ts";
+import { replacedOf, timeOf, withRecreation } from "../catalog/siblings.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 import { readOwned } from "../transfer/request.ts";
 import type { Step } from "../transfer/step.ts";
@@ -18,6 +18,9 @@ export async function purgeReplaced(step: Step, owner: string, name: string): Pr
   if (found.conflict !== undefined) throw cannotRestore(found.conflict);
   if (replaced.windowSeconds === undefined) {
     throw cannotRestore(`The replaced database is kept until an administrator runs: DROP DATABASE ${name};`);
+  }
+  if (!found.exists || Date.parse(withRecreation(found)?.recreatedAt ?? "") >= timeOf(name)) {
+    throw cannotRestore("The replaced database is kept, because the live one has since been dropped.");
   }
   requireWindowEnded(replaced);
   await regainRoles(step.session, found);

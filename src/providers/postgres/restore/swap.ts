@@ -6,25 +6,21 @@
  */
 import type { TransferRef } from "../../provider.ts";
 import { allLogins, userAt } from "../../sql/logins.ts";
-import { loginName } from "../../sql/names.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
 import { newSiblingName, type Replaced, siblingsOf } from "../catalog/siblings.ts";
 import { setSettings } from "../dump/settings.ts";
 import { readExtensions } from "../lifecycle/extensions.ts";
 import type { DatabaseRecord } from "../record.ts";
-import { versionOf } from "../catalog/versions.ts";
+import { raiseStamp, STEP } from "../catalog/stamp.ts";
 import type { Session } from "../session.ts";
 import {
   actAsOwner,
   asRole,
   disableLogin,
-  dropRole,
   endBlockers,
   endSessionsIn,
   grantConnect,
-  identifier,
-  joinRole,
   literal,
   reopenDatabase,
   saveRecord,
@@ -33,6 +29,8 @@ import { grantExisting, grantLater, hasGrants, reassign } from "../users/privile
 import { copyLoginName, creatorGrants, ownerLogins, type OwnRole, ownRoles } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
 import { cannotRestore, requireReplaced } from "../transfer/checks.ts";
+import { completed } from "../transfer/completion.ts";
+import { rename } from "../transfer/rename.ts";
 import { carryRestrictions } from "./restrictions.ts";
 import { carrySettings } from "./settings.ts";
 import { foreignSessions, requireNoObstacle } from "../lifecycle/siblings.ts";
@@ -53,20 +51,26 @@ export async function swap(
   const roles = await ownRoles(session, found.key);
   const extensions = await prepare(session, found, incoming.name, roles);
   const outgoing = newSiblingName(found.row, "replaced");
-  const save = saveRecord(found, { ...swapped(found, incoming, outgoing, windowSeconds), extensions });
+  const save = saveSwap(found, { ...swapped(found, incoming, outgoing, windowSeconds), extensions });
   if (!found.exists) {
     const renaming = rename(found, [[incoming.name, found.name]]);
     return await session.mutate([save, renaming, ...rebuildAccess(found, roles)].join("; "));
   }
   // The first rename locks the incoming database, so that it cannot fail the swap after sessions were ended.
   const held = newSiblingName(found.row, "staging");
-  await commitEndingSessions(session, found.name, [
-    save,
-    carryAccess(found, incoming.name),
-    await carrySettings(session, found, incoming.name),
-    rename(found, [[incoming.name, held], [found.name, outgoing], [held, found.name]]),
-    closeSibling(found, outgoing),
-  ]);
+  const renaming = rename(found, [[incoming.name, held], [found.name, outgoing], [held, found.name]]);
+  // An incomplete database has not got its grants and settings yet.
+  const steps = found.record!.copy === undefined
+    ? [carryAccess(found, incoming.name), await carrySettings(session, found, incoming.name), renaming]
+    : [renaming, ...rebuildAccess(found, roles)];
+  await commitEndingSessions(session, found.name, [save, ...steps, closeSibling(found, outgoing)]);
+}
+
+/** Returns the SQL that saves the record. An incomplete database becomes complete, and its logins then get passwords. */
+function saveSwap(found: CatalogEntry, record: DatabaseRecord): string {
+  if (record.copy === undefined) return saveRecord(found, record);
+  const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
+  return [saveRecord(found, { ...completed(found, record), logins: [], stamp }), ...stamping].join("; ");
 }
 
 function incomingOf(found: CatalogEntry, { source, attempt }: TransferRef): Incoming {
@@ -100,6 +104,7 @@ function swapped(
       ...transfers,
       last: { ...transfers.last, outcome: "committed" },
       created: incoming.created ? incoming.instance : undefined,
+      recreatedAt: undefined,
       replaced,
     },
   };
@@ -144,7 +149,7 @@ function carryAccess({ name, owner }: CatalogEntry, incoming: string): string {
   return asRole(owner, `DO ${literal(body)}`);
 }
 
-/** Returns the statements that let the users in if the live database's grants and settings were dropped with it. */
+/** Returns the statements that let the users in if there are no grants and settings to carry over. */
 function rebuildAccess(found: CatalogEntry, roles: readonly OwnRole[]): string[] {
   const { name, owner, record, row } = found;
   const logins = allLogins(record!.users?.length).flatMap((n) => {
@@ -158,21 +163,6 @@ function rebuildAccess(found: CatalogEntry, roles: readonly OwnRole[]): string[]
     setSettings(found, record!.transfers!.staging?.settings),
     ...logins,
   ];
-}
-
-/** A rename needs one role with both ownership and CREATEDB. That role exists only inside the transaction. */
-function rename(
-  { key, owner, row }: CatalogEntry,
-  pairs: readonly (readonly [from: string, to: string])[],
-): string {
-  const role = loginName(key, "swap");
-  const renames = pairs.map(([from, to]) => `ALTER DATABASE ${identifier(from)} RENAME TO ${identifier(to)}`);
-  return [
-    `CREATE ROLE ${identifier(role)} CREATEDB INHERIT IN ROLE ${identifier(owner)}`,
-    joinRole(role, versionOf(row.version).major),
-    asRole(role, renames.join("; ")),
-    dropRole(role),
-  ].join("; ");
 }
 
 /** Returns a query for what would make a rename fail even after the operator has ended all the sessions that it can. */

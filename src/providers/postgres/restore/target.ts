@@ -1,6 +1,6 @@
 /**
  * The target of a restore: a staging database that takes the live one's name. An undo gives that name to replaced
- * data instead, which needs no program. Both work after the live database was dropped.
+ * data instead, which needs no program. Both also work if the live database is dropped or incomplete.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { newSiblingName, siblingsOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
 import { copyProgram } from "../dump/program.ts";
-import { grantConnect, saveRecord } from "../statements.ts";
+import { grantConnect, HALF_DROPPED, saveRecord } from "../statements.ts";
 import { lossNotices, requireFillable, requireReplaced, requireSwappable } from "../transfer/checks.ts";
 import {
   accept,
@@ -27,7 +27,7 @@ import { admit, FILLER } from "../transfer/temporary_login.ts";
 import { regainRoles } from "../users/altered_users.ts";
 import { copyLoginName, requireConfinedIfNew } from "../users/users.ts";
 import { settingNotices } from "./settings.ts";
-import { withRequestEnded } from "../lifecycle/siblings.ts";
+import { dropSibling, withRequestEnded } from "../lifecycle/siblings.ts";
 import { swap } from "./swap.ts";
 
 const WAS_DROPPED =
@@ -76,10 +76,13 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
       }),
     commit: (windowSeconds, options) =>
       change(id, options, async (step) => {
-        const found = await readOwned(step, transfer.owner);
+        const found = await readLive(step, transfer);
         if (outcomeOf(found.record, transfer) === "committed") return;
         requireOpen(found, transfer);
         await requireSwappable(step.session, found);
+        if (found.row.limit === HALF_DROPPED && found.standing === "ours") {
+          await dropSibling(step.session, found, { name: found.name, limit: HALF_DROPPED });
+        }
         await swap(step.session, found, transfer, windowSeconds);
       }),
     abort: (mayRetry, options) => change(id, options, (step) => abort(step, transfer, mayRetry)),
@@ -88,8 +91,14 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
   };
 }
 
-async function readSwappable(step: Step, { owner }: TransferRef): Promise<Recorded> {
+/** Reads the live database. One whose DROP was interrupted has no data left, and counts as dropped. */
+async function readLive(step: Step, { owner }: TransferRef): Promise<Recorded> {
   const found = await readOwned(step, owner);
+  return found.row.limit === HALF_DROPPED ? { ...found, exists: false } : found;
+}
+
+async function readSwappable(step: Step, transfer: TransferRef): Promise<Recorded> {
+  const found = await readLive(step, transfer);
   await requireSwappable(step.session, found);
   return found;
 }
@@ -115,7 +124,7 @@ async function check(step: Step, transfer: TransferRef, source: Description) {
 
 async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin, source: OpenedDatabase) {
   const { server, session } = step;
-  let found = await readOwned(step, transfer.owner);
+  let found = await readLive(step, transfer);
   const ledger = withAttempt(found, transfer);
   await requireSwappable(session, found);
   requireFillable(found, source);
@@ -140,10 +149,11 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   return { program, notices: [...lost, ...notices] };
 }
 
-/** Drops the staging database and its login. A database in service is no copy's target, so its owner is spared. */
+/** Drops the staging database and its login. The login has not touched the live database, so the owner is spared. */
 async function removeStaging({ session }: Step, found: Recorded): Promise<void> {
   await dropStaging(session, found);
-  await dropLogin(session, found, copyLoginName(found.key, FILLER));
+  const live = { ...found, database: { ...found.database, copy: undefined } };
+  await dropLogin(session, live, copyLoginName(found.key, FILLER));
 }
 
 async function abort(

@@ -6,10 +6,10 @@
 import { TAG } from "../../../api/constants.ts";
 import { messageOf } from "../../../util/text.ts";
 import { printable } from "../../classify.ts";
-import { ProviderError } from "../../provider.ts";
+import { movedTo, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { type Replaced, replacedOf } from "../catalog/siblings.ts";
+import { type Replaced, replacedOf, timeOf } from "../catalog/siblings.ts";
 import { DROPPED } from "../catalog/state.ts";
 import type { Description } from "../dump/description.ts";
 import { type Contents, listed, missingExtensions } from "../dump/fidelity.ts";
@@ -69,10 +69,13 @@ export async function restoreWarnings(
   return problems.map((problem) => `The source could not be restored as it is. ${printable(problem, 512)}`);
 }
 
-/** Throws `rejected` unless the database is in service, or was until someone dropped it. */
+/** Throws `rejected` unless the database is in service, or would be if it had its data. */
 export function requireInService({ database, record, row, conflict, owner }: CatalogEntry): void {
-  const isDropped = database.providerState === DROPPED && record?.copy === undefined;
-  if (database.state !== "Available" && !isDropped) {
+  const isIncomplete = database.providerState === "Copying" && record?.ready && !record.unchecked;
+  const isDropped = database.providerState === DROPPED || database.problem?.kind === "DataLost";
+  const lacksOnlyData = (isDropped || isIncomplete) && conflict === undefined &&
+    movedTo(database) === undefined;
+  if (database.state !== "Available" && !lacksOnlyData) {
     throw cannotRestore(
       conflict ?? `The database is in state ${database.providerState}. Resolve that first.`,
     );
@@ -108,9 +111,16 @@ export function requireFillable(found: CatalogEntry, source: Description): void 
   }
   const replaced = replacedOf(found);
   if (found.exists && replaced.length >= MAX_REPLACED) {
+    // The oldest is the data from before all restores, and each other one had been restored from a copy.
+    const servedMs = (n: number) => timeOf(replaced[n]!.name) - timeOf(replaced[n - 1]!.name);
+    const [briefest] = replaced.map((_, n) => n).slice(1).sort((a, b) => servedMs(a) - servedMs(b));
     throw cannotRestore(
       `Earlier restores have left ${replaced.length} replaced databases, and no more can be kept. ` +
-        askToRun(`DROP DATABASE ${replaced[0]!.name}`, "to discard the oldest for good"),
+        "You can still restore any of them. " +
+        askToRun(
+          `DROP DATABASE ${replaced[briefest!]!.name}`,
+          "to discard for good the one that was in service for the shortest time",
+        ),
     );
   }
 }

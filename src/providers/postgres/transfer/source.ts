@@ -1,12 +1,14 @@
 /**
- * The source of a copy or a restore: a database that keeps serving its applications while it is dumped.
+ * The source of a copy or a restore: a database that keeps serving its applications while it is dumped, or the data
+ * that a move has left behind.
  *
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
-import type { Source, TransferRef } from "../../provider.ts";
+import { isLeftBehind, type Source, type TransferRef } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { keyOf } from "../catalog/rows.ts";
+import { allSiblings, leftDataOf, replacedOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
 import { checkSource, contentsOf } from "../dump/fidelity.ts";
@@ -16,10 +18,11 @@ import { readSharing } from "../dump/sharing.ts";
 import { requireConfined } from "../users/imported.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
+import { grantConnect, revokeAccess } from "../statements.ts";
 import { regainRoles } from "../users/altered_users.ts";
-import { copyLoginName, grantedUsers, ownRoles } from "../users/users.ts";
+import { copyLoginName, grantedUsers, ownRoles, roleExists } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
-import { restoreWarnings } from "./checks.ts";
+import { cannotRestore, restoreWarnings } from "./checks.ts";
 import { requireState, type Step, type Steps } from "./step.ts";
 import { admit } from "./temporary_login.ts";
 
@@ -29,14 +32,15 @@ export interface OpenedDatabase extends Description {
   readonly restoreWarnings: readonly string[];
 }
 
-/** Returns the source that reads another resource's database. */
+/** Returns the source that reads another resource's database, or this one's data on an earlier server. */
 export function databaseSource(
   { change }: Steps,
   { source, owner }: TransferRef,
 ): Source<Description, OpenedDatabase> {
   const inspect = async ({ session, read }: Step) => {
-    const found = await read();
-    requireState(found, source.owner, found.database.state === "Available");
+    const entry = await read();
+    const found = source.replaced === undefined ? entry : leftBehind(entry, source.replaced);
+    requireState(found, source.owner, source.replaced !== undefined || found.database.state === "Available");
     return { found, description: await describeSource(session, found) };
   };
   return {
@@ -58,7 +62,7 @@ export function databaseSource(
             contents,
             step.server.parameters.template,
           ),
-          connection: await admit(step, found, owner, login),
+          connection: await admit(step, found, owner, login, ...connectTo(found, owner)),
         };
         return { bytes: contents.bytes, details };
       }),
@@ -66,9 +70,31 @@ export function databaseSource(
   };
 }
 
+/** Returns the entry as if the left-behind data with this name were its database. Throws `rejected` if that is gone. */
+function leftBehind(found: CatalogEntry, point: string): CatalogEntry {
+  const left = leftDataOf(found);
+  const data = left?.point === point ? left : replacedOf(found).find(({ name }) => name === point);
+  if (data === undefined || !isLeftBehind(found.database)) {
+    throw cannotRestore(`The restore point ${point} no longer exists. Choose another.`);
+  }
+  if (found.conflict !== undefined) throw cannotRestore(found.conflict);
+  return { ...found, name: data.name, exists: true };
+}
+
+/** The owner cannot connect to what a move has left behind, so the login needs a grant of its own there. */
+function connectTo({ key, name, owner, database }: CatalogEntry, holder: string): string[] {
+  return isLeftBehind(database) ? [grantConnect(owner, name, copyLoginName(key, holder))] : [];
+}
+
 /** Drops the login with which the resource with the UID `holder` reads the database. */
 export async function closeSource({ id, session, readAny }: Step, holder: string): Promise<void> {
-  await dropLogin(session, await readAny(), copyLoginName(keyOf(id), holder));
+  const [found, login] = [await readAny(), copyLoginName(keyOf(id), holder)];
+  if (found !== undefined && isLeftBehind(found.database) && await roleExists(session, login)) {
+    for (const { name } of [...found.exists ? [found] : [], ...allSiblings(found)]) {
+      await session.mutate(revokeAccess(name, found.owner, [login]));
+    }
+  }
+  await dropLogin(session, found, login);
 }
 
 /** Inspects a source. Throws `rejected` if it cannot be copied. */

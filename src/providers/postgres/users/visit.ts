@@ -10,6 +10,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { TAG } from "../../../api/constants.ts";
+import { isLeftBehind } from "../../provider.ts";
 import { loginName } from "../../sql/names.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { scramVerifier } from "./passwords.ts";
@@ -47,8 +48,8 @@ export async function visit<T>(
   const verifier = await scramVerifier(password);
   const admit = [admitVisitor(user, [role, ...others], versionOf(row.version).major, verifier, until)];
   const dismiss = [dismissVisitor(user)];
-  // The owner has no CONNECT on its staging and replaced databases that the visitor could inherit.
-  if (isSibling) {
+  // The owner has no CONNECT for the visitor to inherit on its siblings, or on a database that a move has left.
+  if (isSibling || (database === own.name && isLeftBehind(own.database))) {
     admit.push(grantConnect(role, database, user));
     dismiss.unshift(revokeAccess(database, role, [user]));
   }

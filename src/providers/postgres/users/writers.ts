@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { isLeftBehind } from "../../provider.ts";
 import type { Writer } from "../../sql/recovery.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { otherLogins } from "./access.ts";
@@ -46,6 +45,5 @@ export async function writersOf(
   const open = found.row.connectable === true && found.row.limit !== HALF_DROPPED;
   const guests = members.length > 0 || !open ? [] : await otherLogins(session, found);
   if (guests.length === 0) return members;
-  const isSibling = isLeftBehind(found.database); // A move closes the old database like a replaced one.
-  return await visit(session, found, (inner) => inner.query<Writer>(GRANTEES, [guests]), { isSibling });
+  return await visit(session, found, (inner) => inner.query<Writer>(GRANTEES, [guests]));
 }

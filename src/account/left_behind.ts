@@ -1,0 +1,75 @@
+/**
+ * Relates the databases that moves have left behind to the ones in service.
+ *
+ * @module
+ */
+import { TAG } from "../api/constants.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import { type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
+import { hasSkipped } from "../resource/model/predecessors.ts";
+import type { Inventory } from "./inventory.ts";
+
+/** A database, which may be missing, and the resource that has or last had it. */
+export interface Heir {
+  readonly id: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** The IDs of the old databases that the resource's status already lists. */
+  readonly listed?: readonly string[] | undefined;
+}
+
+/** Returns a resource as an heir, if it has a database. */
+export function resourceAsHeir(
+  { metadata: { namespace, name, uid }, status }: ExternalDatabase,
+): Heir | undefined {
+  const id = status?.providerId ?? status?.lostProviderId;
+  if (id === undefined) return undefined;
+  return { id, namespace, name, uid, listed: status?.leftBehind?.map(({ providerId }) => providerId) };
+}
+
+/** Returns a database as an heir, according to its tags. */
+export function databaseAsHeir({ id, tags }: Database): Heir {
+  return { id, namespace: tags[TAG.namespace] ?? "", name: tags[TAG.crName] ?? "", uid: tags[TAG.uid] ?? "" };
+}
+
+function generationOf({ transfers }: Database): number {
+  return transfers?.generation ?? 0;
+}
+
+/** Returns the database that has taken an old one's place, after any number of moves, if the account has seen it. */
+export function successorOf(inventory: Inventory, old: Database): Database | undefined {
+  const later = inventory.sidesOf(old.id).filter((each) =>
+    each.id !== old.id && !isLeftBehind(each) && generationOf(each) >= generationOf(old)
+  );
+  // A further move may be filling its target.
+  return later.find(({ copy }) => copy === undefined) ?? later[0];
+}
+
+/** Returns the old database of the last known move, whose record names the newest ID. */
+export function lastLeftBehind(inventory: Inventory, old: Database): Database {
+  return inventory.sidesOf(old.id).filter(isLeftBehind)
+    .reduce((last, each) => generationOf(each) > generationOf(last) ? each : last, old);
+}
+
+/**
+ * Returns the old databases that are an heir's restore points. They are those of its own moves, and those of a lost
+ * database whose place it took. None comes from another namespace.
+ */
+export function leftBehindOf(inventory: Inventory, heir: Heir): Database[] {
+  if (inventory.kept.size === 0) return [];
+  const { id, namespace, uid, listed = [] } = heir;
+  const live = inventory.get(id);
+  const candidates = new Set([
+    ...inventory.sidesOf(id),
+    ...inventory.named(heir).flatMap(({ database }) => database ?? []),
+    ...listed.flatMap((each) => inventory.get(each) ?? []),
+  ]);
+  return [...candidates].filter((old) => {
+    if (!isLeftBehind(old) || old.tags[TAG.namespace] !== namespace) return false;
+    if (isSameDatabase(old.id, id)) return true;
+    const tookItsPlace = old.tags[TAG.uid] === uid || listed.includes(old.id) ||
+      (live !== undefined && hasSkipped(live, old));
+    return tookItsPlace && successorOf(inventory, old) === undefined;
+  });
+}

@@ -1,0 +1,134 @@
+/**
+ * Finds a move's old database that is in service again, as after its server was restored from an earlier backup. It
+ * would accept the same passwords as the new one.
+ *
+ * No resource records that database, and its own may be gone, so no statechart decides this.
+ *
+ * @module
+ */
+import { TAG } from "../api/constants.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import {
+  type Arrival,
+  type Database,
+  isLeftBehind,
+  isSameDatabase,
+  serverOf,
+} from "../providers/provider.ts";
+import { isOriginal } from "../resource/model/ownership.ts";
+import { replacedWindowSeconds } from "../resource/model/replaced.ts";
+import { isObserveOnly, specOf } from "../resource/model/spec.ts";
+import { openTransfer } from "../resource/model/transfer.ts";
+import type { ServerView } from "../resource/view.ts";
+import type { Logger } from "../telemetry/log.ts";
+import { messageOf, quote, sentence } from "../util/text.ts";
+import type { ProviderClient } from "./client.ts";
+import type { Inventory } from "./inventory.ts";
+import { successorOf } from "./left_behind.ts";
+import type { ListResult, PollConsumer } from "./poller.ts";
+import type { AccountResources } from "./resources.ts";
+import type { ClassScope } from "./scope.ts";
+
+/** The dependencies of an {@linkcode OldDatabaseGuard}. */
+export interface OldDatabaseGuardOptions {
+  readonly client: ProviderClient;
+  readonly inventory: Inventory;
+  readonly resources: Pick<AccountResources, "all" | "isSynced" | "warn" | "resync">;
+  readonly servers: { readonly servers: readonly ServerView[] | undefined };
+  readonly scope: ClassScope;
+  readonly log: Logger;
+  readonly stopped: AbortSignal;
+}
+
+/** An old database that may be open. Without a `successor`, only its own record or a status shows that it has moved. */
+interface Suspect {
+  readonly old: Database;
+  readonly successor?: { readonly id: string; readonly arrival: Arrival } | undefined;
+  readonly resource: ExternalDatabase | undefined;
+}
+
+/** Checks one account after each poll. It locks such a database if its successor is in service, and otherwise warns. */
+export class OldDatabaseGuard implements PollConsumer {
+  /** The last Warning about each database that is still open. */
+  #warned = new Map<string, string>();
+
+  constructor(private readonly options: OldDatabaseGuardOptions) {}
+
+  async onList({ all }: ListResult): Promise<void> {
+    const { client, resources, scope, log, stopped } = this.options;
+    if (!client.hasTransfers || !resources.isSynced()) return;
+    const byUid = new Map(Array.from(resources.all(), (object) => [object.metadata.uid, object]));
+    const warned = new Map<string, string>();
+    for (const listed of all) {
+      const suspect = isOpen(listed) && scope.includes(listed) && this.#suspect(listed, byUid);
+      if (!suspect) continue;
+      const outcome = await this.#close(suspect).catch((error: unknown) =>
+        `The operator cannot lock it: ${sentence(messageOf(error))} ${KEEP_OUT}`
+      );
+      if (stopped.aborted) return;
+      if (outcome === undefined) continue;
+      const note = `Database ${quote(listed.id)} has moved to another server, but was found open. ${outcome}`;
+      warned.set(listed.id, note);
+      if (this.#warned.get(listed.id) === note) continue;
+      log.log("warn", note, { code: "OldDatabaseOpen", providerId: listed.id });
+      resources.warn("OldDatabaseOpen", note, suspect.resource);
+    }
+    this.#warned = warned;
+  }
+
+  #suspect(old: Database, byUid: ReadonlyMap<string, ExternalDatabase>): Suspect | undefined {
+    const next = successorOf(this.options.inventory, old);
+    const generation = old.transfers?.generation ?? 0;
+    const arrival = next?.transfers?.arrivals?.find((each) =>
+      each.from === old.id && each.generation >= generation
+    );
+    const resource = byUid.get((arrival && next ? next : old).tags[TAG.uid] ?? "");
+    if (resource !== undefined && openTransfer(resource)?.kind === "Move") return undefined;
+    if (arrival && next) return { old, successor: { id: next.id, arrival }, resource };
+    const recorded = resource?.status?.providerId;
+    const hasMoved = recorded !== old.id && isSameDatabase(recorded, old.id) && isOriginal(old) === true;
+    return hasMoved || isLeftBehind(old) ? { old, resource } : undefined;
+  }
+
+  /** Returns what was done, or `undefined` if the list was out of date. */
+  async #close({ old: { id }, successor, resource }: Suspect): Promise<string | undefined> {
+    const { client, resources, servers, stopped } = this.options;
+    const how = { priority: "poll", context: { signal: stopped }, precondition: () => {} } as const;
+    const read = async (id: string) => (await client.get(id, how.priority, how.context)).value;
+    const old = await read(id);
+    if (!isOpen(old)) return undefined;
+    const next = successor && await read(successor.id);
+    if (
+      successor === undefined || next?.state !== "Available" || next.problem || next.transfers?.recreatedAt
+    ) {
+      return `It stays open, because the database that took its place is not seen in service. ${KEEP_OUT}`;
+    }
+    const user = [...resources.all()].find(({ status }) => status?.providerId === id);
+    if (user !== undefined || (resource && (specOf(resource).paused || isObserveOnly(resource)))) {
+      return `It stays open, because a resource uses it, is paused or is ObserveOnly. Database ${
+        quote(next.id)
+      } is in service too. ${KEEP_OUT}`;
+    }
+    const request = {
+      owner: old.tags[TAG.uid] ?? "",
+      arrival: successor.arrival,
+      to: next.id,
+      address: servers.servers?.find(({ identity }) => identity === serverOf(next.id))?.address,
+      windowSeconds: resource && replacedWindowSeconds(resource),
+    };
+    await client.transfer(id, (transfers, o) => transfers.retire(id, request, o), how);
+    await read(id); // This updates the inventory.
+    resources.resync("all");
+    return `The operator has locked it, because ${quote(next.id)} is in service. ` +
+      "Anything that was written to it meanwhile stays there, in a restore point.";
+  }
+}
+
+const KEEP_OUT = "Make sure that no application writes to it by mistake.";
+
+/** Returns whether a database's logins work, or would after its record's own move was aborted. */
+function isOpen(database: Database): boolean {
+  const { state, transfers } = database;
+  if (isLeftBehind(database)) return transfers?.left?.isOpen === true;
+  return (state === "Available" || state === "Modifying") && transfers?.move?.stage !== "switched";
+}

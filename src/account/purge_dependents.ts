@@ -1,0 +1,63 @@
+/**
+ * Decides which resources keep a locked database from being purged.
+ *
+ * @module
+ */
+import type { ClassRecovery } from "../api/class_schema.ts";
+import { TAG } from "../api/constants.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
+import { type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
+import { isSuperseded } from "../resource/model/database.ts";
+import { expectsDataOf } from "../resource/model/predecessors.ts";
+import { keepsOldDatabase } from "../resource/model/replaced.ts";
+import { hasFinalizer, isTerminating } from "../resource/model/resource.ts";
+import { specOf } from "../resource/model/spec.ts";
+import type { Tenant } from "../resource/model/tenancy.ts";
+import { openTransfer } from "../resource/model/transfer.ts";
+import type { Inventory } from "./inventory.ts";
+import { leftBehindOf, resourceAsHeir } from "./left_behind.ts";
+
+/** A database whose purge is due. */
+export interface DuePurge {
+  readonly database: Database;
+  /** Set if a move left the database behind, and the one that took its place no longer exists. */
+  readonly isLastData: boolean;
+  /** The namespace in the database's tags, as it is now. */
+  readonly tenant: Tenant;
+  readonly recovery: ClassRecovery | undefined;
+  readonly inventory: Inventory;
+}
+
+/**
+ * Returns whether a resource records a locked database, could get an empty one once the locked one is gone, or
+ * got an empty one without knowing of it. Only the database's own namespace can wait for it. Otherwise, any tenant could keep
+ * another's data from being purged by asking for its name.
+ */
+export function dependsOn(object: ExternalDatabase, purge: DuePurge): boolean {
+  const { id, tags, databaseName } = purge.database;
+  const { metadata, status = {} } = object;
+  if (isTerminating(object) && !hasFinalizer(object)) return false;
+  if (status.providerId === id || status.internal?.repointingTo === id) return true;
+  if (metadata.namespace !== tags[TAG.namespace]) return false;
+  const spec = specOf(object);
+  // Even a move's old database stays for such a resource, because only its record leads to the new one.
+  if (spec.providerId === id) return true;
+  if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);
+  const wantsName = status.providerId === undefined && databaseName !== undefined &&
+    spec.databaseName === databaseName;
+  return wantsName || (!isSuperseded(purge.database) && expectsData(object, purge));
+}
+
+function needsOldDatabase(object: ExternalDatabase, purge: DuePurge): boolean {
+  const { database: { id }, isLastData, inventory } = purge;
+  if (openTransfer(object)?.source.providerId === id) return true;
+  if (isSameDatabase(object.status?.providerId, id)) return isLastData || keepsOldDatabase(object);
+  if (!isLastData) return false;
+  const heir = resourceAsHeir(object);
+  const isRestorePoint = heir !== undefined && leftBehindOf(inventory, heir).some((old) => old.id === id);
+  return isRestorePoint || expectsData(object, purge);
+}
+
+function expectsData(object: ExternalDatabase, { database, tenant, recovery }: DuePurge): boolean {
+  return expectsDataOf(object, { id: database.id, tags: database.tags, database, recovery }, tenant);
+}

@@ -1,0 +1,28 @@
+/**
+ * Reads the IDs of databases on SQL servers, which have the form `SERVER/DATABASE`.
+ *
+ * @module
+ */
+
+/** Returns the identity of the server that holds a database, for a provider that reports `servers`. */
+export function serverOf(id: string): string {
+  return id.split("/", 1)[0]!;
+}
+
+/** Returns the ID that a database has after a move to the server with this identity. */
+export function idOnServer(id: string, server: string): string {
+  return server + id.slice(serverOf(id).length);
+}
+
+/**
+ * Returns the part of an ID that no move changes. Only a generated name, which ends in a digest, is unique without its
+ * server. Any two servers can have a database with the same chosen name.
+ */
+export function lastingId(id: string): string {
+  return /\/.*_[a-z2-7]{20}$/.test(id) ? idOnServer(id, "") : id;
+}
+
+/** Returns whether two IDs are those of one database, before or after moves. */
+export function isSameDatabase(a: string | undefined, b: string | undefined): boolean {
+  return a !== undefined && b !== undefined && (a === b || lastingId(a) === lastingId(b));
+}

@@ -1,0 +1,86 @@
+/**
+ * A *restore point* is data that the operator keeps and can put back: a copy, data that a restore replaced, or the
+ * database that a move left behind. The conditions, the plugin and the dashboard all show this one list.
+ *
+ * @module
+ */
+import { copyRequestOf } from "./copy_request.ts";
+import { isSameDatabase } from "./provider_id.ts";
+import type { ExternalDatabase } from "./schema.ts";
+import type { TransferIntent } from "./transfer_request.ts";
+
+/** One restore point of a resource. Times are in RFC 3339 format. */
+export interface RestorePoint {
+  /** What `kubectl edb restore --from` takes. Only a copy's name has no underscore, so no two kinds share one. */
+  readonly name: string;
+  readonly kind: "Copy" | "Replaced" | "Moved";
+  /** The moment that the data is from. */
+  readonly dataTime: string;
+  /** When it expires. A copy never does: it stays until its resource is deleted. */
+  readonly purgeAt?: string | undefined;
+  /** The reason why a copy cannot be restored now, such as `Copying`. */
+  readonly unready?: string | undefined;
+  /** The request that restores it. */
+  readonly intent: TransferIntent;
+}
+
+/** Returns a resource's restore points, newest data first. `resources` must include those of its namespace. */
+export function restorePointsOf(
+  object: ExternalDatabase,
+  resources: readonly ExternalDatabase[],
+): RestorePoint[] {
+  const { replaced = [], leftBehind = [] } = object.status ?? {};
+  const points: RestorePoint[] = [
+    ...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint),
+    ...leftBehind.map(({ name, kind, dataTime, purgeAt }) => (
+      { name, kind, dataTime, purgeAt, intent: { kind: "Restore", leftBehind: name } } as const
+    )),
+    ...replaced.map(({ name, replacedAt: dataTime, purgeAt }) => (
+      { name, kind: "Replaced", dataTime, purgeAt, intent: { kind: "Undo", replaced: name } } as const
+    )),
+  ];
+  // The status has whole seconds, and lists the oldest first.
+  return points.reverse().sort((a, b) => Date.parse(b.dataTime) - Date.parse(a.dataTime));
+}
+
+/** Returns any resource as a restore point. */
+export function asRestorePoint(copy: ExternalDatabase): RestorePoint {
+  const { metadata: { name, uid, deletionTimestamp }, status } = copy;
+  const ready = status?.conditions?.find(({ type }) => type === "Ready");
+  const unready = ready?.status === "True" ? undefined : ready?.reason ?? "Pending";
+  return {
+    name,
+    kind: "Copy",
+    dataTime: momentOf(copy),
+    unready: deletionTimestamp === undefined ? unready : "Deleting",
+    intent: { kind: "Restore", copy: { name, uid } },
+  };
+}
+
+/** Returns whether `copy` was made from the resource's name or, before a rename, from its database. */
+export function isCopyOf(copy: ExternalDatabase, { metadata, status }: ExternalDatabase): boolean {
+  const { namespace, uid } = copy.metadata;
+  const source = copy.spec.restoreFrom?.database;
+  if (source === undefined || uid === metadata.uid) return false;
+  if (namespace !== metadata.namespace || (source.namespace ?? namespace) !== namespace) return false;
+  const sourceId = copy.status?.copiedFrom?.source?.providerId;
+  return source.name === metadata.name ||
+    [status?.providerId, status?.lostProviderId].some((id) => isSameDatabase(id, sourceId));
+}
+
+/** Returns the time that a copy's data is from or, until that is known, when the copy was requested. */
+export function momentOf(copy: ExternalDatabase): string {
+  const { metadata, spec, status } = copy;
+  const copiedAt = status?.copiedFrom?.time ?? spec.restoreFrom?.time;
+  return copiedAt ?? copyRequestOf(copy)?.id ?? metadata.creationTimestamp ?? "";
+}
+
+/** Returns the point with the newest data that can be restored now. */
+export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
+  return points.find(({ unready }) => unready === undefined);
+}
+
+/** Returns the command that restores a point. */
+export function restoreCommand({ metadata }: ExternalDatabase, point: Pick<RestorePoint, "name">): string {
+  return `kubectl edb restore ${metadata.name} --from=${point.name} -n ${metadata.namespace}`;
+}

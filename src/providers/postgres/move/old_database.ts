@@ -1,0 +1,110 @@
+/**
+ * The database that a move leaves on the old server: closed, then released, and finally purged.
+ *
+ * @module
+ */
+import { TAG } from "../../../api/constants.ts";
+import { isLeftBehind, type RetireRequest } from "../../provider.ts";
+import { newLock } from "../../sql/recovery.ts";
+import type { CatalogEntry } from "../catalog/entry.ts";
+import { leftDataOf, replacedOf } from "../catalog/siblings.ts";
+import { raiseStamp, STEP } from "../catalog/stamp.ts";
+import { destroyUnused } from "../lifecycle/remove.ts";
+import { foreignSessions, requireNoObstacle } from "../lifecycle/siblings.ts";
+import type { DatabaseRecord } from "../record.ts";
+import type { Session } from "../session.ts";
+import { disableLogin, endSessionsIn, endTenantSessions, saveRecord } from "../statements.ts";
+import { rename } from "../transfer/rename.ts";
+import { generationOf, type Ledger, readOwned } from "../transfer/request.ts";
+import type { Recorded, Step } from "../transfer/step.ts";
+import { force } from "../users/access.ts";
+import { regainRoles } from "../users/altered_users.ts";
+import { closeSibling } from "../users/sibling_access.ts";
+import { ownRoles } from "../users/users.ts";
+import { cannotMove } from "./errors.ts";
+
+/** Closes the database for good, in the transaction that saves the ledger of a move that has switched. */
+export async function closeOld(session: Session, found: Recorded, transfers: Ledger): Promise<void> {
+  const own = (await ownRoles(session, found.key)).map(({ name }) => name);
+  // With the stamp, a record from an older backup cannot make this database live again.
+  const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
+  const forgotten = { logins: [], verifier: undefined, verifiers: undefined };
+  const save = saveRecord(found, {
+    ...found.record,
+    ...forgotten,
+    transfers,
+    stamp,
+    instance: found.row.instance!,
+  });
+  await force(
+    session,
+    own,
+    [save, ...stamping, ...own.map(disableLogin), closeSibling(found, found.name)].join("; "),
+  );
+}
+
+/** Marks a closed database as superseded, and as either locked or retained. */
+export async function release(
+  { session, readRecord }: Step,
+  windowSeconds: number | undefined,
+): Promise<void> {
+  const found = await readRecord();
+  const { transfers } = found.record;
+  if (transfers?.move?.stage !== "switched") return;
+  const record: DatabaseRecord = {
+    ...found.record,
+    transfers: { ...transfers, move: { ...transfers.move, stage: "retired" } },
+  };
+  const owner = record.tags[TAG.uid]!;
+  const { [TAG.retained]: _, ...others } = record.tags;
+  const tags = { ...others, [TAG.superseded]: owner };
+  // Purging this database also drops the data that earlier restores replaced, so it must wait for their windows.
+  const promised = replacedOf(found).map((each) => (each.windowSeconds ?? Infinity) - each.ageSeconds);
+  const seconds = Math.max(windowSeconds ?? Infinity, ...promised);
+  const released = Number.isFinite(seconds)
+    ? { tags, lock: newLock(undefined, { owner, windowSeconds: seconds }, [], found.row.now.getTime()) }
+    : { tags: { ...tags, [TAG.retained]: owner }, lock: undefined };
+  await session.mutate(
+    `${saveRecord(found, { ...record, ...released })}; ${endTenantSessions(found.name, [])}`,
+  );
+}
+
+/** Implements `Transfers.retire`. */
+export async function retire(step: Step, request: RetireRequest): Promise<void> {
+  const { arrival: { request: id, generation, time }, to, address } = request;
+  const found = await readOwned(step, request.owner);
+  if (found.conflict !== undefined) throw cannotMove(found.conflict);
+  if (generationOf(found.record) > generation || found.record.copy !== undefined || !found.exists) {
+    throw cannotMove("The database has changed since its move.");
+  }
+  await regainRoles(step.session, found);
+  await closeOld(step.session, found, {
+    ...found.record.transfers,
+    generation,
+    last: { request: id, outcome: "committed", attempt: 0 },
+    move: { to, stage: "switched", switchedAt: time, address },
+  });
+  await release(step, request.windowSeconds);
+}
+
+/** Implements `Transfers.purgeLeftBehind`. */
+export async function purgeLeftBehind(step: Step, owner: string): Promise<void> {
+  const { session } = step;
+  const found = await readOwned(step, owner);
+  if (!isLeftBehind(found.database)) throw cannotMove("No move has left the database behind.");
+  await regainRoles(session, found);
+  await destroyUnused(session, found, await ownRoles(session, found.key));
+}
+
+/**
+ * Gives left-behind data the name of a sibling, so that a statement which drops it cannot drop the live database if
+ * it is run on the wrong server. It stays the same restore point. Returns that name, unless the data is gone.
+ */
+export async function giveUpName(session: Session, found: CatalogEntry): Promise<string | undefined> {
+  const left = leftDataOf(found);
+  if (left === undefined || left.name === left.point) return left?.point;
+  await requireNoObstacle(session, left.name, foreignSessions(left.name));
+  await regainRoles(session, found);
+  await session.mutate(`${endSessionsIn(left.name)}; ${rename(found, [[left.name, left.point]])}`);
+  return left.point;
+}

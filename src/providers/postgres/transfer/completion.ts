@@ -1,0 +1,21 @@
+/**
+ * Describes an incomplete database that goes into service.
+ *
+ * @module
+ */
+import { TAG } from "../../../api/constants.ts";
+import { serverOf } from "../../provider.ts";
+import type { CatalogEntry } from "../catalog/entry.ts";
+import type { DatabaseRecord } from "../record.ts";
+
+/** Returns the record without its `copy`. The target of a move also stops being a clone of the old database. */
+export function completed({ database: { id } }: CatalogEntry, record: DatabaseRecord): DatabaseRecord {
+  const { tags, copy } = record;
+  if (copy?.move === undefined) return { ...record, copy: undefined };
+  return {
+    ...record,
+    copy: undefined,
+    server: serverOf(id),
+    tags: tags[TAG.original] === copy.move.from ? { ...tags, [TAG.original]: id } : tags,
+  };
+}

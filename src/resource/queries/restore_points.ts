@@ -1,0 +1,75 @@
+/**
+ * Lists a resource's data on earlier servers, and advises the best way back.
+ *
+ * @module
+ */
+import { bestPoint, restoreCommand, restorePointsOf } from "../../api/restore_points.ts";
+import type { ExternalDatabaseStatus } from "../../api/schema.ts";
+import { MAX_KEPT_DATA } from "../../api/transfer_schema.ts";
+import { type Database, isSameDatabase } from "../../providers/provider.ts";
+import { rfc3339 } from "../../util/clock.ts";
+import type { Context } from "../context.ts";
+import { predatesRecreation, replacedWindowSeconds } from "../model/replaced.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import { supportsRecovery } from "../view.ts";
+import { presentDatabase } from "./observation.ts";
+
+type LeftBehind = NonNullable<ExternalDatabaseStatus["leftBehind"]>;
+
+/** Returns `status.leftBehind`. Until every server has been listed, it keeps the entries that the operator has not seen. */
+export function leftBehindStatus(ctx: Context): LeftBehind | undefined {
+  const { object, view: { leftBehind = [], predecessors } } = ctx;
+  if (isObserveOnly(object)) return undefined;
+  const stored = predecessors === undefined ? object.status?.leftBehind ?? [] : [];
+  const entries = [
+    ...stored.filter(({ providerId }) => !leftBehind.some(({ id }) => id === providerId)),
+    ...leftBehind.flatMap((old) => pointsIn(ctx, old)),
+  ];
+  entries.sort((a, b) => Date.parse(a.dataTime) - Date.parse(b.dataTime));
+  return entries.length === 0 ? undefined : entries.slice(-MAX_KEPT_DATA);
+}
+
+function pointsIn(ctx: Context, old: Database): LeftBehind {
+  const { replaced = [], left } = old.transfers ?? {};
+  const purgeAt = isKept(ctx, old) ? undefined : old.lock?.purgeAt;
+  const point = (name: string, kind: LeftBehind[number]["kind"], time: string) => ({
+    name,
+    kind,
+    providerId: old.id,
+    dataTime: rfc3339(Date.parse(time)),
+    ...(purgeAt !== undefined && { purgeAt: rfc3339(Date.parse(purgeAt)) }),
+  });
+  return [
+    ...replaced.map(({ name, replacedAt }) => point(name, "Replaced", replacedAt)),
+    ...(left === undefined ? [] : [point(left.name, "Moved", left.time)]),
+  ];
+}
+
+/** Returns whether an old database outlasts its window: the resource is retained or protected, or was recreated. */
+function isKept(ctx: Context, old: Database): boolean {
+  const { object } = ctx;
+  const database = presentDatabase(ctx);
+  return replacedWindowSeconds(object) === undefined || !isSameDatabase(object.status?.providerId, old.id) ||
+    (database !== undefined && predatesRecreation(old, database));
+}
+
+/** Returns whether `kubectl edb restore` works for the resource. On RDS, applications switch to a copy instead. */
+export function restoresInPlace({ object, view }: Pick<Context, "object" | "view">): boolean {
+  const hasCopies = view.provider?.fields?.includes("restoreFrom.database") === true;
+  return hasCopies && supportsRecovery(view) && !isObserveOnly(object);
+}
+
+/** Returns a sentence with the command that restores the newest data, if the resource has a restore point. */
+export function restoreAdvice(ctx: Context): string | undefined {
+  const { object, view } = ctx;
+  if (!restoresInPlace(ctx)) return undefined;
+  const current = { ...object, status: { ...object.status, leftBehind: leftBehindStatus(ctx) } };
+  const point = bestPoint(restorePointsOf(current, view.neighbors?.() ?? []));
+  return point && `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".`;
+}
+
+/** Returns the advice for missing data: the restore command, if there is a restore point, and then `otherwise`. */
+export function restoreFirst(ctx: Context, otherwise: string): string {
+  const advice = restoreAdvice(ctx);
+  return advice === undefined ? otherwise : `${advice} Otherwise: ${otherwise}`;
+}
