@@ -200,7 +200,7 @@ export const classStatusSchema = z.object({
     version: z.string().max(253).optional().describe("The version that the server last reported."),
     reachable: z.boolean().describe("Whether the operator could log in and query the server."),
     cordoned: z.boolean().optional().describe(
-      "True if the server's URL has cordoned=true, so that it gets no new databases.",
+      "True if the server's URL has cordoned=true, so that it gets no new databases, except for copies that fit nowhere else.",
     ),
     databases: z.int32().min(0).optional().describe(
       "Number of managed databases on the server at the last poll, including retained and recoverable ones.",

@@ -239,7 +239,7 @@ export interface DatabaseProvider {
 }
 
 /**
- * A failed provider call. The message is shown in status, so it has no secrets and at most 512 characters.
+ * A failed provider call. The message is shown in status, so it has no secrets and a limited length.
  * It gives the cause, and the fix if one is known, but not the operation, which the caller knows.
  */
 export class ProviderError extends Error {
@@ -256,10 +256,15 @@ export class ProviderError extends Error {
       readonly servers?: readonly ServerStatus[] | undefined;
       /** Whether an update with fewer fields might succeed. @default true if `rejected` */
       readonly retryByField?: boolean | undefined;
+      /** Where the message is cut. Raise it only for statements that must arrive whole. @default 512 */
+      readonly maxLength?: number | undefined;
       readonly cause?: unknown;
     } = {},
   ) {
-    super(truncateText(message, 512), options.cause === undefined ? {} : { cause: options.cause });
+    super(
+      truncateText(message, options.maxLength ?? 512),
+      options.cause === undefined ? {} : { cause: options.cause },
+    );
     this.code = options.code;
     this.retryAfterMs = options.retryAfterMs;
     this.retryByField = options.retryByField ?? errorClass === "rejected";

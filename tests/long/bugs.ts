@@ -17,6 +17,7 @@ export interface Bug {
 const POSTGRES = "tests/e2e/postgres/contract_test.ts";
 const MYSQL = "tests/e2e/mysql/contract.ts";
 const MOVE = "tests/e2e/move/move_test.ts";
+const WRITERS = "tests/e2e/transfers/move_writers_test.ts";
 const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
 const DRAIN = "tests/e2e/drain/drain_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
@@ -510,12 +511,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a move ignores a member of the owner role": {
     file: "src/providers/postgres/move/writers.ts",
-    edit: ["if (member !== undefined)", "if (false)"],
-    test: [MOVE, "move refuses"],
+    edit: ["(login) => !own.includes(login)", "() => false"],
+    test: [WRITERS, "15: one statement"],
   },
   "a move ignores a login with a grant to write": {
     file: "src/providers/postgres/move/writers.ts",
-    edit: ["if (grantee !== undefined) throw refuse(grantee);", ""],
+    edit: ["...grantees.map(({ login }) => login),", ""],
     test: [MOVE, "move refuses"],
   },
   "a move switches while a session could write": {

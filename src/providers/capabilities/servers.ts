@@ -25,7 +25,7 @@ export interface ServerStatus {
   readonly endpointProblem?: ServerStatus["problem"];
   /** Why the server takes no new databases, although its databases are usable. Names the server and the fix. */
   readonly closed?: string | undefined;
-  /** Whether the server's URL has `cordoned=true`, so that no database is created on it or moved to it. */
+  /** Whether the server's URL has `cordoned=true`, so that it gets only copies of its own databases. */
   readonly cordoned?: boolean | undefined;
   /** What an administrator must repair. The class is not Ready, but the provider decides on each create. */
   readonly fault?:

@@ -19,6 +19,7 @@ import {
   ProviderError,
   type ProviderInfo,
   type ServerLoad,
+  serverOf,
   type ServerStatus,
   type SslMode,
 } from "../provider.ts";
@@ -505,6 +506,9 @@ export class ServerSet<S extends SqlServer> {
    * `spec.databaseName` is set, that name is hashed instead, so that all creates with the same name go to one
    * server.
    *
+   * A copy may use its source's cordoned server as the last choice, because a database needs a copy most just
+   * before it leaves that server.
+   *
    * An unreachable server could already hold the database from an earlier attempt. It is therefore skipped
    * only if the caller has verified that no earlier attempt created one (`tokenUnused`).
    */
@@ -521,20 +525,20 @@ export class ServerSet<S extends SqlServer> {
     await this.#refresh(servers.filter(suspect));
     let failure = problemOf(servers.filter(({ info, spare }) => info === undefined && !spare));
     if (failure !== undefined && !tokenUnused) throw during(call, failure);
-    const rank = ({ info }: S) => createHash("sha256").update(`${info?.identity}\n${token}`).digest("hex");
     const newer = standIns(servers, wanted);
     const fit = newer.length > 0 ? newer : servers.filter((server) => server.satisfies(version, engine));
-    for (const server of fit.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1)) {
+    for (const server of ranked(fit, token)) {
       const { problem, identity } = server;
       if (problem !== undefined && !tokenUnused) throw during(call, problem);
-      const refusal = server.address.cordoned
+      const refusal = isCordonedFor(request, server)
         ? `Server ${server.label} is cordoned. Choose another version, or ask an administrator to add a server`
         : server.status.closed ?? placement?.refusal(identity!);
       if (problem === undefined && refusal === undefined) {
         await call.place(identity!);
         return await this.use(call, server);
       }
-      failure = problem ?? closedError(refusal!);
+      // An open server's problem is the more useful one, and the cordoned servers come last.
+      if (!server.address.cordoned || failure === undefined) failure = problem ?? closedError(refusal!);
     }
     if (fit.length === 0 && servers.every(({ spare }) => spare)) failure = problemOf(servers);
     failure ??= orNewer && problemOf(servers.filter(({ spare }) => !spare));
@@ -577,6 +581,18 @@ export class ServerSet<S extends SqlServer> {
     const fail = (cause: unknown) => Promise.reject(classify(new Call("info", signal), cause));
     return server.check(clock, () => withDeadline(deadline, probe).catch(fail));
   }
+}
+
+/** Sorts the servers by a hash of the token, with the cordoned ones last. */
+function ranked<S extends SqlServer>(servers: readonly S[], token: string): S[] {
+  const rank = ({ address, info }: S) =>
+    (address.cordoned ? "1" : "0") + createHash("sha256").update(`${info?.identity}\n${token}`).digest("hex");
+  return servers.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1);
+}
+
+function isCordonedFor({ copyFrom }: CreateRequest, { address, identity }: SqlServer): boolean {
+  const hasSource = copyFrom !== undefined && serverOf(copyFrom.id) === identity;
+  return address.cordoned === true && !hasSource;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Follows "Get data back" and the migration guide on two real clusters, with PostgreSQL and MariaDB. @module */
 import { dirname } from "node:path";
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read, readSection } from "../../docs/support.ts";
@@ -214,6 +214,39 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
       await app.follow("A namespace was deleted");
       await app.assertHasData();
       assertEquals((await app.login()).username, username);
+    },
+
+    async "but not with ifExists: Create in a new namespace, until the class and spec.providerId say so"(
+      server,
+    ) {
+      const className = `${server.engine}-create`;
+      await applyAll(old, [classOf(server, className)]);
+      const app = await new App(old, server, "create", { className, ifExists: "Create" }).create();
+      await app.ns.deleteAll();
+      await app.follow("A resource was deleted");
+      await app.assertHasData();
+      const { providerId } = (await app.ns.get(app.name))!.status!;
+      await app.ns.kubectl(`delete namespace ${app.ns.name}`);
+      await app.follow("A resource was deleted");
+      assertNotEquals((await app.ns.ready(app.name)).status!.providerId, providerId);
+      const events = await app.ns.events(app.name, "DatabaseSkipped");
+      assert(events.some(({ message }) => message.includes(providerId)));
+
+      await app.follow("A namespace was deleted");
+      await app.ns.waitFor(app.name, (each) => messageOf(each, "Synced").includes(providerId!), "the old ID");
+      await app.ns.deleteAll();
+      await app.ns.provision(app.name, {
+        ...app.spec,
+        engine: server.engine,
+        version: server.version,
+        providerId,
+      });
+      await app.assertHasData();
+
+      const matched = await new App(old, server, "matched", app.spec).create();
+      await matched.ns.kubectl(`delete namespace ${matched.ns.name}`);
+      await matched.follow("A resource was deleted");
+      await matched.assertHasData();
     },
 
     async "in a migration, which the application does not notice and which affects no other database"(

@@ -7,16 +7,19 @@ import { applyAll, succeeds } from "../support/helm.ts";
 import { classManifest, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import { inOrder } from "../support/steps.ts";
-import { advisedSql, App, MOVE, READER, type Rig, startRig } from "./rig.ts";
+import { advisedSql, App, MOVE, READER, type Rig, startRig, undoingSql } from "./rig.ts";
 
-/** The ways in which the login `guest` can be let write. `OWNER` stands for the database's owner. */
+/** The ways in which the login `guest` can be let write, and their ends. `OWNER` stands for the database's owner. */
 const GRANTS = [
-  "GRANT OWNER TO guest",
-  "GRANT INSERT ON orders TO guest",
-  "GRANT UPDATE (id) ON orders TO guest",
-  "GRANT TRUNCATE ON orders TO PUBLIC",
-  "SET ROLE OWNER; CREATE FUNCTION erase() RETURNS void SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM public.orders'",
-];
+  ["GRANT OWNER TO guest", "REVOKE OWNER FROM guest"],
+  ["GRANT INSERT ON orders TO guest", "REVOKE INSERT ON orders FROM guest"],
+  ["GRANT UPDATE (id) ON orders TO guest", "REVOKE UPDATE ON orders FROM guest"],
+  ["GRANT TRUNCATE ON orders TO PUBLIC", "REVOKE TRUNCATE ON orders FROM PUBLIC"],
+  [
+    "SET ROLE OWNER; CREATE FUNCTION erase() RETURNS void SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM public.orders'",
+    "DROP FUNCTION erase",
+  ],
+] as const;
 
 const SLEEPERS = "FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(100)'";
 
@@ -28,14 +31,15 @@ async function openSession(app: App): Promise<{ ended: Promise<unknown> }> {
 }
 
 const REFUSALS: Record<string, (rig: Rig) => Promise<void>> = {
-  async "each login that could write, until the advised statement has run; a reader moves along"(rig) {
+  async "each login that could write, and a superuser's session; a reader moves along"(rig) {
     const app = await App.create(rig);
     const { database, username } = await app.secret();
     for (const server of [rig.from, rig.to]) await sql(server, "CREATE ROLE guest LOGIN PASSWORD 'own'");
     await app.query(`GRANT CONNECT ON DATABASE ${database} TO guest; GRANT SELECT ON orders TO guest`);
-    for (const grant of GRANTS) {
+    for (const [grant, revoke] of GRANTS) {
       await app.admin(grant.replace("OWNER", username!));
-      await app.admin(advisedSql(await app.failedMove()));
+      await app.failedMove();
+      await app.admin(revoke.replace("OWNER", username!));
     }
     const { ended } = await openSession(app);
     await app.admin(advisedSql(await app.failedMove()));
@@ -45,6 +49,27 @@ const REFUSALS: Record<string, (rig: Rig) => Promise<void>> = {
     assertStringIncludes(await app.move(), "log_statement");
     await app.query("TABLE orders", { ...guest, port: `${rig.to.port}` });
     await assertRejects(() => app.query("TABLE orders", guest));
+  },
+  async "web roles that may insert into three tables, until one statement has run; their grants arrive"(rig) {
+    const app = await App.create(rig, { users: [READER] });
+    // So many names make the message longer than a condition or an Event can be.
+    const roles = ["web", ...Array.from({ length: 12 }, (_, n) => `web_${n}_`.padEnd(63, "x"))];
+    const create = roles.map((role) => `CREATE ROLE ${role} LOGIN PASSWORD 'own'`).join("; ");
+    for (const server of [rig.from, rig.to]) await sql(server, create);
+    const web = { ...await app.secret(), username: "web", password: "own" };
+    await app.query(
+      `CREATE TABLE a (); CREATE TABLE b (); CREATE TABLE c (); GRANT INSERT ON a, b, c TO ${roles};
+      GRANT CONNECT ON DATABASE ${(await app.secret()).database} TO ${roles}`,
+    );
+    const message = await app.failedMove();
+    const events = await app.ns.events("db", "MoveRefused");
+    assertEquals(events.filter((event) => event.message.includes("REVOKE")), []);
+    await sql(rig.from, advisedSql(message));
+    await app.move();
+    await sql(rig.to, undoingSql(message, "new"));
+    const inserts = ["a", "b", "c"].map((table) => `INSERT INTO ${table} DEFAULT VALUES`).join("; ");
+    for (const username of roles) await app.query(inserts, { ...web, username, port: `${rig.to.port}` });
+    await assertRejects(() => app.query(inserts, web));
   },
   async "a resource that is paused, is ObserveOnly or sets providerId, until that field is removed"(rig) {
     const app = await App.create(rig, { deletionPolicy: "Retain" });

@@ -198,9 +198,17 @@ export async function isSleeping(server: PostgresServer): Promise<boolean> {
     .length > 0;
 }
 
+const UNDO = " To undo that, ";
+
 /** Returns the SQL that a message asks an administrator to run. */
 export function advisedSql(message: string): string {
-  const [, statement] = /to run \(.*?\): (.*;)/.exec(message) ?? [];
+  const [, statement] = /to run \(.*?\): (.*;)/.exec(message.split(UNDO)[0]!) ?? [];
   assert(statement, `No statement in: ${message}`);
   return statement;
+}
+
+/** Returns the SQL that undoes {@linkcode advisedSql} on the old or the new server, which can be empty. */
+export function undoingSql(message: string, server: "old" | "new"): string {
+  const part = message.split(UNDO).find((each) => each.startsWith(`run (on the ${server} server`));
+  return part?.replace(/.*?\): /, "") ?? "";
 }

@@ -39,6 +39,19 @@ const STORIES: Record<string, (rig: Rig) => Promise<void>> = {
       await rig.configure();
     }
   },
+  async "a database can be copied and restored while the only server with its version is cordoned"(rig) {
+    const app = await App.create(rig);
+    await rig.configure(rig.from);
+    try {
+      await succeeds(app.shell("kubectl edb copy db before"));
+      assertEquals((await app.secret("before-connection")).port, `${rig.from.port}`);
+      await app.query("DELETE FROM orders");
+      await succeeds(app.shell("kubectl edb restore db --from=before --yes"));
+      await app.assertOn(rig.from);
+    } finally {
+      await rig.configure();
+    }
+  },
   async "a neighbor's grants and locks on what a canceled move made do not block the next one"(rig) {
     const [app, neighbor] = [await App.create(rig), await App.create(rig, { version: "18" })];
     const { username, database } = await app.secret();

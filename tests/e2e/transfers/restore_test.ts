@@ -4,8 +4,9 @@ import { delay } from "@std/async";
 import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { MAX_REPLACED } from "../../../src/providers/postgres/transfer/checks.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
 import { CALL, classOf, failure, waitFor } from "../../support/provider_calls.ts";
-import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
+import { type PostgresMajor, type PostgresServer, startPostgres } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
 import { type Live, newImport, restoring } from "../postgres/restores.ts";
 import {
@@ -159,6 +160,7 @@ withLive("a restore keeps grants and settings, or prints their statements", asyn
   assertNotMatch(notices.join(), /hunter|9MB/);
   await db.restore(copy);
   for (const notice of notices) await db.admin(advice(notice));
+  await sql(server, `REVOKE pg_signal_backend FROM "${OPERATOR.user}"`); // Other tests share the server.
   assertEquals(await state(), before);
   await db.sql("TABLE mine");
   await db.addLogin(READER);
@@ -193,6 +195,41 @@ withLive("a swap that cannot succeed ends no session", async (db, server) => {
   await refusal(db.swap(request));
   assertEquals(await client.sql("TABLE t"), [{ n: 1 }, { n: 2 }]);
 }, [15, 18]);
+
+for (const major of [15, 18] as const) {
+  Deno.test(`PostgreSQL ${major}: a restore ends a monitor's session, or names the missing grant before it loads`, async () => {
+    await using server = await startPostgres(major);
+    const [setUp] = codeBlocks(await read("docs/tasks/administrator/set-up-server.md"));
+    await sql(
+      server,
+      setUp!.text.replaceAll("edb_operator", `"${OPERATOR.user}"`).replace("…", OPERATOR.password),
+    );
+    await sql(
+      server,
+      `CREATE ROLE monitor LOGIN PASSWORD '${PASSWORD}'; ALTER ROLE monitor SET search_path = pg_catalog`,
+    );
+    await using provider = providerOn(server.urlOf(OPERATOR), { connectRoles: ["monitor"] });
+    const db = restoring(server, provider, await newTenant(server, provider));
+    const monitor = { ...db.login, user: "monitor" };
+    const first = await db.copy();
+    await using before = await hold(server, monitor);
+    assertEquals([first.notices, await db.check(first)], [[], []]);
+    await db.restore(first);
+    assertEquals(await before.isOpen(), false);
+
+    await sql(server, `REVOKE pg_signal_backend FROM "${OPERATOR.user}"`);
+    const copy = await db.copy();
+    const warnings = [...copy.notices, ...await db.check(copy)];
+    await using session = await hold(server, monitor);
+    const fix = advice(await refusal(db.check(copy)));
+    assertEquals([...warnings, await refusal(db.undo())].map(advice), [fix, fix, fix]);
+    await sql(server, fix);
+    await db.sql("DELETE FROM t");
+    assertEquals(await db.check(copy), []);
+    await db.restore(copy);
+    assertEquals([await db.rows(), await session.isOpen()], [[1], false]);
+  });
+}
 
 withLive("a late or repeated step of a restore changes nothing", async (db, server, { transfers }) => {
   const copy = await db.copy();

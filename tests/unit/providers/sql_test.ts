@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { X509Certificate } from "node:crypto";
 import { asProviderError } from "../../../src/providers/postgres/errors.ts";
 import { POSTGRES_URL } from "../../../src/providers/postgres/server/server.ts";
-import { ProviderError } from "../../../src/providers/provider.ts";
+import { type CreateRequest, ProviderError } from "../../../src/providers/provider.ts";
 import type { Call } from "../../../src/providers/sql/call.ts";
 import { listPage } from "../../../src/providers/sql/list.ts";
 import { ServerSet, SqlServer } from "../../../src/providers/sql/servers.ts";
@@ -74,6 +74,20 @@ Deno.test("creates are spread over the servers with the version, regardless of t
   const named = await Promise.all(REQUESTS.map((request) => choose({ ...request, databaseName: "shop" })));
   assertEquals(new Set(named).size, 1, "only a single server can detect that a name is taken");
   assertEquals((await failure(choose(createRequest({ version: "15" })))).errorClass, "rejected");
+});
+
+Deno.test("a copy uses its source's cordoned server only if no other fits", async () => {
+  const { choose, down } = stubServers({ cordoned: "16", open: "16", newer: "18" });
+  const copy = (request: CreateRequest, source: string) =>
+    choose({ ...request, copyFrom: { ...request, id: `${source}/db`, identifier: "db" } }, true)
+      .catch((error) => error.errorClass);
+  for (const request of REQUESTS) assertEquals(await copy(request, "cordoned"), "open");
+  down.add("open");
+  assertEquals([await copy(createRequest(), "cordoned"), await copy(createRequest(), "open")], [
+    "cordoned",
+    "retryable",
+  ]);
+  assertEquals((await failure(choose(createRequest(), true))).errorClass, "retryable");
 });
 
 Deno.test("a create skips an unreachable server only if no earlier attempt can be on it", async () => {

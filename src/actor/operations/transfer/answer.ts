@@ -6,7 +6,7 @@
 import { type OpenTransfer, requestIdOf } from "../../../api/transfer.ts";
 import type { TransferRequest } from "../../../api/transfer_request.ts";
 import { ProviderError } from "../../../providers/provider.ts";
-import { oneLine } from "../../../resource/conditions/condition.ts";
+import { MAX_LINE, oneLine } from "../../../resource/conditions/condition.ts";
 import { kindOf, subjectOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
 import { currentRequestId, isUnanswered, requestOf } from "../../../resource/model/transfer.ts";
 import { databaseOf } from "../../../resource/queries/observation.ts";
@@ -157,7 +157,9 @@ async function refuse(run: OperationRun, message: string): Promise<void> {
   const kind = requestOf(ctx.object)?.kind;
   await writeTransfer(run, { phase: "Refused", kind, request, time: timestamp(env.clock), message });
   const { action } = TRANSFER_WORDS[kindOf(ctx)];
-  emit(env, ctx.object, { type: "Warning", reason: `${action}Refused`, action, note: oneLine(message) });
+  // Someone could run a statement that was cut.
+  const note = message.length > MAX_LINE ? "The cause and the fix are in status.transfer.message." : message;
+  emit(env, ctx.object, { type: "Warning", reason: `${action}Refused`, action, note: oneLine(note) });
 }
 
 function emitStarted({ env, ctx }: OperationRun, transfer: Attempt): void {

@@ -25,15 +25,19 @@ export function withRequestEnded(record: DatabaseRecord): DatabaseRecord {
   };
 }
 
+/** The right to use `SET ROLE`, which has had its own name since PostgreSQL 16. */
+const BECOME = "CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END";
+
+/** SQL that is true if the operator cannot end the sessions of the role `r`. */
+export const CANNOT_END = `NOT (SELECT rolsuper FROM pg_roles WHERE rolname = session_user) AND (r.rolsuper
+  OR NOT (pg_has_role(session_user, r.oid, ${BECOME}) OR pg_has_role(session_user, 'pg_signal_backend', ${BECOME})))`;
+
 /** Returns a query that describes each session in a database that the operator cannot end. */
 export function foreignSessions(name: string): string {
   return `SELECT format('session %s of role %I, which the operator cannot end', pid, rolname) AS obstacle
-  FROM pg_stat_activity JOIN pg_roles r ON r.oid = usesysid,
-    coalesce(CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' END, 'MEMBER') ability
-  WHERE datname = ${
+  FROM pg_stat_activity JOIN pg_roles r ON r.oid = usesysid WHERE datname = ${
     literal(name)
-  } AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = session_user) AND (rolsuper
-    OR NOT (pg_has_role(session_user, r.oid, ability) OR pg_has_role(session_user, 'pg_signal_backend', ability)))`;
+  } AND ${CANNOT_END}`;
 }
 
 /** Throws `busy` if the query finds an obstacle in the database with this name. */

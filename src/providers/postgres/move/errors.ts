@@ -2,7 +2,13 @@
 import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
 
+/** A refusal can list many roles. With a short prefix, this still fits into `status.transfer.message`. */
+export const MAX_REFUSAL = 3_800;
+
 /** Returns the error for a move that cannot work. */
 export function cannotMove(why: string): ProviderError {
-  return new ProviderError("rejected", printable(why, 512), { code: "CannotMove" });
+  return new ProviderError("rejected", printable(why, MAX_REFUSAL), {
+    code: "CannotMove",
+    maxLength: MAX_REFUSAL,
+  });
 }

@@ -301,8 +301,10 @@ async function requireQuiet(
   stopped?: string[],
 ): Promise<string> {
   const obstacle = await openWrite(session, found, own, stopped);
+  // The advice for a login also ends its sessions, whereas a client whose session alone is ended would reconnect.
+  const writes = await requireNoWriters(session, found, own);
   if (obstacle !== undefined) throw cannotMove(obstacle);
-  return await requireNoWriters(session, found, own);
+  return writes;
 }
 
 /** Returns the database's `own` roles, those that are for its `users`, and those of them that can log in. */

@@ -10,40 +10,38 @@ import type { Writer } from "../../sql/recovery.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf } from "../catalog/rows.ts";
 import type { Session } from "../session.ts";
-import { identifier, literal } from "../statements.ts";
+import { identifier } from "../statements.ts";
 import { IS_OPERATOR } from "../usernames.ts";
 import { visit, visitorName } from "../users/visit.ts";
 import { MEMBERS } from "../users/writers.ts";
 import { cannotMove } from "./errors.ts";
+import { refuseWriters } from "./lockout.ts";
 
-/** Selects the logins other than $2 that can connect to database $1. */
-const GUESTS = `SELECT rolname::text AS name FROM pg_roles r, pg_database d
+/** Selects the logins other than $2 that can connect to database $1, and whether they are there with a server-wide privilege. */
+const GUESTS = `SELECT rolname::text AS name, pg_has_role(r.oid, 'pg_write_all_data', 'MEMBER')
+  AND EXISTS (SELECT FROM pg_stat_activity WHERE (usesysid, datid) = (r.oid, d.oid)) AS "writesAll"
+FROM pg_roles r, pg_database d
 WHERE datname = $1 AND NOT rolsuper AND rolname <> ALL($2) AND NOT ${IS_OPERATOR("r.oid")}
   AND rolcanlogin AND has_database_privilege(r.oid, d.oid, 'CONNECT')`;
 
 /**
- * Selects one of the logins $1 that can change the current database, and the statement that ends that. By default,
- * everyone can call a routine and, on PostgreSQL 14, create a table. The platform's roles $2 and their members
- * are trusted not to.
+ * Selects those of the logins $1 that can change the current database. By default, everyone can call a routine and,
+ * on PostgreSQL 14, create a table. The platform's roles $2 and their members are trusted not to.
  */
-const GRANTEE =
-  `SELECT rolname::text AS login, CASE WHEN grantee = owner THEN format('ALTER ROLE %I NOLOGIN', rolname)
-  ELSE format('REVOKE %s ON %s FROM %s CASCADE', array_to_string(rights, ', '), name,
-    CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END) END AS fix
-FROM (SELECT 'TABLE ' || oid::regclass, relowner, coalesce(relacl, acldefault('r', relowner)),
+const GRANTEES = `SELECT DISTINCT rolname::text AS login
+FROM (SELECT coalesce(relacl, acldefault('r', relowner)),
     CASE relkind WHEN 'S' THEN '{USAGE, UPDATE}' ELSE '{INSERT, UPDATE, DELETE, TRUNCATE}' END::text[], false
     FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v', 'S') AND relpersistence <> 't'
-  UNION ALL SELECT 'TABLE ' || attrelid::regclass, NULL, attacl, '{INSERT, UPDATE}', false
+  UNION ALL SELECT attacl, '{INSERT, UPDATE}', false
     FROM pg_attribute WHERE attrelid >= 16384 AND attacl IS NOT NULL AND NOT attisdropped
-  UNION ALL SELECT 'SCHEMA ' || oid::regnamespace, nspowner, coalesce(nspacl, acldefault('n', nspowner)), '{CREATE}', true
+  UNION ALL SELECT coalesce(nspacl, acldefault('n', nspowner)), '{CREATE}', true
     FROM pg_namespace
-  UNION ALL SELECT 'ROUTINE ' || oid::regprocedure, proowner, coalesce(proacl, acldefault('f', proowner)), '{EXECUTE}', true
+  UNION ALL SELECT coalesce(proacl, acldefault('f', proowner)), '{EXECUTE}', true
     FROM pg_proc WHERE prosecdef AND provolatile = 'v' AND prorettype <> 'trigger'::regtype AND pg_has_role(proowner, 'USAGE')
-) objects (name, owner, acl, rights, is_default), aclexplode(nullif(acl, '{}')), pg_roles r
+) objects (acl, rights, is_default), aclexplode(nullif(acl, '{}')), pg_roles r
 WHERE rolname = ANY($1) AND privilege_type = ANY(rights)
   AND CASE grantee WHEN 0 THEN NOT (is_default AND EXISTS (SELECT FROM unnest($2::name[]) platform
-    WHERE pg_has_role(r.oid, platform, 'USAGE'))) ELSE pg_has_role(r.oid, grantee, 'MEMBER') END
-ORDER BY 1, 2 LIMIT 1`;
+    WHERE pg_has_role(r.oid, platform, 'USAGE'))) ELSE pg_has_role(r.oid, grantee, 'MEMBER') END`;
 
 /**
  * Selects how many rows were ever changed in the current database, including its catalogs, but not by ANALYZE.
@@ -67,29 +65,20 @@ export async function requireNoWriters(
   own: readonly string[],
 ): Promise<string> {
   const { key, name, owner, row } = found;
-  const refuse = ({ login, fix }: Writer) =>
-    cannotMove(
-      `The login ${login} could write during the move, and the operator cannot stop it. ` +
-        askToRun(fix, `in database ${name}`),
-    );
+  const spared = [...own, visitorName(key)];
   const members = await session.query<Writer>(MEMBERS, [[owner, groupOf(found, "ReadWrite")], own]);
-  const member = members.find(({ login }) => !own.includes(login));
-  if (member !== undefined) {
-    // A session keeps the role that it has set, even without the membership.
-    const endSessions =
-      "SET search_path = pg_catalog; SELECT pg_terminate_backend(pid) FROM pg_stat_activity " +
-      `WHERE usename = ${literal(member.login)} AND datname = current_database()`;
-    throw refuse({ ...member, fix: `${member.fix}; ${endSessions}` });
-  }
-  const guests = await session.query<{ name: string }>(GUESTS, [name, [...own, visitorName(key)]]);
+  const guests = await session.query<{ name: string; writesAll: boolean }>(GUESTS, [name, spared]);
   return await visit(session, found, async (inner) => {
-    if (guests.length > 0) {
-      const [grantee] = await inner.query<Writer>(GRANTEE, [
-        guests.map((guest) => guest.name),
-        row.connect_roles,
-      ]);
-      if (grantee !== undefined) throw refuse(grantee);
-    }
+    const grantees = guests.length === 0 ? [] : await inner.query<{ login: string }>(GRANTEES, [
+      guests.map((guest) => guest.name),
+      row.connect_roles,
+    ]);
+    const writers = new Set([
+      ...members.map(({ login }) => login).filter((login) => !own.includes(login)),
+      ...grantees.map(({ login }) => login),
+      ...guests.filter(({ writesAll }) => writesAll).map((guest) => guest.name),
+    ]);
+    if (writers.size > 0) throw await refuseWriters(session, found, [...writers].sort(), spared);
     if ((await inner.query("SELECT WHERE current_setting('track_counts')::boolean")).length === 0) {
       throw cannotMove(
         "The setting track_counts is off, so a write during the move would go unnoticed. " +

@@ -10,7 +10,13 @@ import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
 import { copyProgram } from "../dump/program.ts";
 import { grantConnect, saveRecord } from "../statements.ts";
-import { lossNotices, requireFillable, requireReplaced, requireSwappable } from "../transfer/checks.ts";
+import {
+  checkSessions,
+  lossNotices,
+  requireFillable,
+  requireReplaced,
+  requireSwappable,
+} from "../transfer/checks.ts";
 import {
   accept,
   generationOf,
@@ -59,7 +65,8 @@ export function undoTarget(steps: Steps, transfer: TransferRef): Target<undefine
       const found = await readSwappable(step, transfer);
       const { name } = requireReplaced(found, transfer.source.replaced ?? "");
       const notices = found.exists ? await settingNotices(step.session, found, name) : [WAS_DROPPED];
-      return { generation: generationOf(found.record), notices };
+      const warnings = await checkSessions(step.session, found);
+      return { generation: generationOf(found.record), notices: [...notices, ...warnings] };
     });
   return { ...swapping(steps, transfer), check, prepare: (source, _, options) => check(source, options) };
 }
@@ -104,10 +111,11 @@ async function losses({ session }: Step, found: Recorded, source: Description): 
 async function check(step: Step, transfer: TransferRef, source: Description) {
   const found = await readSwappable(step, transfer);
   requireFillable(found, source);
+  const warnings = await checkSessions(step.session, found);
   const lost = await losses(step, found, source);
   try {
     const { notices } = await makeStaging(step, found, newSiblingName(found.row, "staging"), source);
-    return { generation: generationOf(found.record), notices: [...lost, ...notices] };
+    return { generation: generationOf(found.record), notices: [...lost, ...notices, ...warnings] };
   } finally {
     await dropStaging(step.session, await step.readRecord(), found.record.transfers?.staging?.name);
   }

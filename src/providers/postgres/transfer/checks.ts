@@ -23,6 +23,7 @@ import { regainRoles } from "../users/altered_users.ts";
 import { IS_CREATED } from "../usernames.ts";
 import { requireConfinedIfNew } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
+import { sessionProblem } from "./sessions.ts";
 
 /** How many replaced databases one database can have. */
 export const MAX_REPLACED = 3;
@@ -66,6 +67,8 @@ export async function restoreWarnings(
   const problems = await replicationProblems(session, found);
   const missing = missingExtensions(contents, { ...contents, extensions: [] });
   if (missing.length > 0 && template === "template0") problems.push(extensionProblem(missing));
+  const sessions = await sessionProblem(session, found);
+  if (sessions !== undefined) problems.push(sessions.message);
   return problems.map((problem) => `The source could not be restored as it is. ${printable(problem, 512)}`);
 }
 
@@ -91,6 +94,13 @@ export async function requireSwappable(session: Session, found: CatalogEntry): P
   if (found.exists) await requireConfinedIfNew(session, found);
   const [problem] = await replicationProblems(session, found);
   if (problem !== undefined) throw cannotRestore(problem);
+}
+
+/** Throws `rejected` if the swap would fail on a session that is open now. Otherwise, warns of any that could open. */
+export async function checkSessions(session: Session, found: CatalogEntry): Promise<string[]> {
+  const problem = await sessionProblem(session, found);
+  if (problem?.isConnected) throw cannotRestore(problem.message);
+  return problem === undefined ? [] : [problem.message];
 }
 
 /** Throws `rejected` if the source is unfit, or if there is no room for another replaced database. */
