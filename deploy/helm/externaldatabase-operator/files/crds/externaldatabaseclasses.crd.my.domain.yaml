@@ -548,7 +548,7 @@ spec:
                         type: boolean
                         description: Whether the operator could log in and query the server.
                       cordoned:
-                        description: True if the server's URL has cordoned=true, so that it gets no new databases.
+                        description: True if the server's URL has cordoned=true, so that it gets no new databases, except for copies that fit nowhere else.
                         type: boolean
                       databases:
                         description: Number of managed databases on the server at the last poll, including retained and recoverable ones.
