@@ -516,7 +516,6 @@ export class ServerSet<S extends SqlServer> {
     const { version, orNewer } = request;
     const wanted = { engine: engine ?? request.engine, version, orNewer };
     const { tokenUnused, placement } = call.options;
-    const token = request.databaseName ?? request.clientToken;
     const servers = await this.current();
     const suspect = (server: S) =>
       server.info === undefined || server.problem !== undefined || server.info.setupProblem !== undefined ||
@@ -527,7 +526,7 @@ export class ServerSet<S extends SqlServer> {
     if (failure !== undefined && !tokenUnused) throw during(call, failure);
     const newer = standIns(servers, wanted);
     const fit = newer.length > 0 ? newer : servers.filter((server) => server.satisfies(version, engine));
-    for (const server of ranked(fit, token)) {
+    for (const server of ranked(fit, request)) {
       const { problem, identity } = server;
       if (problem !== undefined && !tokenUnused) throw during(call, problem);
       const refusal = isCordonedFor(request, server)
@@ -537,8 +536,7 @@ export class ServerSet<S extends SqlServer> {
         await call.place(identity!);
         return await this.use(call, server);
       }
-      // An open server's problem is the more useful one, and the cordoned servers come last.
-      if (!server.address.cordoned || failure === undefined) failure = problem ?? closedError(refusal!);
+      failure = problem ?? closedError(refusal!);
     }
     if (fit.length === 0 && servers.every(({ spare }) => spare)) failure = problemOf(servers);
     failure ??= orNewer && problemOf(servers.filter(({ spare }) => !spare));
@@ -583,10 +581,12 @@ export class ServerSet<S extends SqlServer> {
   }
 }
 
-/** Sorts the servers by a hash of the token, with the cordoned ones last. */
-function ranked<S extends SqlServer>(servers: readonly S[], token: string): S[] {
-  const rank = ({ address, info }: S) =>
-    (address.cordoned ? "1" : "0") + createHash("sha256").update(`${info?.identity}\n${token}`).digest("hex");
+/** Sorts the servers by a hash of the request's name or token. A cordoned server that a copy may use comes last. */
+function ranked<S extends SqlServer>(servers: readonly S[], request: CreateRequest): S[] {
+  const token = request.databaseName ?? request.clientToken;
+  const rank = (server: S) =>
+    (server.address.cordoned && !isCordonedFor(request, server) ? "1" : "0") +
+    createHash("sha256").update(`${server.info?.identity}\n${token}`).digest("hex");
   return servers.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1);
 }
 
