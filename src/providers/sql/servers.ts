@@ -19,6 +19,7 @@ import {
   ProviderError,
   type ProviderInfo,
   type ServerLoad,
+  serverOf,
   type ServerStatus,
   type SslMode,
 } from "../provider.ts";
@@ -505,6 +506,9 @@ export class ServerSet<S extends SqlServer> {
    * `spec.databaseName` is set, that name is hashed instead, so that all creates with the same name go to one
    * server.
    *
+   * A copy may use its source's cordoned server as the last choice, because a database needs a copy most just
+   * before it leaves that server.
+   *
    * An unreachable server could already hold the database from an earlier attempt. It is therefore skipped
    * only if the caller has verified that no earlier attempt created one (`tokenUnused`).
    */
@@ -512,7 +516,6 @@ export class ServerSet<S extends SqlServer> {
     const { version, orNewer } = request;
     const wanted = { engine: engine ?? request.engine, version, orNewer };
     const { tokenUnused, placement } = call.options;
-    const token = request.databaseName ?? request.clientToken;
     const servers = await this.current();
     const suspect = (server: S) =>
       server.info === undefined || server.problem !== undefined || server.info.setupProblem !== undefined ||
@@ -521,13 +524,12 @@ export class ServerSet<S extends SqlServer> {
     await this.#refresh(servers.filter(suspect));
     let failure = problemOf(servers.filter(({ info, spare }) => info === undefined && !spare));
     if (failure !== undefined && !tokenUnused) throw during(call, failure);
-    const rank = ({ info }: S) => createHash("sha256").update(`${info?.identity}\n${token}`).digest("hex");
     const newer = standIns(servers, wanted);
     const fit = newer.length > 0 ? newer : servers.filter((server) => server.satisfies(version, engine));
-    for (const server of fit.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1)) {
+    for (const server of ranked(fit, request)) {
       const { problem, identity } = server;
       if (problem !== undefined && !tokenUnused) throw during(call, problem);
-      const refusal = server.address.cordoned
+      const refusal = isCordonedFor(request, server)
         ? `Server ${server.label} is cordoned. Choose another version, or ask an administrator to add a server`
         : server.status.closed ?? placement?.refusal(identity!);
       if (problem === undefined && refusal === undefined) {
@@ -577,6 +579,20 @@ export class ServerSet<S extends SqlServer> {
     const fail = (cause: unknown) => Promise.reject(classify(new Call("info", signal), cause));
     return server.check(clock, () => withDeadline(deadline, probe).catch(fail));
   }
+}
+
+/** Sorts the servers by a hash of the request's name or token. A cordoned server that a copy may use comes last. */
+function ranked<S extends SqlServer>(servers: readonly S[], request: CreateRequest): S[] {
+  const token = request.databaseName ?? request.clientToken;
+  const rank = (server: S) =>
+    (server.address.cordoned && !isCordonedFor(request, server) ? "1" : "0") +
+    createHash("sha256").update(`${server.info?.identity}\n${token}`).digest("hex");
+  return servers.toSorted((a, b) => rank(a) < rank(b) ? -1 : 1);
+}
+
+function isCordonedFor({ copyFrom }: CreateRequest, { address, identity }: SqlServer): boolean {
+  const hasSource = copyFrom !== undefined && serverOf(copyFrom.id) === identity;
+  return address.cordoned === true && !hasSource;
 }
 
 /**
