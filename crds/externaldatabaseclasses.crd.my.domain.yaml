@@ -555,11 +555,39 @@ spec:
                         type: integer
                         minimum: 0
                         format: int32
-                      unused:
-                        description: For a cordoned server, how many of those databases have not moved, and have no resource of this class. A drain leaves them behind.
-                        type: integer
-                        minimum: 0
-                        format: int32
+                      held:
+                        description: For a cordoned server, those databases. A drain uses this list to name what remains.
+                        maxItems: 500
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            id:
+                              type: string
+                              maxLength: 253
+                              description: ID of the database.
+                            state:
+                              type: string
+                              enum:
+                                - Live
+                                - Retained
+                                - Deleted
+                                - Moved
+                                - Unreadable
+                              description: Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Unreadable if its record is invalid.
+                            resource:
+                              description: Its last resource, as namespace/name.
+                              type: string
+                              maxLength: 320
+                            purgeAt:
+                              description: When its recovery window ends.
+                              type: string
+                              format: date-time
+                              maxLength: 64
+                          required:
+                            - id
+                            - state
+                        x-kubernetes-list-type: atomic
                       message:
                         description: Why the server is not used or takes no new databases.
                         type: string

@@ -3,14 +3,15 @@
  *
  * @module
  */
-import { ANNOTATION, TAG } from "../api/constants.ts";
+import type { HeldDatabase } from "../api/class_schema.ts";
+import { ANNOTATION } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { type Database, isLeftBehind, serverOf, type ServerStatus } from "../providers/provider.ts";
-import { isReleased } from "../resource/model/database.ts";
+import { serverOf, type ServerStatus } from "../providers/provider.ts";
 import type { ServerView } from "../resource/view.ts";
 import type { Services } from "../telemetry/services.ts";
 import { LONG_AGO } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
+import { heldBy } from "./held_databases.ts";
 import type { ListResult } from "./poller.ts";
 import type { AccountResources } from "./resources.ts";
 
@@ -37,8 +38,8 @@ export class ServerTracker {
   /** The result of the last probe, before and after its comparison with the resources. */
   #reported: readonly ServerStatus[] | undefined;
   #reviewed: readonly ServerStatus[] | undefined;
-  /** For each listed server that a poll has read, by identity, the number of managed databases on it. */
-  readonly #databaseCounts = new Map<string | undefined, { databases: number; unused: number }>();
+  /** For each listed server that a poll has read, by identity, the managed databases on it and their number. */
+  readonly #databaseCounts = new Map<string | undefined, { databases: number; held: HeldDatabase[] }>();
   /** The identities of the servers that the last poll read. */
   #lastRead: ReadonlySet<string | undefined> | undefined;
 
@@ -70,20 +71,15 @@ export class ServerTracker {
   }
 
   /** Takes the result of a complete poll. */
-  polled({ servers: read = new Set(), all, allUnreadable }: ListResult): void {
+  polled(list: ListResult): void {
+    const { servers: read = new Set(), all, allUnreadable } = list;
     this.#lastRead = read;
-    const uids = new Set([...this.options.resources.own()].map(({ metadata }) => metadata.uid));
-    const isUsed = (database: Database) => uids.has(database.tags[TAG.uid] ?? "") && !isReleased(database);
-    const unused = [
-      ...all.filter((database) => !isUsed(database) && !isLeftBehind(database)),
-      ...allUnreadable,
-    ];
     for (const server of read) {
       const count = (items: readonly { id?: string | undefined }[]) =>
         items.filter(({ id = "" }) => serverOf(id) === server).length;
       this.#databaseCounts.set(server, {
         databases: count(all) + count(allUnreadable),
-        unused: count(unused),
+        held: heldBy(server, list),
       });
     }
     this.#review();
@@ -117,7 +113,7 @@ export class ServerTracker {
     return servers.map((server) => ({
       ...server,
       databases: server.spare ? undefined : counts.get(server.identity)?.databases,
-      ...(server.cordoned && { unused: counts.get(server.identity)?.unused }),
+      ...(server.cordoned && { held: counts.get(server.identity)?.held }),
     }));
   }
 }

@@ -12,6 +12,7 @@ import {
   SELECTOR_RULES,
   SIZE_RANGE,
 } from "./class_rules.ts";
+import { MAX_HELD } from "./constants.ts";
 import { durationSchema } from "./duration_schema.ts";
 import { ENGINE, ENGINE_VERSION, NAMESPACE, OBJECT_NAME } from "./formats.ts";
 import { eachItem, mapList, text, withRules } from "./rules.ts";
@@ -187,6 +188,18 @@ const classConditionSchema = conditionSchema.extend({
   ),
 });
 
+const heldDatabaseSchema = z.object({
+  id: z.string().max(253).describe("ID of the database."),
+  state: z.enum(["Live", "Retained", "Deleted", "Moved", "Unreadable"]).describe(
+    "Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Unreadable if its record is invalid.",
+  ),
+  resource: z.string().max(320).optional().describe("Its last resource, as namespace/name."),
+  purgeAt: z.string().meta({ format: "date-time" }).optional().describe("When its recovery window ends."),
+});
+
+/** A database on a cordoned server. */
+export type HeldDatabase = z.infer<typeof heldDatabaseSchema>;
+
 /** Schema of a class's `status`. */
 export const classStatusSchema = z.object({
   account: z.string().max(1024).optional().describe(
@@ -205,8 +218,8 @@ export const classStatusSchema = z.object({
     databases: z.int32().min(0).optional().describe(
       "Number of managed databases on the server at the last poll, including retained and recoverable ones.",
     ),
-    unused: z.int32().min(0).optional().describe(
-      "For a cordoned server, how many of those databases have not moved, and have no resource of this class. A drain leaves them behind.",
+    held: z.array(heldDatabaseSchema).max(MAX_HELD).optional().describe(
+      "For a cordoned server, those databases. A drain uses this list to name what remains.",
     ),
     message: z.string().max(1024).optional().describe(
       "Why the server is not used or takes no new databases.",

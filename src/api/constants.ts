@@ -177,3 +177,6 @@ export const IS_DEFAULT_CLASS = "db.my.domain/is-default-class";
  * it to look for the database in the right provider account.
  */
 export const PINNED_CLASS = "db.my.domain/class";
+
+/** How many databases a class's status lists for a cordoned server. */
+export const MAX_HELD = 500;

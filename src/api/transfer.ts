@@ -68,6 +68,8 @@ interface Described extends Answer {
 export interface CheckedTransfer extends Described {
   readonly phase: "Checked";
   readonly generation: number;
+  /** The first few types that can have other OIDs after a restore or an undo. Never empty. */
+  readonly changedTypes?: readonly string[] | undefined;
 }
 
 /** The answer to a request that was not accepted. It has no `kind` if the annotation is invalid. */

@@ -52,6 +52,9 @@ export const transferSchema = z.object({
   generation: z.int32().min(0).optional().describe(
     "In the phase Checked, the counter that the request must name. Each accepted request raises it, so that an old one cannot run again.",
   ),
+  changedTypes: z.array(z.string().max(253)).max(3).optional().describe(
+    "In the phase Checked, the first few types that can have other OIDs after the restore. Some drivers then need a restart.",
+  ),
   copiedBytes: z.int().min(0).optional().describe("In the phase Filling, the size of the target so far."),
   next: z.enum(["Queued", ...RESULTS]).optional().describe(
     "In the phases Aborting and CleaningUp, the phase that follows the cleanup.",

@@ -29,6 +29,7 @@ Options:
   --class=CLASS    Put the copy in this class, such as one on another server
   --keep=N         Keep the N newest copies that were made with this option, and delete older ones
   --version=MAJOR  Move to this major version instead of the running one
+  --restart        After a restore or a move, restart the workloads that use its Secrets
   --yes            Restore or move without asking
   --timeout=2m     How long to wait for the operator. For a copy, a restore and each move, the default is 12h
 
@@ -55,6 +56,7 @@ const VERBS_OF = new Map(Object.entries({
   "undo": ["restore"],
   "version": ["move", "drain"],
   "yes": ["restore", "move", "drain"],
+  "restart": ["restore", "move", "drain"],
 }));
 
 /** The flags of `kubectl options` that take a value, apart from those for logging and profiling. */
@@ -75,6 +77,7 @@ const OPTIONS = {
   "version": { type: "string" },
   "undo": { type: "boolean" },
   "yes": { type: "boolean" },
+  "restart": { type: "boolean" },
   "timeout": { type: "string" },
   "help": { type: "boolean", short: "h" },
 } as const;
@@ -97,6 +100,8 @@ export interface Command {
   /** How many copies to keep. At least 1. */
   readonly keep: number | undefined;
   readonly yes: boolean;
+  /** Whether to restart the workloads that use the Secrets. */
+  readonly restart: boolean;
   readonly timeoutMs: number;
   readonly kubectlFlags: readonly string[];
   /** The arguments after `--`. */
@@ -134,7 +139,7 @@ export function parseCommand(args: readonly string[]): Command | undefined {
       throw usageError(`Only ${owners.join(" or ")} takes ${token.rawName}`);
     }
     const value = token.value ??
-      (["insecure-skip-tls-verify", "undo", "yes"].includes(token.name) ? "true" : undefined);
+      (["insecure-skip-tls-verify", "undo", "yes", "restart"].includes(token.name) ? "true" : undefined);
     if (value === undefined) throw usageError(`The flag ${token.rawName} needs a value`);
     return owners || token.name === "timeout" ? [] : `--${token.name}=${value}`;
   });
@@ -161,6 +166,7 @@ export function parseCommand(args: readonly string[]): Command | undefined {
     copy: copy && bare(copy),
     keep: copiesToKeep,
     yes: String(values.yes) === "true",
+    restart: String(values.restart) === "true",
     timeoutMs: parseDuration(timeout ?? defaultTimeout(verb)),
     kubectlFlags,
     clientArgs,

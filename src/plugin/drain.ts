@@ -6,17 +6,24 @@
  * @module
  */
 import type { ExternalDatabaseClass } from "../api/class_schema.ts";
+import { MAX_HELD } from "../api/constants.ts";
 import { copyRequestOf } from "../api/copy_request.ts";
 import { isOpen } from "../api/transfer.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { messageOf } from "../util/text.ts";
+import { sleep } from "../util/wait.ts";
 import type { Invocation } from "./arguments.ts";
 import { KubectlFailed } from "./kubectl.ts";
-import { finishMove, startMove } from "./move.ts";
+import { finishMove, type StartedMove, startMove } from "./move.ts";
+import { withoutResource } from "./remaining.ts";
+import { nameOf } from "./resource.ts";
 
 const STOPPED = "The drain starts no further move. To continue it, repeat the command.";
 
-/** Returns the exit code, which is 0 if no resource uses the server any more. */
+/** How long the operator has to list the databases of a server that was just cordoned, in milliseconds. */
+const LIST_TIMEOUT_MS = 30_000;
+
+/** Returns the exit code, which is 0 only if the server holds nothing but what moves have left behind. */
 export async function drain(invocation: Invocation): Promise<number> {
   const { kubectl, name: className, print } = invocation;
   const readServer = async () => cordonedServer(await kubectl.databaseClass(className), invocation.server!);
@@ -37,7 +44,9 @@ export async function drain(invocation: Invocation): Promise<number> {
     if (hasFailed) break;
   }
 
-  const remaining = (await kubectl.listAll()).filter(isOnServer);
+  const server = await awaitList(invocation, readServer);
+  const all = await kubectl.listAll();
+  const remaining = all.filter(isOnServer);
   const untried = hasFailed ? "It was not tried, because an earlier move failed." : "It is new. Drain again.";
   print("");
   print(
@@ -46,22 +55,42 @@ export async function drain(invocation: Invocation): Promise<number> {
       : `These resources remain on ${address}:`,
   );
   for (const name of remaining.map(nameOf)) print(`  ${name}: ${reasons.get(name) ?? untried}`);
-  reportUnused(invocation, await readServer());
-  return hasFailed || remaining.length > 0 ? 1 : 0;
+  const hasOtherData = reportOthers(invocation, server, all);
+  return hasFailed || remaining.length > 0 || hasOtherData ? 1 : 0;
 }
 
 type Server = NonNullable<NonNullable<ExternalDatabaseClass["status"]>["servers"]>[number];
 
-/** Says what would be lost with the server, although no resource uses it. */
-function reportUnused({ print }: Invocation, { databases = 0, unused = 0 }: Server): void {
-  if (databases > 0) {
-    print(`The server holds ${databases} database(s) in all, because a move keeps the old one.`);
+/** Returns the server once the class lists its databases, or when that cannot be expected any more. */
+async function awaitList({ clock }: Invocation, readServer: () => Promise<Server>): Promise<Server> {
+  const deadline = clock.monotonic() + LIST_TIMEOUT_MS;
+  while (true) {
+    const server = await readServer();
+    if (server.held !== undefined || !server.reachable || clock.monotonic() >= deadline) return server;
+    await sleep(clock, 1_000);
   }
-  if (unused === 0) return;
-  print(
-    `Warning: ${unused} of them did not move, because no resource of this class uses them. They are retained, ` +
-      "recently deleted, or belong to another class or cluster. To move one, apply its manifest again, and repeat the drain.",
-  );
+}
+
+/** Names the databases that no resource uses. Returns whether the server may have the only copy of one's data. */
+function reportOthers({ print }: Invocation, server: Server, all: readonly ExternalDatabase[]): boolean {
+  const { address, held, databases = 0 } = server;
+  if (held === undefined) {
+    print(
+      `The operator has not read ${address}, so other databases may remain. Check the class, and drain again.`,
+    );
+    return true;
+  }
+  const others = withoutResource(held, all);
+  if (others.length > 0) print(`These databases remain on ${address} without a resource:`);
+  for (const { name, advice } of others) print(`  ${name}: ${advice}`);
+  // Only a list that was cut before its first moved database can hide one that has not moved.
+  const isCut = held.length === MAX_HELD && databases > MAX_HELD;
+  const mayHideData = isCut && held.at(-1)!.state !== "Moved";
+  if (isCut) {
+    print(`The class lists only ${MAX_HELD} of ${databases} databases. Those that have moved come last.`);
+  }
+  print("Databases that the operator never managed are not listed.");
+  return mayHideData || others.some(({ mayBeNeeded }) => mayBeNeeded);
 }
 
 /** Why a database has not moved. Unless its move `hasFailed`, its applications noticed nothing. */
@@ -91,15 +120,15 @@ async function moveOne(
   if (className !== drain.name) {
     return { reason: `It belongs to the class ${className}. Drain that class too.`, hasFailed: false };
   }
-  let requested: ExternalDatabase | undefined;
+  let started: StartedMove | undefined;
   try {
     await requireRestorable(invocation, resource);
-    requested = await startMove(invocation, resource);
-    await finishMove(invocation, requested);
+    started = await startMove(invocation, resource);
+    await finishMove(invocation, started);
     return undefined;
   } catch (error) {
     // If kubectl has failed, the request may have been made all the same.
-    return { reason: messageOf(error), hasFailed: requested !== undefined || error instanceof KubectlFailed };
+    return { reason: messageOf(error), hasFailed: started !== undefined || error instanceof KubectlFailed };
   }
 }
 
@@ -156,8 +185,4 @@ function turnOf(resource: ExternalDatabase): number {
   if (sourceOf(resource) !== undefined) return Number.MAX_SAFE_INTEGER;
   const [last] = transferHistory;
   return last?.kind === "Move" && last.phase !== "Complete" ? Date.parse(last.time) : 0;
-}
-
-function nameOf({ metadata }: ExternalDatabase): string {
-  return `${metadata.namespace}/${metadata.name}`;
 }

@@ -11,6 +11,7 @@ import { secretTexts } from "../kube/secrets_port.ts";
 import type { Clock } from "../util/clock.ts";
 import { withDeadline } from "../util/wait.ts";
 import { spawn } from "./programs.ts";
+import type { Workload } from "./workloads.ts";
 
 /** Flux reverts the changes of any field manager whose name starts with "kubectl". */
 const FIELD_MANAGER = "--field-manager=edb-plugin";
@@ -87,11 +88,39 @@ export class Kubectl {
     return JSON.parse(await this.#run("get", ["events", `--field-selector=${selector}`])).items;
   }
 
-  #run(verb: string, args: readonly string[], input?: string): Promise<string> {
+  /** Returns whether the user may list a kind of resource in the namespace. */
+  async mayList(resource: string): Promise<boolean> {
+    const { code, text } = await this.#exec("auth", ["can-i", ...this.flags, "list", resource]);
+    // A refusal and a failure have the same exit code.
+    if (code !== 0 && !text.startsWith("no")) throw new KubectlFailed(code);
+    return code === 0;
+  }
+
+  /** Lists the namespace's workloads of these kinds. */
+  async workloads(resources: readonly string[]): Promise<Workload[]> {
+    return JSON.parse(await this.#run("get", [resources.join()])).items;
+  }
+
+  /** Makes the same change as `kubectl rollout restart`, which has no dry run. */
+  async restart(workload: string, time: string, { dryRun }: { dryRun: boolean }): Promise<void> {
+    const metadata = { annotations: { "kubectl.kubernetes.io/restartedAt": time } };
+    const patch = `--patch=${JSON.stringify({ spec: { template: { metadata } } })}`;
+    const mode = `--dry-run=${dryRun ? "server" : "none"}`;
+    await this.#run("patch", [FIELD_MANAGER, "--type=merge", mode, patch, "--", workload]);
+  }
+
+  async #run(verb: string, args: readonly string[], input?: string): Promise<string> {
+    const output = `--output=${verb === "delete" ? "name" : "json"}`;
+    const { code, text } = await this.#exec(verb, [...this.flags, output, ...args], input);
+    if (code !== 0) throw new KubectlFailed(code);
+    return text;
+  }
+
+  #exec(verb: string, args: readonly string[], input?: string): Promise<{ code: number; text: string }> {
     const deadline = { clock: this.clock, ms: this.timeoutMs, action: `kubectl ${verb}` };
     return withDeadline(deadline, async (signal) => {
       const child = spawn("kubectl", {
-        args: [verb, ...this.flags, `--output=${verb === "delete" ? "name" : "json"}`, ...args],
+        args: [verb, ...args],
         // A credential helper can prompt on the terminal. Piped input is for the database client.
         stdin: input !== undefined ? "piped" : terminalInput(),
         stdout: "piped",
@@ -100,8 +129,7 @@ export class Kubectl {
       if (child === undefined) throw new Error("kubectl is not on the PATH. Install it, and try again.");
       if (input !== undefined) await new Blob([input]).stream().pipeTo(child.stdin);
       const { code, stdout } = await child.output();
-      if (code !== 0) throw new KubectlFailed(code);
-      return new TextDecoder().decode(stdout);
+      return { code, text: new TextDecoder().decode(stdout) };
     });
   }
 }

@@ -11,11 +11,26 @@ import type { Invocation } from "./arguments.ts";
 import { reach } from "./follow.ts";
 import { confirm } from "./programs.ts";
 import { problemOf, requirePostgres, unreadiness, usersOf } from "./resource.ts";
+import {
+  announceRestart,
+  type Applications,
+  findApplications,
+  restartOrAdvise,
+  restartReminder,
+} from "./restart.ts";
+import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
 import { acceptedIntent } from "./transfer_status.ts";
 
 /** How long the operator has to update the Secrets after the switch, in milliseconds. */
 const SECRETS_TIMEOUT_MS = 120_000;
+
+/** A move that the operator was asked to make. */
+export interface StartedMove {
+  /** The resource with the request. */
+  readonly requested: ExternalDatabase;
+  readonly applications: Applications;
+}
 
 /** Moves a database. If that is already under way, follows it. */
 export async function move(invocation: Invocation): Promise<void> {
@@ -25,49 +40,64 @@ export async function move(invocation: Invocation): Promise<void> {
   );
 }
 
-/** Has the operator check the move, asks the user, and returns the resource with the request. */
+/** Has the operator check the move, asks the user, and makes the request. */
 export async function startMove(
   invocation: Invocation,
   database: ExternalDatabase,
-): Promise<ExternalDatabase> {
+): Promise<StartedMove> {
   const { name, version, yes, print } = invocation;
-  const { metadata: { namespace }, spec, status } = requirePostgres(database);
+  const { metadata: { namespace }, status } = requirePostgres(database);
   if (isOpen(status?.transfer)) {
     const intent = acceptedIntent(database);
-    if (intent?.kind === "Move" && intent.version === version) return database;
-    throw otherRequest(invocation);
+    if (intent?.kind !== "Move" || intent.version !== version) throw otherRequest(invocation);
+    return { requested: database, applications: await findApplications(invocation, database) };
   }
   if (status?.endpoint === undefined) throw new Error(`${name} is not ready. ${unreadiness(database)}`);
+  const applications = await findApplications(invocation, database);
   const checked = await check(invocation, database, { kind: "Move", version });
 
-  const window = replacedWindow(spec, status.policies);
   print(`This moves ${namespace}/${name} away from ${status.endpoint}. ${checked.message}`);
   print(`Its applications are down while about ${formatQuantity(checked.sourceBytes ?? 0)} are copied.`);
-  print("Afterward, they must read their Secrets again, which have the new address and the same passwords.");
-  print(
-    `The old database is locked, and kept ${
-      window ? `for at least ${window}` : "until an administrator drops it"
-    }.`,
-  );
-  if (status.replaced !== undefined) print("Warning: After the move, you cannot undo earlier restores.");
+  print("No committed write is lost. The Secrets get the new address, and keep their passwords.");
+  print("An application that does not read its Secret again stays down until it is restarted.");
+  announceRestart(invocation, applications);
+  printWayBack(invocation, database);
   for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
   if (!yes && !await confirm("Move?")) throw new Error("The move was not confirmed. In a script, add --yes.");
-  return await start(invocation, database, { kind: "Move", version, target: checked.target }, checked);
+  const intent = { kind: "Move", version, target: checked.target } as const;
+  return { requested: await start(invocation, database, intent, checked), applications };
 }
 
-/** Waits until the database has moved and its Secrets lead to it. Throws if the move fails. */
-export async function finishMove(invocation: Invocation, requested: ExternalDatabase): Promise<void> {
-  const { name, timeoutMs, print } = invocation;
-  const { target } = await finish(invocation, requested);
-  const restart = "Restart its applications, so that they read their Secrets again.";
-  invocation.ifStopped(
-    `${name} has moved, and the operator updates its Secrets. Wait until it is ready. ${restart}`,
+function printWayBack(invocation: Invocation, { spec, status }: ExternalDatabase): void {
+  const { name, version, print } = invocation;
+  const window = replacedWindow(spec, status?.policies);
+  const kept = window ? `for at least ${window}` : "until an administrator drops it";
+  const list = kubectlCommand(invocation, `edb status ${name}`);
+  print(`The old database is locked, and kept ${kept}. Until then, "${list}" lists it as a restore point.`);
+  const running = Number.parseInt(status?.observed?.version ?? spec.version);
+  print(
+    Number(version) > running
+      ? `Warning: An upgrade is final. There is no way back from PostgreSQL ${version} to ${running}, ` +
+        `because a restore also loads its data into ${version}.`
+      : "To go back, move it again.",
   );
-  const { status } = await reach(
+}
+
+/** Waits until the database has moved and its Secrets lead to it, and sees to the restart. Throws if either fails. */
+export async function finishMove(
+  invocation: Invocation,
+  { requested, applications }: StartedMove,
+): Promise<void> {
+  const { name, timeoutMs, print } = invocation;
+  const reminder = restartReminder(invocation, applications);
+  const { target } = await finish(invocation, requested, reminder);
+  const todo = `Wait until it is ready. ${reminder}`;
+  invocation.ifStopped(`${name} has moved, and the operator updates its Secrets. ${todo}`);
+  const moved = await reach(
     { ...invocation, timeoutMs: Math.min(timeoutMs, SECRETS_TIMEOUT_MS) },
     requested,
     {
-      advice: `${name} has moved, but not all of its Secrets are ready.`,
+      advice: `${name} has moved, but not all of its Secrets are ready. ${todo}`,
       despite: "any",
       remaining(each) {
         const isPublished = usersOf(each).every(({ binding }) =>
@@ -77,7 +107,6 @@ export async function finishMove(invocation: Invocation, requested: ExternalData
       },
     },
   );
-  print(
-    `${name} has moved to ${status!.endpoint}. ${restart}`,
-  );
+  print(`${name} has moved to ${moved.status!.endpoint}.`);
+  await restartOrAdvise(invocation, moved, applications);
 }

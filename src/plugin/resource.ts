@@ -26,6 +26,11 @@ export function usersOf({ spec, status }: ExternalDatabase): User[] {
   ];
 }
 
+/** Returns `namespace/name`. */
+export function nameOf({ metadata }: ExternalDatabase): string {
+  return `${metadata.namespace}/${metadata.name}`;
+}
+
 /** Returns a condition, unless it describes an earlier spec. */
 export function currentCondition(
   { metadata, status }: ExternalDatabase,

@@ -11,6 +11,8 @@ import { equal } from "../util/equal.ts";
 import type { Invocation } from "./arguments.ts";
 import { confirm } from "./programs.ts";
 import { copiesOf, momentOf, requirePostgres, unreadiness } from "./resource.ts";
+import { type Applications, restartOrAdvise, restartReminder } from "./restart.ts";
+import { planRestart, printCopyGaps } from "./restore_effects.ts";
 import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
 import { acceptedIntent } from "./transfer_status.ts";
@@ -27,11 +29,15 @@ export async function restore(invocation: Invocation): Promise<void> {
   const { kubectl, name, copy, print } = invocation;
   const target = requirePostgres(await kubectl.database(name));
   const incoming = copy === undefined ? lastReplaced(target) : await chosenCopy(invocation, target, copy);
-  const requested = isOpen(target.status?.transfer)
-    ? requireSameRestore(invocation, target, incoming)
+  const { requested, applications } = isOpen(target.status?.transfer)
+    ? {
+      requested: requireSameRestore(invocation, target, incoming),
+      applications: await planRestart(invocation, target),
+    }
     : await checkAndRequest(invocation, target, incoming);
-  await finish(invocation, requested);
+  await finish(invocation, requested, applications && restartReminder(invocation, applications));
   print(`${name} is restored${copy === undefined ? "" : ` from ${copy}`}.`);
+  if (applications !== undefined) await restartOrAdvise(invocation, target, applications);
 }
 
 function lastReplaced({ metadata, status }: ExternalDatabase): Incoming {
@@ -80,7 +86,7 @@ async function checkAndRequest(
   invocation: Invocation,
   target: ExternalDatabase,
   { intent, description }: Incoming,
-): Promise<ExternalDatabase> {
+): Promise<{ requested: ExternalDatabase; applications: Applications | undefined }> {
   const { name, yes, print } = invocation;
   const { metadata: { namespace }, spec, status } = target;
   const checked = await check(invocation, target, intent);
@@ -89,14 +95,17 @@ async function checkAndRequest(
   print(`This replaces the data in ${namespace}/${name} with ${description}.`);
   print("Applications keep their Secrets. Their sessions end once, at the swap.");
   if (readyReason(target) !== "ExternalMissing") {
+    print("All tables are replaced, so the database loses every row that the restored data lacks.");
     const undo = kubectlCommand(invocation, `edb restore ${name} --undo`);
     print(
       `The current data is kept${window ? ` for at least ${window}` : ""}. To go back to it, run: ${undo}`,
     );
   }
   for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
+  await printCopyGaps(invocation, intent);
+  const applications = await planRestart(invocation, target, checked);
   if (!yes && !await confirm("Restore?")) throw new Error("Nothing was changed. In a script, add --yes.");
-  return await start(invocation, target, intent, checked);
+  return { requested: await start(invocation, target, intent, checked), applications };
 }
 
 function readyReason({ status }: ExternalDatabase): string | undefined {

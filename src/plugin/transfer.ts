@@ -57,18 +57,27 @@ export async function start(
   return await send(invocation, database, intent, checked.generation);
 }
 
-/** Waits until the resource's request is complete, and prints the notices that its check lacked. Throws if it fails. */
-export async function finish(invocation: Invocation, requested: ExternalDatabase): Promise<EndedTransfer> {
+/**
+ * Waits until the resource's request is complete, and prints the notices that its check lacked. Throws if it fails.
+ *
+ * @param reminder What the user must do if the command ends before the transfer does.
+ */
+export async function finish(
+  invocation: Invocation,
+  requested: ExternalDatabase,
+  reminder?: string,
+): Promise<EndedTransfer> {
   const { name, print, ifStopped } = invocation;
   const { kind }: TransferRequest = JSON.parse(annotationOf(requested)!);
   const subject = `${nounOf(kind)} of ${name}`;
   const downtime = kind === "Move" ? " Its applications are down while the data is copied." : "";
-  const advice = `The operator goes on with the ${subject}.${downtime}`;
+  const afterward = reminder === undefined ? "" : ` ${reminder}`;
+  const advice = `The operator goes on with the ${subject}.${downtime}${afterward}`;
   ifStopped(`${advice} ${howToCancel(invocation)}`);
   print(`The operator finishes this even if you stop waiting. ${howToCancel(invocation)}`);
   const status = kubectlCommand(invocation, `edb status ${name}`);
   const { answer, answered } = await awaitAnswer(invocation, requested, `${advice} Check "${status}".`);
-  ifStopped(`The ${subject} has ended. To see its result, run: ${status}`);
+  ifStopped(`The ${subject} has ended.${afterward} To see its result, run: ${status}`);
   await removeRequest(invocation, answered, answer);
   if (answer.phase !== "Complete") throw failure(invocation, answered, answer);
   const before = requested.status?.transfer;

@@ -9,6 +9,7 @@ import type {
   ClassDefaults,
   ClassRecovery,
   ClassSpec,
+  HeldDatabase,
 } from "../api/class_schema.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
@@ -65,8 +66,8 @@ export interface Predecessor extends Pick<Database, "id" | "tags"> {
 export interface ServerView extends ServerStatus {
   /** The number of managed databases when a poll last read the server. Undefined until one has. */
   readonly databases: number | undefined;
-  /** For a cordoned server, how many of them no resource of the class uses, apart from those that have moved. */
-  readonly unused?: number | undefined;
+  /** For a cordoned server, those databases. */
+  readonly held?: HeldDatabase[] | undefined;
 }
 
 type Capability = "passwords" | "snapshots" | "deletionProtection" | "fields" | "engines" | "settings";

@@ -68,5 +68,8 @@ function accessTo(world: World): ClusterAccess {
     },
     secret: (name) => Promise.resolve(secrets.read(name)!),
     events: () => Promise.resolve([]),
+    mayList: () => Promise.resolve(true),
+    workloads: () => Promise.resolve([]),
+    restart: () => fail("The test world has no workloads"),
   };
 }

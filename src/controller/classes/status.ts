@@ -124,8 +124,8 @@ function noteOn(server: ServerView | undefined): string | undefined {
 /** Returns `status.servers`. What this process has not learned yet keeps its value from `before`. */
 function serversOf({ servers }: ClassState, before: ClassStatus["servers"]): ClassStatus["servers"] {
   return servers?.map((server) => {
-    const { address, identity, version, reachable, databases, cordoned, unused } = server;
-    const { message: _message, cordoned: _cordoned, unused: _unused, ...known } = before?.find((each) =>
+    const { address, identity, version, reachable, databases, cordoned, held } = server;
+    const { message: _message, cordoned: _cordoned, held: _held, ...known } = before?.find((each) =>
       each.address === address
     ) ?? {};
     const note = noteOn(server);
@@ -134,7 +134,7 @@ function serversOf({ servers }: ClassState, before: ClassStatus["servers"]): Cla
       version,
       databases,
       cordoned,
-      unused,
+      held,
       message: note && normalize(note),
     });
     const defined = Object.fromEntries(learned.filter(([, v]) => v !== undefined));

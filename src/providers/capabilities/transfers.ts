@@ -84,6 +84,13 @@ export interface Differences {
   readonly notices: readonly string[];
 }
 
+/** What a target has found in a check that passed. */
+export interface CheckResult extends Differences {
+  readonly generation: number;
+  /** Up to three types whose IDs can change while the applications keep their Secrets. Never empty. */
+  readonly changedTypes?: readonly string[] | undefined;
+}
+
 /** Whether a transfer can still commit (`open`), has committed, or never will (`aborted`). */
 export type TransferOutcome = "open" | "committed" | "aborted";
 
@@ -109,7 +116,7 @@ export interface Target<Described = unknown, Opened = Described> {
    * Tries `prepare`, and leaves nothing behind unless it is interrupted. Fails as `rejected` if the transfer cannot
    * work. Returns the generation that `accept` needs.
    */
-  check(source: Described, options: CallOptions): Promise<Differences & { readonly generation: number }>;
+  check(source: Described, options: CallOptions): Promise<CheckResult>;
   /**
    * Opens the request and raises the generation. An earlier request can then no longer commit. Changes nothing if
    * this request is the last one, whatever its outcome. Otherwise, fails as `rejected` unless `generation` is the

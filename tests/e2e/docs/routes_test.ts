@@ -5,7 +5,7 @@
  * @module
  */
 import { dirname } from "node:path";
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { checkOut, shellEnv } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { sql } from "../postgres/support.ts";
@@ -198,7 +198,8 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.run("kubectl delete edb billing");
     // The guide to renaming has set this field, and the table of refusals says to remove it.
     await reader.run("kubectl patch edb shop -n store --type=merge -p 'spec: {providerId: null}'");
-    await reader.follow(MOVE, "Drain a server");
+    // The imports that were deleted above remain, so the drain fails after it has moved the rest.
+    await assertRejects(() => reader.follow(MOVE, "Drain a server"), Error, "No resource uses");
     await reader.follow(MOVE, "Remove a server");
     await server.halt();
     assertEquals([await reader.query("TABLE moved"), await reader.query("TABLE t", "legacy-new")], [

@@ -1,9 +1,9 @@
 /** A drain keeps every acknowledged row, and all else that a resource has. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { leftovers, OPERATOR, sql, STORE } from "../postgres/support.ts";
-import { succeeds } from "../support/helm.ts";
-import { request, until } from "../support/namespace.ts";
+import { type Manifest, succeeds } from "../support/helm.ts";
+import { CLASSES, request, until } from "../support/namespace.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { concurrently, inOrder } from "../support/steps.ts";
 import { App, isSleeping, MOVE, READER, type Rig, type Secret, startRig } from "../move/rig.ts";
@@ -277,21 +277,64 @@ Deno.test("a move goes on if the spec is edited while the new server is prepared
   await Promise.all([app.move(), edit()]);
 });
 
-Deno.test("a drain keeps copies restorable, and warns about a database that was just deleted", async () => {
+Deno.test("a drain keeps copies restorable, and fails until no retained or deleted database remains", async () => {
   await using stack = new AsyncDisposableStack();
   const rig = await startRig(stack, 15, "1h");
-  const [paused, deleted] = await Promise.all([App.create(rig), App.create(rig)]);
+  const [paused, deleted, retained, unwanted] = await Promise.all([
+    App.create(rig),
+    App.create(rig),
+    App.create(rig, { deletionPolicy: "Retain" }),
+    App.create(rig, { deletionPolicy: "Retain" }),
+  ]);
   await succeeds(paused.shell("kubectl edb copy db before"));
   await paused.ns.apply("db", { ...paused.spec, paused: true });
   await rig.configure(rig.from);
-  await rig.shell(`${drainCommand(rig)} < /dev/null`);
-  await deleted.ns.deleteAll();
-  const drain = () => rig.shell(`${drainCommand(rig)} --yes`);
-  await until("the warning", async () => (await drain()).stdout.includes("Warning: 1 "));
-  assertEquals(await leftovers(rig.to), []);
+  for (const app of [deleted, retained, unwanted]) await app.ns.deleteAll();
+  /** Returns the exit code, and what the summary says about each application's database. */
+  const drain = async () => {
+    const { code, stdout } = await rig.shell(`${drainCommand(rig)} --yes`);
+    const lines = stdout.split("\n\n").at(-1)!.split("\n");
+    return { code, about: (app: App) => lines.find((line) => line.startsWith(`  ${app.ns.name}/db`)) ?? "" };
+  };
+  /** The class's list is as old as the last poll. */
+  const poll = async (state: string, count: number) => {
+    await rig.restart();
+    await until(`${count} databases are ${state}`, async () => {
+      const { servers } = (await request(rig.kube, "GET", `${CLASSES}/shared`)).body.status;
+      const held = servers.flatMap((server: Manifest) => server.held ?? []);
+      return held.filter((each: Manifest) => each.state === state).length === count;
+    });
+  };
 
-  for (const app of [paused, deleted]) await app.ns.provision("db", app.spec);
-  await succeeds(drain());
+  const early = await drain();
+  assertEquals([early.code, await leftovers(rig.to)], [1, []]);
+  for (const app of [deleted, retained]) assertMatch(early.about(app), /apply its manifest again/);
+
+  await poll("Retained", 2);
+  await paused.ns.provision("db", paused.spec);
+  const later = await drain();
+  assertEquals(later.code, 1);
+  assertMatch(later.about(paused), /left it behind/);
+  assertMatch(later.about(deleted), /deleted.* until at least \d{4}-/);
+  assertMatch(later.about(retained), /retained.*apply its manifest again.*drop it/);
+
+  await sql(rig.from, `DROP DATABASE ${(await unwanted.secret()).database}`);
+  await poll("Retained", 1);
+  await deleted.ns.provision("db", deleted.spec);
+  assertEquals((await drain()).code, 1);
+  await retained.ns.provision("db", retained.spec);
+  const last = await drain();
+  assertEquals([last.code, last.about(unwanted)], [0, ""]);
   await succeeds(paused.shell("kubectl edb restore db --from=before --yes"));
-  for (const app of [paused, deleted]) await app.assertOn(rig.to);
+  for (const app of [paused, deleted, retained]) {
+    assertMatch(last.about(app), /left it behind/);
+    await app.assertOn(rig.to);
+  }
+
+  await sql(rig.to, `DROP DATABASE ${(await retained.secret()).database} WITH (FORCE)`);
+  await rig.restart();
+  await retained.ns.reaches("db", "Ready", "False");
+  const afterLoss = await drain();
+  assertEquals(afterLoss.code, 1);
+  assertMatch(afterLoss.about(retained), /may need it/);
 });

@@ -1,12 +1,13 @@
 /** Moves a database with a real pod, while a client writes. */
 import { dirname } from "node:path";
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";
 import { shellEnv } from "../../docs/run.ts";
+import { read } from "../../docs/support.ts";
 import { client } from "../deploy/support.ts";
 import { succeeds } from "../support/helm.ts";
 import type { Kube } from "../support/kube.ts";
-import { Namespace } from "../support/namespace.ts";
+import { Namespace, until } from "../support/namespace.ts";
 import { conditionOf, messageOf } from "../support/operator.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
@@ -15,6 +16,24 @@ import { psql } from "./two_servers.ts";
 
 const MISSING_IMAGE = "registry.invalid/postgres:17";
 const MOVE = "move db --version=17 --yes";
+
+/** Reads its Secret into a variable, and retries forever, so Kubernetes never restarts it. */
+function writer(namespace: string): object {
+  const labels = { app: "writer" };
+  const container = {
+    name: "app",
+    image: "postgres:17",
+    command: ["sh", "-c", 'while :; do psql "$URI" -qc "INSERT INTO visits DEFAULT VALUES"; sleep 1; done'],
+    env: [{ name: "URI", valueFrom: { secretKeyRef: { name: "db-connection", key: "uri" } } }],
+  };
+  const spec = { terminationGracePeriodSeconds: 1, containers: [container] };
+  return {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    metadata: { namespace, name: "writer" },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+  };
+}
 
 /** Runs the steps. Call `installTwoServers` first. */
 export async function moves(t: Deno.TestContext, kube: Kube, bin: string): Promise<void> {
@@ -76,10 +95,30 @@ export async function moves(t: Deno.TestContext, kube: Kube, bin: string): Promi
     await assertEnded("Canceled", 15);
   });
 
-  await step("a move keeps every acknowledged row", async () => {
-    await whileWriting(() => succeeds(edb(MOVE)));
-    await assertEnded("Complete", 17);
-  });
+  await step(
+    "a move keeps every acknowledged row, and with --restart a Deployment writes again",
+    async () => {
+      await query("CREATE TABLE visits (server text DEFAULT current_setting('server_version_num'))");
+      const writesTo = (major: number) =>
+        until(
+          `the Deployment writes to PostgreSQL ${major}`,
+          async () => await query(`SELECT count(*) > 0 FROM visits WHERE server ^@ '${major}'`) === "t",
+          POD_TIMEOUT_MS,
+        );
+      await client(kube).ok("apply -f -", writer(namespace.name));
+      await writesTo(15);
+      const { uri } = (await namespace.secret("db-connection"))!;
+      await whileWriting(() => succeeds(edb(`${MOVE} --restart`)));
+      await assertEnded("Complete", 17);
+      await writesTo(17);
+      await namespace.kubectl("rollout status deployment/writer --timeout=1m");
+
+      // This is what the Deployment would get without a restart.
+      const error = "password authentication failed";
+      await assertRejects(() => psql(kube, uri!, "SELECT"), Error, error);
+      assertStringIncludes(await read("docs/tasks/administrator/move-databases.md"), error);
+    },
+  );
 
   await namespace.deleteAll();
   await client(kube).ok(`delete namespace ${namespace.name} --wait=false`);

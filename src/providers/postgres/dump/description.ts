@@ -9,6 +9,8 @@ export interface Description {
   readonly namespace: string | undefined;
   readonly contents: Contents;
   readonly sharing: Sharing;
+  /** The first few types that were created in it. */
+  readonly types: readonly string[];
   readonly users: readonly string[];
   readonly settings: SourceSettings;
   readonly notices: readonly string[];

@@ -9,6 +9,8 @@ import { newSiblingName, siblingsOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
 import { copyProgram } from "../dump/program.ts";
+import { readOwnTypes } from "../dump/types.ts";
+import { ignoreTenantError } from "../errors.ts";
 import { grantConnect, saveRecord } from "../statements.ts";
 import { lossNotices, requireFillable, requireReplaced, requireSwappable } from "../transfer/checks.ts";
 import {
@@ -26,6 +28,7 @@ import { type Recorded, sizeOf, type Step, type Steps } from "../transfer/step.t
 import { admit, FILLER } from "../transfer/temporary_login.ts";
 import { regainRoles } from "../users/altered_users.ts";
 import { copyLoginName, requireConfinedIfNew } from "../users/users.ts";
+import { visit } from "../users/visit.ts";
 import { settingNotices } from "./settings.ts";
 import { withRequestEnded } from "../lifecycle/siblings.ts";
 import { swap } from "./swap.ts";
@@ -59,7 +62,7 @@ export function undoTarget(steps: Steps, transfer: TransferRef): Target<undefine
       const found = await readSwappable(step, transfer);
       const { name } = requireReplaced(found, transfer.source.replaced ?? "");
       const notices = found.exists ? await settingNotices(step.session, found, name) : [WAS_DROPPED];
-      return { generation: generationOf(found.record), notices };
+      return { generation: generationOf(found.record), notices, ...changed(await liveTypes(step, found)) };
     });
   return { ...swapping(steps, transfer), check, prepare: (source, _, options) => check(source, options) };
 }
@@ -100,6 +103,20 @@ async function losses({ session }: Step, found: Recorded, source: Description): 
   return [...await settingNotices(session, found), ...await lossNotices(session, found, source)];
 }
 
+function changed(types: readonly string[]): { changedTypes?: readonly string[] } {
+  return types.length === 0 ? {} : { changedTypes: types };
+}
+
+async function liveTypes({ session }: Step, found: Recorded): Promise<string[]> {
+  if (!found.exists) return [];
+  try {
+    return await visit(session, found, readOwnTypes);
+  } catch (error) {
+    ignoreTenantError(error); // A damaged database is a reason to undo.
+    return [];
+  }
+}
+
 /** Tries an empty staging database, because the operator cannot look into a template. */
 async function check(step: Step, transfer: TransferRef, source: Description) {
   const found = await readSwappable(step, transfer);
@@ -107,7 +124,11 @@ async function check(step: Step, transfer: TransferRef, source: Description) {
   const lost = await losses(step, found, source);
   try {
     const { notices } = await makeStaging(step, found, newSiblingName(found.row, "staging"), source);
-    return { generation: generationOf(found.record), notices: [...lost, ...notices] };
+    return {
+      generation: generationOf(found.record),
+      notices: [...lost, ...notices],
+      ...changed(source.types),
+    };
   } finally {
     await dropStaging(step.session, await step.readRecord(), found.record.transfers?.staging?.name);
   }

@@ -12,7 +12,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { type Replaced, replacedOf } from "../catalog/siblings.ts";
 import { DROPPED } from "../catalog/state.ts";
 import type { Description } from "../dump/description.ts";
-import { type Contents, listed, missingExtensions } from "../dump/fidelity.ts";
+import { type Contents, contentsOf, listed, missingExtensions } from "../dump/fidelity.ts";
 import { planSharing, readSharing, type Sharing } from "../dump/sharing.ts";
 import { ignoreTenantError } from "../errors.ts";
 import { readExtensions } from "../lifecycle/extensions.ts";
@@ -145,6 +145,7 @@ export async function lossNotices(
     live = await visit(session, found, async (inner) => ({
       sharing: await readSharing(inner, found),
       extensions: Object.keys(await readExtensions(inner)),
+      contents: await contentsOf(inner),
       administered: await inner.query<{ name: string }>(ADMINISTERED),
     }));
   } catch (error) {
@@ -158,6 +159,11 @@ export async function lossNotices(
     "grants to": grants.map(({ role }) => role).filter((role) => !kept.includes(role)),
     "extensions": live.extensions.filter((name) => lacks(source.contents.extensions, name)),
     "publications": publications.filter(({ name, all }) => !all && lacks(source.sharing.publications, name))
+      .map(({ name }) => name),
+    "rows that were added to the tables of the extensions": live.contents.extensions
+      .filter(({ name, hasRows }) =>
+        hasRows && source.contents.extensions.some((each) => each.name === name && !each.hasRows)
+      )
       .map(({ name }) => name),
     "administrator's": live.administered.map(({ name }) => name),
   };

@@ -13,6 +13,7 @@ import { checkSource, contentsOf } from "../dump/fidelity.ts";
 import type { Connection } from "../dump/program.ts";
 import { readSettings, withOwnerSchema } from "../dump/settings.ts";
 import { readSharing } from "../dump/sharing.ts";
+import { readOwnTypes } from "../dump/types.ts";
 import { requireConfined } from "../users/imported.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
@@ -80,6 +81,7 @@ export async function describeSource(session: Session, found: CatalogEntry): Pro
     notices: await checkSource(inner, roles),
     contents: await contentsOf(inner),
     sharing: await readSharing(inner, found),
+    types: await readOwnTypes(inner),
   }));
   const namespace = found.database.tags[TAG.namespace];
   const own = await readSettings(session, found);

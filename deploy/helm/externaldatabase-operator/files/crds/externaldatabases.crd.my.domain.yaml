@@ -667,6 +667,14 @@ spec:
                       type: integer
                       minimum: 0
                       format: int32
+                    changedTypes:
+                      description: In the phase Checked, the first few types that can have other OIDs after the restore. Some drivers then need a restart.
+                      maxItems: 3
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 253
+                      x-kubernetes-list-type: atomic
                     copiedBytes:
                       description: In the phase Filling, the size of the target so far.
                       type: integer

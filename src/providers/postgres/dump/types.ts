@@ -1,0 +1,19 @@
+/**
+ * Finds the types whose OIDs depend on the database. Drivers such as psycopg cache them, and a swap changes them.
+ *
+ * @module
+ */
+import { printable } from "../../classify.ts";
+import type { Session } from "../session.ts";
+
+/** Leaves out arrays, the row types of tables, and types that only indexes store, such as that of `pg_trgm`. */
+const TYPES = `SELECT typname::text AS name FROM pg_type t
+WHERE t.oid >= 16384 AND typcategory <> 'A' AND typtype <> 'm'
+  AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = typrelid AND relkind <> 'c')
+  AND NOT EXISTS (SELECT FROM pg_opclass WHERE opckeytype = t.oid AND opcintype <> t.oid)
+ORDER BY t.oid LIMIT 3`;
+
+/** Returns the names of the first few types that were created in the session's database. */
+export async function readOwnTypes(inner: Session): Promise<string[]> {
+  return (await inner.query<{ name: string }>(TYPES)).map(({ name }) => printable(name, 63));
+}
