@@ -112,7 +112,7 @@ Deno.test("a move or a restore ends with its applications restarted", async (t) 
       assertMatch(await app.failedMove(`${MOVE} --restart`), /statefulset\/manual.*OnDelete/);
       await app.ns.kubectl("delete statefulset/manual");
     });
-    assertEquals([restarted, (await app.ns.ready("db")).status!.transfer], [[], undefined]);
+    assertEquals([restarted, (await app.ns.ready("db")).status!.transferHistory], [[], undefined]);
   });
 
   await step("a move that fails restarts nothing", async () => {
