@@ -12,6 +12,8 @@ import { equal } from "../util/equal.ts";
 import type { Invocation } from "./arguments.ts";
 import { confirm } from "./programs.ts";
 import { requirePostgres, unreadiness } from "./resource.ts";
+import { type Applications, restartOrAdvise, restartReminder } from "./restart.ts";
+import { planRestart, printCopyGaps } from "./restore_effects.ts";
 import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
 import { acceptedIntent } from "./transfer_status.ts";
@@ -31,11 +33,15 @@ export async function restore(invocation: Invocation): Promise<void> {
     throw new Error(`${name} has never been ready, so it has no data to replace. ${unreadiness(target)}`);
   }
   const incoming = await chosenData(invocation, target);
-  const requested = isOpen(target.status?.transfer)
-    ? requireSameRestore(invocation, target, incoming)
+  const { requested, applications } = isOpen(target.status?.transfer)
+    ? {
+      requested: requireSameRestore(invocation, target, incoming),
+      applications: await planRestart(invocation, target),
+    }
     : await checkAndRequest(invocation, target, incoming);
-  await finish(invocation, requested);
+  await finish(invocation, requested, applications && restartReminder(invocation, applications));
   print(`${name} is restored${copy === undefined ? "" : ` from ${copy}`}.`);
+  if (applications !== undefined) await restartOrAdvise(invocation, target, applications);
 }
 
 async function chosenData(invocation: Invocation, target: ExternalDatabase): Promise<Incoming> {
@@ -95,7 +101,7 @@ async function checkAndRequest(
   invocation: Invocation,
   target: ExternalDatabase,
   { intent, description }: Incoming,
-): Promise<ExternalDatabase> {
+): Promise<{ requested: ExternalDatabase; applications: Applications | undefined }> {
   const { name, yes, print } = invocation;
   const { metadata: { namespace }, spec, status } = target;
   const checked = await check(invocation, target, intent);
@@ -104,14 +110,17 @@ async function checkAndRequest(
   print(`This replaces the data in ${namespace}/${name} with ${description}.`);
   print("Applications keep their Secrets. Their sessions end once, at the swap.");
   if (readyReason(target) !== "ExternalMissing") {
+    print("All tables are replaced, so the database loses every row that the restored data lacks.");
     const undo = kubectlCommand(invocation, `edb restore ${name} --undo`);
     print(
       `The current data is kept${window ? ` for at least ${window}` : ""}. To go back to it, run: ${undo}`,
     );
   }
   for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
+  await printCopyGaps(invocation, intent);
+  const applications = await planRestart(invocation, target, checked);
   if (!yes && !await confirm("Restore?")) throw new Error("Nothing was changed. In a script, add --yes.");
-  return await start(invocation, target, intent, checked);
+  return { requested: await start(invocation, target, intent, checked), applications };
 }
 
 function readyReason({ status }: ExternalDatabase): string | undefined {
