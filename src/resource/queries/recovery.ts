@@ -69,7 +69,16 @@ export function matchesOf(
   const matches = expected.filter((each) => canReturn(object, each, tenant));
   // A manifest that has lost its `Create` may have been reverted, in order to get the skipped database back.
   const unreverted = matches.filter((each) => !hadCreate(each) || ifExistsOf(object) === "Create");
-  return matches.filter((each) => !unreverted.some((chosen) => hasSkipped(chosen, each)));
+  return matches.filter((each) =>
+    !unreverted.some((chosen) => hasSkipped(chosen, each)) &&
+    !matches.some((other) => hasReplaced(other, each))
+  );
+}
+
+/** Returns whether a resource got `later` after it had lost the database whose move left `old` behind. */
+function hasReplaced(later: Predecessor, old: Predecessor): boolean {
+  const isOld = ({ database }: Predecessor) => database !== undefined && isLeftBehind(database);
+  return isOld(old) && !isOld(later) && later.tags[TAG.uid] === old.tags[TAG.uid];
 }
 
 function canReturn(object: ExternalDatabase, predecessor: Predecessor, tenant: Tenant): boolean {

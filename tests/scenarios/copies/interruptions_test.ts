@@ -150,7 +150,7 @@ for (const kind of ["Copy", "Restore", "Move"] as const) {
         const { started } = jobs;
         // Unlike `stop`, this ends no session.
         const server = transfers.servers.of("a")!;
-        server.isUp = false;
+        server.downSince = world.clock.monotonic();
         world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
         await world.reaches("orders", "Ready", "False/ProviderUnavailable");
         server.start();
@@ -165,7 +165,7 @@ for (const kind of ["Copy", "Restore", "Move"] as const) {
 transferTest("Restore", "a request waits out a failed probe of its server", async (rig) => {
   const { world, transfers } = rig;
   const server = transfers.servers.of("a")!;
-  server.isUp = false;
+  server.downSince = world.clock.monotonic();
   world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
   await world.reaches("orders", "Ready", "False/ProviderUnavailable");
   rig.begin();

@@ -48,6 +48,8 @@ const TRANSFER_STEPS = [
   ...TRANSFER_KINDS.flatMap((kind) => [`${kind} committed`, `${kind} Aborting`]),
   "replaced data purged",
   "old database purged",
+  "old database erased",
+  "old database locked again",
 ];
 
 export class Coverage {

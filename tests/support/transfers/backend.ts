@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { TAG } from "../../../src/api/constants.ts";
 import type {
   CallOptions,
   Source,
@@ -12,6 +13,7 @@ import type {
   TransferOutcome,
   TransferProgram,
   TransferRef,
+  Transfers,
 } from "../../../src/providers/provider.ts";
 import type { DataOracle } from "../../simulation/harness/oracles/data.ts";
 import type { Observed } from "../../simulation/harness/oracles/observed.ts";
@@ -19,7 +21,7 @@ import type { Servers } from "./servers.ts";
 import { isInService, type Ledger, rejected, type Storage, type Stored } from "./storage.ts";
 
 /** The name of a method of a source or a target. */
-export type Method = keyof Source | keyof Target | "purgeReplaced";
+export type Method = keyof Source | keyof Target | Exclude<keyof Transfers, "source" | "target">;
 
 export interface Backend {
   readonly world: Observed;
@@ -37,6 +39,8 @@ export interface Connection {
   readonly id: string;
   readonly login: string;
   readonly password: string;
+  /** The restore point to read, if a move has left the database behind. */
+  readonly point?: string | undefined;
 }
 
 type Side = "source" | "target";
@@ -94,6 +98,12 @@ export function requireInService(stored: Stored): Stored {
   return stored;
 }
 
+/** Like {@linkcode requireInService}, but the database may be incomplete. */
+export function requireRestorable(stored: Stored): Stored {
+  requireInService({ ...stored, copy: undefined });
+  return stored;
+}
+
 /** Implements `Target.accept` on the database whose record decides. */
 export function accept(
   stored: Stored,
@@ -104,7 +114,9 @@ export function accept(
   if ((stored.ledger?.generation ?? 0) !== generation) {
     throw rejected("Another restore or move was accepted after this one was requested.");
   }
-  requireInService(stored).ledger = {
+  (kind === "Move" ? requireInService(stored) : requireRestorable(stored)).ledger = {
+    arrivals: stored.ledger?.arrivals,
+    recreatedAt: stored.ledger?.recreatedAt,
     generation: generation + 1,
     last: { request, outcome: "open", attempt: 0 },
     move: kind === "Move" ? { to: target, stage: "accepted" } : undefined,
@@ -118,4 +130,14 @@ export function endRequest({ oracle }: Backend, ledger: Ledger): "aborted" {
   ledger.move = undefined;
   oracle.aborted(ledger.last.request);
   return "aborted";
+}
+
+/** Completes an incomplete database, and gives it these tags. */
+export function putIntoService({ world }: Backend, stored: Stored, tags: Stored["cloud"]["tags"]): void {
+  const { id } = stored.cloud;
+  const from = stored.copy?.move?.from;
+  stored.copy = undefined;
+  if (from === undefined) return;
+  world.cloud.edit(id, { tags: tags[TAG.original] === from ? { ...tags, [TAG.original]: id } : tags });
+  world.sidelined.delete(id);
 }

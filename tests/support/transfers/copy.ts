@@ -11,24 +11,32 @@ import {
   type TransferRef,
 } from "../../../src/providers/provider.ts";
 import { admit, type Backend, type Connection, dropLogin, programOf } from "./backend.ts";
-import { emptyData, isUp, rejected, SOURCE_BYTES } from "./storage.ts";
+import { emptyData, isUp, pointIn, rejected, SOURCE_BYTES } from "./storage.ts";
 
 const busy = (id: string) => new ProviderError("busy", `Database ${id} is not in the expected state`);
 
 export function databaseSource(backend: Backend, transfer: TransferRef): Source<undefined, Connection> {
   const { storage, step, oracle } = backend;
-  const { id, owner } = transfer.source;
+  const { id, owner, replaced: point } = transfer.source;
   const inspect = () => {
     const stored = storage.read(id);
     if (!storage.exists(stored)) throw new ProviderError("absent", `Database ${id} was dropped`);
-    if (stored.cloud.tags[TAG.uid] !== owner || !storage.acceptsWrites(stored)) throw busy(id);
+    if (point !== undefined && pointIn(stored, point) === undefined) {
+      throw rejected(`The restore point ${point} no longer exists.`);
+    }
+    if (stored.cloud.tags[TAG.uid] !== owner || !(point || storage.acceptsWrites(stored))) throw busy(id);
     oracle.reading(transfer);
     return { bytes: SOURCE_BYTES, details: undefined };
   };
   return {
     describe: (options) => step("describe", id, options, inspect),
     open: (login, options) =>
-      step("open", id, options, () => ({ ...inspect(), details: admit(backend, transfer, "source", login) })),
+      step(
+        "open",
+        id,
+        options,
+        () => ({ ...inspect(), details: { ...admit(backend, transfer, "source", login), point } }),
+      ),
     close: (options) => step("close", id, options, () => dropLogin(backend, transfer, "source")),
   };
 }

@@ -8,7 +8,7 @@ import { describeExit, LOGGING_IN } from "../../../src/kube/job_messages.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import type { Backend, Connection } from "./backend.ts";
-import { isUp, SOURCE_BYTES } from "./storage.ts";
+import { isUp, pointIn, SOURCE_BYTES } from "./storage.ts";
 
 /**
  * How a Job ends. `lost` loads the data, but its node fails before Kubernetes learns that. `killed` and `fails` end
@@ -88,12 +88,12 @@ export class SimulatedJobs implements Jobs {
       return { ...connection, boot: servers.of(connection.id)?.boot };
     });
     const isConnected = () =>
-      ends.every(({ id, login, password, boot }) => {
+      ends.every(({ id, login, password, point, boot }) => {
         const [server, database] = [servers.of(id), storage.find(id)];
         // A restore also works after the live database was dropped.
         const exists = database && (storage.exists(database) || (kind === "Restore" && id === ends[1]!.id));
         return storage.logins.get(login) === password && server?.isUp !== false && server?.boot === boot &&
-          exists && isUp(database.cloud);
+          exists && (point !== undefined || isUp(database.cloud));
       });
     if (!isConnected()) return report(CONNECTION_LOST);
     const [source, target] = [storage.find(ends[0]!.id)!, storage.find(ends[1]!.id)!];
@@ -104,7 +104,9 @@ export class SimulatedJobs implements Jobs {
       if (!isConnected()) return report(CONNECTION_LOST);
     }
 
-    const [rows, readAt] = [[...source.data.rows], clock.now()];
+    const { point } = ends[0]!;
+    const data = point === undefined ? source.data : pointIn(source, point)!;
+    const [rows, readAt] = [[...data.rows], clock.now()];
     for (const share of [0.5, 1]) {
       oracle.write();
       await sleep(clock, ms / 2);

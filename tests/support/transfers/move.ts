@@ -10,6 +10,7 @@ import {
   type Source,
   type Target,
   type TransferRef,
+  type Transfers,
 } from "../../../src/providers/provider.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import {
@@ -21,6 +22,7 @@ import {
   endRequest,
   outcomeOf,
   programOf,
+  putIntoService,
   requireInService,
   requireNewAttempt,
   requireOpen,
@@ -30,7 +32,7 @@ import { emptyData, type Ledger, rejected, SOURCE_BYTES, type Stored } from "./s
 /** What the new server needs to make the same database. */
 interface Blueprint {
   readonly cloud: CloudRecord;
-  readonly ledger: Pick<Ledger, "generation" | "last"> | undefined;
+  readonly ledger: Omit<Ledger, "staging" | "move"> | undefined;
 }
 
 type Opened = Blueprint & { readonly connection: Connection };
@@ -42,7 +44,8 @@ export function moveSource(backend: Backend, transfer: TransferRef): Source<Blue
     const stored = requireInService(storage.readOwned(id, owner));
     if (!storage.exists(stored)) throw rejected("The database is missing.");
     const { cloud, ledger } = stored;
-    return { cloud: { ...cloud }, ledger: ledger && { generation: ledger.generation, last: ledger.last } };
+    const local = { staging: undefined, move: undefined };
+    return { cloud: { ...cloud }, ledger: ledger && { ...ledger, ...local } };
   };
   return {
     describe: (options) =>
@@ -115,7 +118,7 @@ export function moveTarget(backend: Backend, transfer: TransferRef): Target<Blue
       if (!hasSwitched(old, transfer)) throw rejected("The old server has no record of the switch.");
       if (old.ledger?.move?.stage === "retired") return;
       await step("finish", newId, options, () => open(backend, newId, old));
-      await step("finish", oldId, options, () => retire(backend, storage.read(oldId), windowSeconds));
+      await step("finish", oldId, options, () => release(backend, storage.read(oldId), windowSeconds));
     },
     async discard(options) {
       const target = await step("discard", newId, options, () => unopened(backend, transfer));
@@ -186,37 +189,77 @@ function complete(backend: Backend, transfer: TransferRef): void {
   dropLogin(backend, transfer, "target");
 }
 
-function switchOver({ storage, world, oracle }: Backend, transfer: TransferRef): void {
+function switchOver({ storage, servers, world, oracle }: Backend, transfer: TransferRef): void {
   const old = storage.readOwned(transfer.source.id, transfer.owner);
   if (hasSwitched(old, transfer)) return;
   const ledger = requireOpen(old, transfer);
   const move = requireStage(ledger, transfer, "stopped");
   if (!storage.exists(old)) throw rejected("Someone dropped the database during the move.");
   move.stage = "switched";
+  move.switched = {
+    time: new Date(world.clock.now()).toISOString(),
+    address: servers.of(transfer.target)?.endpoint,
+  };
   ledger.last = { ...ledger.last, outcome: "committed" };
   world.sidelined.add(old.cloud.id);
   oracle.committed(transfer, storage.find(transfer.target)?.data);
 }
 
-function open({ storage, world }: Backend, id: string, old: Stored): void {
-  const stored = storage.read(id);
-  if (!storage.exists(stored)) throw new ProviderError("absent", `Database ${id} was dropped`);
+function open(backend: Backend, id: string, old: Stored): void {
+  const stored = backend.storage.read(id);
+  if (!backend.storage.exists(stored)) throw new ProviderError("absent", `Database ${id} was dropped`);
   if (stored.copy === undefined) return;
-  stored.copy = undefined;
-  stored.ledger!.last = { ...stored.ledger!.last, outcome: "committed" };
-  const { tags } = old.cloud;
-  world.cloud.edit(id, {
-    tags: tags[TAG.original] === old.cloud.id ? { ...tags, [TAG.original]: id } : tags,
-  });
-  world.sidelined.delete(id);
+  const ledger = stored.ledger!;
+  const { generation, last, arrivals = [] } = ledger;
+  const [from, { time }] = [old.cloud.id, old.ledger!.move!.switched!];
+  ledger.last = { ...last, outcome: "committed" };
+  ledger.arrivals = [...arrivals.filter((each) => each.from !== from), {
+    from,
+    request: last.request,
+    generation,
+    time,
+  }];
+  putIntoService(backend, stored, old.cloud.tags);
 }
 
-function retire({ storage, world }: Backend, old: Stored, windowSeconds: number | undefined): void {
+export function retire(backend: Backend): Transfers["retire"] {
+  const { storage, world, oracle, step } = backend;
+  return (id, { owner, arrival: { request, generation, time }, to, address, windowSeconds }, options) =>
+    step("retire", id, options, () => {
+      const old = storage.readOwned(id, owner);
+      if ((old.ledger?.generation ?? 0) > generation || old.copy !== undefined || !storage.exists(old)) {
+        throw rejected("The database has changed since its move.");
+      }
+      oracle.retiring(old);
+      old.ledger = {
+        ...old.ledger,
+        generation,
+        last: { request, outcome: "committed", attempt: 0 },
+        move: { to, stage: "switched", switched: { time, address } },
+      };
+      world.sidelined.add(id);
+      release(backend, old, windowSeconds);
+    });
+}
+
+export function purgeLeftBehind({ storage, world, oracle, step }: Backend): Transfers["purgeLeftBehind"] {
+  return (id, { owner }, options) =>
+    step("purgeLeftBehind", id, options, () => {
+      const old = storage.readOwned(id, owner);
+      if (old.ledger?.move?.stage !== "retired") throw rejected("No move has left the database behind.");
+      oracle.erasing(old);
+      if (storage.exists(old)) world.cloud.remove(id);
+      storage.forget(id);
+    });
+}
+
+function release({ storage, world }: Backend, old: Stored, windowSeconds: number | undefined): void {
   if (old.ledger?.move?.stage !== "switched") return;
   old.ledger.move.stage = "retired";
   if (!storage.exists(old)) return;
   const owner = old.cloud.tags[TAG.uid]!;
-  const tags = { ...old.cloud.tags, [TAG.superseded]: owner };
+  const { [TAG.retained]: _, ...others } = old.cloud.tags;
+  const tags = { ...others, [TAG.superseded]: owner };
   const promised = storage.replacedOf(old).map((each) => (each.windowSeconds ?? Infinity) - each.ageSeconds);
   const seconds = Math.max(windowSeconds ?? Infinity, ...promised);
   world.cloud.edit(

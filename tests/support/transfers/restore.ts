@@ -19,9 +19,10 @@ import {
   endRequest,
   outcomeOf,
   programOf,
-  requireInService,
+  putIntoService,
   requireNewAttempt,
   requireOpen,
+  requireRestorable,
 } from "./backend.ts";
 import { type Data, emptyData, rejected, type Stored } from "./storage.ts";
 
@@ -39,7 +40,7 @@ export function restoreTarget(backend: Backend, transfer: TransferRef): Target<u
     async check(_, options) {
       const trial = emptyData(id);
       const stored = await step("check", id, options, () => {
-        const stored = requireInService(storage.readOwned(id, owner));
+        const stored = requireRestorable(storage.readOwned(id, owner));
         stored.staging ??= trial;
         return stored;
       });
@@ -52,7 +53,7 @@ export function restoreTarget(backend: Backend, transfer: TransferRef): Target<u
       step("prepare", id, options, () => {
         const stored = storage.readOwned(id, owner);
         const ledger = requireNewAttempt(stored, transfer);
-        requireInService(stored).staging = ledger.staging = emptyData(id);
+        requireRestorable(stored).staging = ledger.staging = emptyData(id);
         ledger.last = { ...ledger.last, attempt };
         const program = programOf(transfer, source, admit(backend, transfer, "target", login));
         return { program, notices: backend.notices };
@@ -62,7 +63,7 @@ export function restoreTarget(backend: Backend, transfer: TransferRef): Target<u
 
 export function undoTarget(backend: Backend, transfer: TransferRef): Target<undefined> {
   const check = () => {
-    const stored = requireInService(backend.storage.readOwned(transfer.target, transfer.owner));
+    const stored = requireRestorable(backend.storage.readOwned(transfer.target, transfer.owner));
     incomingOf(stored, transfer);
     return { generation: stored.ledger?.generation ?? 0, notices: backend.notices };
   };
@@ -105,8 +106,8 @@ function swapping(backend: Backend, transfer: TransferRef): Omit<Target, "check"
   };
 }
 
-function incomingOf({ replaced, staging, ledger }: Stored, { source, attempt }: TransferRef): Data {
-  if (source.replaced !== undefined) {
+function incomingOf({ replaced, staging, ledger }: Stored, { kind, source, attempt }: TransferRef): Data {
+  if (kind === "Undo") {
     const found = replaced.find(({ name }) => name === source.replaced);
     if (found === undefined) throw rejected(`The replaced data ${source.replaced} no longer exists.`);
     return found.data;
@@ -120,13 +121,15 @@ function swap(backend: Backend, transfer: TransferRef, windowSeconds: number | u
   const stored = storage.readOwned(transfer.target, transfer.owner);
   if (outcomeOf(stored, transfer) === "committed") return;
   const ledger = requireOpen(stored, transfer);
-  const incoming = incomingOf(requireInService(stored), transfer);
+  const incoming = incomingOf(requireRestorable(stored), transfer);
   stored.replaced = stored.replaced.filter(({ data }) => data !== incoming);
   if (storage.exists(stored)) {
     const name = `replaced_${ledger.generation}`;
     stored.replaced.push({ name, at: world.clock.now(), windowSeconds, data: stored.data });
   } else stored.cloud = storage.insertLike(transfer.target, stored.cloud);
   stored.data = incoming;
+  ledger.recreatedAt = undefined;
+  if (stored.copy !== undefined) putIntoService(backend, stored, stored.cloud.tags);
   if (stored.staging === incoming) stored.staging = undefined;
   ledger.last = { ...ledger.last, outcome: "committed" };
   oracle.committed(transfer, incoming);
@@ -139,7 +142,8 @@ export function purgeReplaced({ storage, step, oracle }: Backend): Transfers["pu
       const found = storage.replacedOf(stored).find((each) => each.name === name);
       if (found === undefined) return;
       oracle.purgingReplaced(id, found);
-      if (found.windowSeconds === undefined) throw rejected("The replaced database is kept.");
+      const wasDropped = !storage.exists(stored) || (stored.ledger?.recreatedAt ?? "") >= found.replacedAt;
+      if (found.windowSeconds === undefined || wasDropped) throw rejected("The replaced database is kept.");
       if (found.ageSeconds < found.windowSeconds) {
         throw new ProviderError("busy", "The window has not ended.");
       }

@@ -13,29 +13,35 @@ import {
   type ServerStatus,
 } from "../../../src/providers/provider.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
+import type { Clock } from "../../../src/util/clock.ts";
 import { aroundChanges } from "../provider_calls.ts";
 
 /** A SQL server. Unlike a real one, it creates a database of any version, so `version` matters only to a move. */
 export class Server {
   version = "14.2";
   cordoned = false;
-  isUp = true;
   /** Counts the restarts, each of which ends all sessions. */
   boot = 0;
+  /** The monotonic time at which the current outage began. */
+  downSince: number | undefined;
 
-  constructor(readonly identity: string) {}
+  constructor(readonly identity: string, private readonly clock: Clock) {}
+
+  get isUp(): boolean {
+    return this.downSince === undefined;
+  }
 
   get endpoint(): string {
     return `${this.identity}.db.example:5432`;
   }
 
   stop(): void {
-    this.isUp = false;
+    this.downSince ??= this.clock.monotonic();
     this.boot++;
   }
 
   start(): void {
-    this.isUp = true;
+    this.downSince = undefined;
   }
 
   /** The error of a call while the server is down. */
@@ -65,8 +71,11 @@ export class Servers {
   /** The server that each client token was sent to. */
   readonly #placed = new Map<string | undefined, Server>();
 
-  constructor(cloud: SimulatedCloud, identities: readonly string[]) {
-    this.all = identities.map((identity) => new Server(identity));
+  constructor(
+    { cloud, clock }: { readonly cloud: SimulatedCloud; readonly clock: Clock },
+    identities: readonly string[],
+  ) {
+    this.all = identities.map((identity) => new Server(identity, clock));
     if (this.all.length === 0) return;
     cloud.identifyWith((unique, token) => {
       // The operator recognizes a moved database by the 20 letters that end a generated name.

@@ -6,6 +6,7 @@
  */
 import { TAG } from "../../../src/api/constants.ts";
 import {
+  type Arrival,
   type Database,
   type MoveStage,
   ProviderError,
@@ -33,7 +34,15 @@ export interface Ledger {
   /** The staging database that can still be committed. */
   staging?: Data | undefined;
   /** `digest` describes what the attempt's target was made from, until the attempt is aborted. */
-  move?: { to: string; stage: MoveStage; digest?: string | undefined } | undefined;
+  move?: { to: string; stage: MoveStage; digest?: string | undefined; switched?: Switch } | undefined;
+  arrivals?: readonly Arrival[] | undefined;
+  recreatedAt?: string | undefined;
+}
+
+/** When a move switched, in RFC 3339 format, and to which server. */
+export interface Switch {
+  time: string;
+  address: string | undefined;
 }
 
 /** A database and its record. The record outlasts a database that someone drops. */
@@ -152,16 +161,33 @@ export class Storage {
       };
     }
     if (ledger === undefined && staging === undefined) return database;
-    const { generation = 0, last, move } = ledger ?? {};
+    const { generation = 0, last, move, arrivals, recreatedAt } = ledger ?? {};
+    const left = leftOf(stored);
     const transfers: TransferRecord = {
       generation,
       last,
       hasStaging: staging && true,
-      move: move && { to: move.to, stage: move.stage },
+      move: move && { to: move.to, stage: move.stage, address: move.switched?.address },
+      left: left && { ...left, isOpen: false },
+      arrivals,
+      recreatedAt,
       replaced: this.replacedOf(stored),
     };
     return { ...database, transfers, ...(isUp(database) && departure(move?.stage)) };
   }
+}
+
+/** Returns the restore point that a database is once a move has left it behind. */
+export function leftOf({ ledger }: Stored): { name: string; time: string } | undefined {
+  if (ledger?.move?.stage !== "retired") return undefined;
+  return { name: `moved_${ledger.generation}`, time: ledger.move.switched!.time };
+}
+
+/** Returns the data of one of the restore points that a move has left behind. */
+export function pointIn(stored: Stored, name: string): Data | undefined {
+  const left = leftOf(stored);
+  if (left === undefined) return undefined;
+  return left.name === name ? stored.data : stored.replaced.find((each) => each.name === name)?.data;
 }
 
 /** The cloud takes time for changes that a SQL server makes at once, so `Modifying` counts too. */

@@ -23,10 +23,10 @@ import { aroundChanges } from "../provider_calls.ts";
 import type { Backend, Method } from "./backend.ts";
 import { copyTarget, databaseSource } from "./copy.ts";
 import { SimulatedJobs } from "./jobs.ts";
-import { moveSource, moveTarget } from "./move.ts";
+import { moveSource, moveTarget, purgeLeftBehind, retire } from "./move.ts";
 import { purgeReplaced, REPLACED_DATA, restoreTarget, undoTarget } from "./restore.ts";
 import { Servers } from "./servers.ts";
-import { isUp, rejected, Storage } from "./storage.ts";
+import { emptyData, isUp, rejected, SOURCE_BYTES, Storage } from "./storage.ts";
 
 type End<T> = (backend: Backend, transfer: TransferRef) => T;
 
@@ -60,8 +60,8 @@ export class SimulatedTransfers implements Backend {
   constructor(readonly world: Observed, { random, fail, servers = [], coverage }: TransferOptions) {
     this.#random = random;
     this.storage = new Storage(world);
-    this.servers = new Servers(world.cloud, servers);
-    this.oracle = new DataOracle(world, this.storage, fail, coverage);
+    this.servers = new Servers(world, servers);
+    this.oracle = new DataOracle(world, this.storage, this.servers, fail, coverage);
     this.jobs = new SimulatedJobs(this, () => {
       if (random.next() >= this.faultRate) return undefined;
       return random.next() < 0.5 ? "before" : "after";
@@ -85,6 +85,14 @@ export class SimulatedTransfers implements Backend {
       for (const each of replaced) each.at -= ms;
       if (ledger?.move?.stage === "retired" && cloud.purgeAt !== undefined) cloud.purgeAt -= ms;
     }
+  }
+
+  /** Drops a database and creates an empty one with its name, as an administrator could. */
+  recreate(id: string): void {
+    const stored = this.storage.read(id);
+    stored.data = { ...emptyData(id), bytes: SOURCE_BYTES };
+    if (stored.ledger) stored.ledger.recreatedAt = new Date(this.world.clock.now()).toISOString();
+    this.oracle.setBack(stored);
   }
 
   /** Describes the Jobs, logins, open requests and unused targets that exist, for one resource or all. */
@@ -129,11 +137,20 @@ export class SimulatedTransfers implements Backend {
         const info = await inner.info(options);
         return { ...info, fields: [...info.fields ?? [], "restoreFrom.database"] };
       },
-      create: ({ copyFrom: _, ...request }, options) => inner.create(request, options),
+      create: ({ copyFrom: _, ...request }, options) => {
+        oracle.creating(request.tags[TAG.uid] ?? "");
+        return inner.create(request, options);
+      },
       recovery: {
         ...changes.recovery!,
         lock: async (...args) => storage.show(await inner.recovery!.lock(...args)),
         purge: async (id, request, options) => {
+          const stored = storage.find(id);
+          if (request.isReplacement && stored?.replaced.length && !storage.exists(stored)) {
+            throw new ProviderError("rejected", "Data that a restore replaced exists.", {
+              code: "DataRemains",
+            });
+          }
           const beforeSend = () => {
             options.beforeSend?.();
             oracle.purging(id);
@@ -146,6 +163,8 @@ export class SimulatedTransfers implements Backend {
         source: (transfer) => ENDS[transfer.kind].source(this, transfer),
         target: (transfer) => ENDS[transfer.kind].target(this, transfer),
         purgeReplaced: purgeReplaced(this),
+        purgeLeftBehind: purgeLeftBehind(this),
+        retire: retire(this),
       },
     };
   }

@@ -197,6 +197,61 @@ export function transfersContract(name: string, setUp: () => Promise<TransferSub
       assertEquals([old.state, isLeftBehind(old)], ["Locked", true]);
     });
 
+    await t.step(
+      "what a move left behind restores its dropped successor, and can be erased early",
+      async () => {
+        const { ref: { source, target, owner }, ends, fill, wanted } = await begin(subject, "Move");
+        const transfers = provider.transfers!;
+        assertEquals(await classOf(transfers.purgeLeftBehind(source.id, { owner }, CALL)), "rejected");
+        const moving = await fill(1);
+        await moving.to.commit(WINDOW_SECONDS, CALL);
+        await moving.to.finish(WINDOW_SECONDS, CALL);
+        await moving.from.close(CALL);
+        const { left } = (await provider.get(source.id, CALL)).transfers!;
+        const [arrival] = (await provider.get(target, CALL)).transfers!.arrivals!;
+        assertEquals([arrival?.from, arrival?.time, left?.isOpen], [source.id, left?.time, false]);
+
+        await subject.drop(target);
+        const { from, to } = ends(1, {
+          kind: "Restore",
+          request: "back",
+          source: { ...source, replaced: left!.name },
+        });
+        await to.accept((await to.check((await from.describe(CALL)).details, CALL)).generation, CALL);
+        const { program } = await to.prepare((await from.open(LOGIN, CALL)).details, LOGIN, CALL);
+        await (await subject.start(program!))();
+        await to.commit(WINDOW_SECONDS, CALL);
+        await from.close(CALL);
+        assertEquals([await subject.contents(target), await subject.write(source.id)], [wanted, false]);
+
+        await transfers.purgeLeftBehind(source.id, { owner }, CALL);
+        assertEquals(await classOf(provider.get(source.id, CALL)), "absent");
+      },
+    );
+
+    await t.step(
+      "a database is retired again only if it has had no later transfer than its move",
+      async () => {
+        const { ref: { target: id, owner }, generation, ends } = await begin(subject, "Restore");
+        await ends(0).to.abort(false, CALL);
+        const retire = (generation: number) => {
+          const arrival = { from: id, request: "move", generation, time: "2026-01-01T00:00:00.000Z" };
+          const request = {
+            owner,
+            arrival,
+            to: idOnServer(id, "other"),
+            address: undefined,
+            windowSeconds: 60,
+          };
+          return classOf(provider.transfers!.retire(id, request, CALL));
+        };
+        assertEquals([await retire(generation), await subject.write(id)], ["rejected", true]);
+        assertEquals([await retire(generation + 2), await subject.write(id)], ["ok", false]);
+        const old = await provider.get(id, CALL);
+        assertEquals([old.state, isLeftBehind(old)], ["Locked", true]);
+      },
+    );
+
     await t.step("a move stops no writer for an attempt that was aborted", async () => {
       const { ref, prepare, exists } = await begin(subject, "Move");
       const { from, to } = await prepare(1);

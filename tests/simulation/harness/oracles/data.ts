@@ -3,9 +3,12 @@
  * each step of a transfer, so no opening is too short for them.
  *
  * - `lost-rows`: a database that accepts writes has every acknowledged row, unless a confirmed restore replaced it.
- * - `one-writer`: at most one side of a move accepts writes, and in the end one does.
+ * - `one-writer`: at most one side of a move accepts writes, and in the end one does. If a server's backup brings back an
+ *   old database, that is locked in the end, but never while it is the only one.
  * - `commit-once`: a request commits at most once, and never if it was aborted or reported as failed or canceled.
- * - `last-copy`: replaced data stays for its window, and a move's spare database stays while the other one is lost.
+ * - `last-copy`: replaced data and a move's old database stay for their window, and while the live database is lost,
+ *   unreachable or recreated. After a deletion, they stay until that database is purged.
+ * - `start-empty`: a new resource gets no empty database while an old one has the last data of its name.
  * - `incomplete-copy`: incomplete data is never committed or published.
  * - `copy-access`: another namespace's database is read only with a grant.
  *
@@ -13,22 +16,28 @@
  */
 import { isPending, summarizeSecret } from "../../../../src/actor/connection_secret/secret.ts";
 import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { requestIdOf } from "../../../../src/api/transfer.ts";
 import { parseTransferRequest } from "../../../../src/api/transfer_request.ts";
 import type { ReplacedDatabase, TransferRef } from "../../../../src/providers/provider.ts";
 import type { Change } from "../../../support/kube/store.ts";
 import {
   type Data,
+  isInService,
   isUp,
+  leftOf,
   SOURCE_BYTES,
   type Storage,
   type Stored,
 } from "../../../support/transfers/storage.ts";
+import type { Servers } from "../../../support/transfers/servers.ts";
 import type { Coverage } from "../coverage.ts";
 import type { Observed } from "./observed.ts";
 
 /** Returns what the IDs of a database have in common before and after its moves. */
 const nameOf = (id: string) => id.slice(id.indexOf("/") + 1);
+
+const generationOf = ({ ledger }: Stored) => ledger?.generation ?? 0;
 
 export class DataOracle {
   /** The namespaces that a class lets copy the databases of others. */
@@ -40,11 +49,18 @@ export class DataOracle {
   readonly #confirmed = new Set<string>();
   /** The requests that must never commit. */
   readonly #ended = new Set<string>();
+  /** The requests whose commit a server's backup may have undone. */
+  readonly #forgotten = new Set<string>();
+  /** The databases that have lost rows to a fault since their last write, by {@linkcode nameOf}. */
+  readonly #setBack = new Set<string>();
+  /** The old databases that a server's backup has put into service again. No client finds them. */
+  readonly #revived = new Set<Stored>();
   #rows = 0;
 
   constructor(
     private readonly world: Observed,
     private readonly storage: Storage,
+    private readonly servers: Servers,
     private readonly fail: (oracle: string, what: string) => void,
     private readonly coverage?: Coverage,
   ) {
@@ -60,12 +76,15 @@ export class DataOracle {
 
   /** Lets the clients write, and checks each database that accepts their rows. */
   write(): void {
-    const open = this.storage.all().filter((stored) => this.storage.acceptsWrites(stored));
+    const open = this.storage.all().filter((each) =>
+      this.storage.acceptsWrites(each) && !this.#revived.has(each)
+    );
     for (const [name, sides] of Map.groupBy(open, ({ cloud }) => nameOf(cloud.id))) {
       if (sides.length > 1) {
         return this.fail("one-writer", `${sides.map(({ cloud }) => cloud.id).join(" and ")} accept writes`);
       }
       const { cloud, data: { rows } } = sides[0]!;
+      if (this.#setBack.delete(name)) this.#acknowledged.set(name, [...rows]);
       const acknowledged = this.#acknowledged.get(name) ?? [];
       const lost = acknowledged.find((row, index) => rows[index] !== row);
       if (lost !== undefined) return this.fail("lost-rows", `${cloud.id} lacks the acknowledged row ${lost}`);
@@ -75,12 +94,43 @@ export class DataOracle {
     }
   }
 
+  /** Notes that a fault has replaced a database or its record with an earlier or an empty one. */
+  setBack(stored: Stored): void {
+    const { id } = stored.cloud;
+    this.coverage?.add("transfers", "database set back");
+    const isSuperseded = this.#sidesOf(id).some((each) =>
+      each.ledger?.arrivals?.some(({ from }) => from === id) && generationOf(each) >= generationOf(stored)
+    );
+    if (isSuperseded) this.#revived.add(stored);
+    else this.#setBack.add(nameOf(id));
+    // A server cannot refuse a request that it has forgotten.
+    const isForgotten = ({ target, source, kind }: TransferRef) =>
+      (kind === "Move" ? source.id : target) === id;
+    for (const { request } of this.commits.filter(isForgotten)) this.#forgotten.add(request);
+  }
+
+  /** Lists the old databases that are still open, although their resource is in sync with the new one. */
+  stillOpen(): string[] {
+    return [...this.#revived].flatMap((old) => {
+      const live = this.#liveSideOf(old);
+      const { spec, status } = this.world.store.all().find(({ status }) =>
+        status?.providerId === live?.cloud.id
+      ) ?? {};
+      const isReady = status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True");
+      if (!live || !isReady || spec?.paused || spec?.managementPolicy === "ObserveOnly") return [];
+      return this.storage.acceptsWrites(old) ? `${old.cloud.id} is open beside ${live.cloud.id}` : [];
+    });
+  }
+
   /** Lists the databases that a move keeps closed, although their resource exists and nobody has dropped a side. */
   closed(): string[] {
     const { storage, world } = this;
     return storage.all().flatMap((old) => {
       const { cloud: { id, tags }, ledger } = old;
-      if (ledger?.move === undefined || !["stopped", "switched"].includes(ledger.move.stage)) return [];
+      if (
+        this.#revived.has(old) || ledger?.move === undefined ||
+        !["stopped", "switched"].includes(ledger.move.stage)
+      ) return [];
       const live = storage.find(ledger.move.stage === "stopped" ? id : ledger.move.to);
       if (!live || !storage.exists(live) || !isUp(live.cloud) || !world.store.byUid(tags[TAG.uid] ?? "")) {
         return [];
@@ -134,23 +184,130 @@ export class DataOracle {
   }
 
   /** Checks the operator's request to purge replaced data, which the server would refuse if it were early. */
-  purgingReplaced(id: string, { name, ageSeconds, windowSeconds = Infinity }: ReplacedDatabase): void {
+  purgingReplaced(
+    id: string,
+    { name, ageSeconds, windowSeconds = Infinity, replacedAt }: ReplacedDatabase,
+  ): void {
     this.coverage?.add("transfers", "replaced data purged");
     if (ageSeconds < windowSeconds) this.fail("last-copy", `${name} of ${id} is purged within its window`);
+    const { recreatedAt = "" } = this.storage.read(id).ledger ?? {};
+    const wasRecreated = recreatedAt >= replacedAt &&
+      this.#isNoticed(this.world.clock.now() - Date.parse(recreatedAt));
+    if (wasRecreated || this.isLost(id)) {
+      this.fail("last-copy", `${name} of ${id} is purged, although that is lost`);
+    }
   }
 
-  /** Checks the operator's request to purge a database. */
+  /** Checks the operator's request to purge a database at the end of its own window. */
   purging(id: string): void {
-    const { cloud, ledger } = this.storage.find(id) ?? {};
-    if (cloud === undefined || ledger?.move?.stage !== "retired") return;
+    const old = this.storage.find(id);
+    if (old?.ledger?.move?.stage !== "retired" || !this.storage.exists(old)) return;
     this.coverage?.add("transfers", "old database purged");
-    const { to } = ledger.move;
-    const { status } = this.world.store.byUid(cloud.tags[TAG.uid] ?? "") ?? {};
-    if (status?.providerId !== to || this.world.database(to) !== undefined) return;
-    // The operator learns of a loss from its polls.
-    const lostAt = this.world.cloud.ledger.effects({ kind: "gone" }).findLast((each) => each.id === to)?.at;
-    if (this.world.clock.monotonic() - (lostAt ?? 0) < 2 * this.world.plan.pollMs + 70_000) return;
-    this.fail("last-copy", `${id} is purged, although ${to} is lost`);
+    const live = this.#liveSideOf(old);
+    const problem = live === undefined ? this.#whoWants(old) : this.#doubtAbout(live, old);
+    if (problem !== undefined) this.fail("last-copy", `${id} is purged, although ${problem}`);
+  }
+
+  /** Checks the operator's request to drop an old database together with its successor. */
+  erasing(old: Stored): void {
+    this.coverage?.add("transfers", "old database erased");
+    const { id, purgeAt = Infinity } = this.#liveSideOf(old)?.cloud ?? {};
+    if (id === undefined || purgeAt <= this.world.clock.now()) return;
+    const user = this.world.store.all().find(({ status }) => status?.providerId === id);
+    if (user?.metadata.deletionTimestamp !== undefined) return;
+    this.fail("last-copy", `${old.cloud.id} is erased, although ${id} is not`);
+  }
+
+  /** Checks the operator's request to lock an old database that is open again. */
+  retiring(old: Stored): void {
+    this.coverage?.add("transfers", "old database locked again");
+    const next = this.#sidesOf(old.cloud.id).filter((each) => each !== old);
+    if (next.some(({ cloud }) => !this.isLost(cloud.id)) && (this.#revived.delete(old) || leftOf(old))) {
+      return;
+    }
+    this.fail("one-writer", `${old.cloud.id} is locked, although no other database has taken its place`);
+  }
+
+  /** Checks the operator's request to create a database for the resource with this UID. */
+  creating(uid: string): void {
+    const object = this.world.store.byUid(uid);
+    const old = object && this.storage.all().find((each) => this.isWaitedFor(each, object));
+    if (old === undefined || !this.isLost(old.ledger!.move!.to)) return;
+    this.fail("start-empty", `${object!.metadata.name} starts empty beside ${old.cloud.id}`);
+  }
+
+  /** Returns whether a new resource must wait, because only this old database has the data of its name. */
+  isWaitedFor(old: Stored, { metadata, spec, status }: ExternalDatabase): boolean {
+    const { tags } = old.cloud;
+    const isNamesake = tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
+      tags[TAG.uid] !== metadata.uid;
+    const isNew = status?.providerId === undefined && spec.ifExists !== "Create" &&
+      spec.providerId === undefined;
+    return isNamesake && isNew && leftOf(old) !== undefined && this.storage.exists(old) &&
+      this.#liveSideOf(old) === undefined;
+  }
+
+  /** Returns whether a move's old database may outlast its window, because of its successor. */
+  mayStay(id: string): boolean {
+    const old = this.storage.find(id);
+    if (old === undefined || leftOf(old) === undefined) return false;
+    const live = this.#liveSideOf(old);
+    if (live === undefined) return this.world.store.all().some((object) => this.#wants(object, old));
+    const { tags } = live.cloud;
+    return !isInService(live) || tags[TAG.retained] !== undefined || live.ledger?.recreatedAt !== undefined;
+  }
+
+  /** Returns whether a database has been gone for so long that the operator must know. */
+  isLost(id: string): boolean {
+    if (this.world.database(id) !== undefined) return false;
+    const lostAt = this.world.cloud.ledger.effects({ kind: "gone" }).findLast((each) => each.id === id)?.at;
+    return this.#isNoticed(this.world.clock.monotonic() - (lostAt ?? 0));
+  }
+
+  /** The operator learns of a change from its polls. */
+  #isNoticed(ageMs: number): boolean {
+    return ageMs >= 2 * this.world.plan.pollMs + 70_000;
+  }
+
+  #sidesOf(id: string): Stored[] {
+    return this.storage.all().filter(({ cloud }) => nameOf(cloud.id) === nameOf(id));
+  }
+
+  /** Returns the existing database that has taken an old one's place, after any number of moves. */
+  #liveSideOf(old: Stored): Stored | undefined {
+    return this.#sidesOf(old.cloud.id).find((each) =>
+      each !== old && this.storage.exists(each) && !leftOf(each) && generationOf(each) >= generationOf(old)
+    );
+  }
+
+  #wants(object: ExternalDatabase, old: Stored): boolean {
+    const { metadata, status } = object;
+    const hadIt = metadata.uid === old.cloud.tags[TAG.uid] ||
+      nameOf(status?.providerId ?? "") === nameOf(old.cloud.id);
+    return hadIt || this.isWaitedFor(old, object);
+  }
+
+  /** Says which resource needs an old database whose successor is lost. */
+  #whoWants(old: Stored): string | undefined {
+    const { to } = old.ledger!.move!;
+    const user = this.world.store.all().find((each) =>
+      !each.metadata.deletionTimestamp && this.#wants(each, old)
+    );
+    return user && this.isLost(to) ? `${to} is lost, and ${user.metadata.name} needs its data` : undefined;
+  }
+
+  /** Says why a successor does not make the old database needless. */
+  #doubtAbout({ cloud: { id }, ledger }: Stored, old: Stored): string | undefined {
+    const { downSince } = this.servers.of(id) ?? {};
+    const { clock, cloud } = this.world;
+    if (downSince !== undefined && this.#isNoticed(clock.monotonic() - downSince)) {
+      return `${id} is unreachable`;
+    }
+    if ((ledger?.recreatedAt ?? "") >= leftOf(old)!.time) return `${id} was recreated`;
+    const lock = cloud.ledger.effects({ kind: "lock" }).findLast((each) => each.id === id);
+    const isDeleted = cloud.get(id)?.state === "Locked" && lock &&
+      this.#isNoticed(clock.monotonic() - lock.at);
+    return isDeleted ? `${id} can still be recovered` : undefined;
   }
 
   /** Checks the removal of a move's unopened target. */
@@ -164,7 +321,7 @@ export class DataOracle {
   }
 
   #hasCommitted(request: string | undefined): boolean {
-    return this.commits.some((each) => each.request === request);
+    return !this.#forgotten.has(request ?? "") && this.commits.some((each) => each.request === request);
   }
 
   #onResource({ object: { metadata, status }, before, by }: Change): void {

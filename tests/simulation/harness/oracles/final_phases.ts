@@ -59,11 +59,16 @@ const CALLS_PER_POLL = { perResource: 8, base: 40 } as const;
 
 export function checkOperatorConvergence(world: PlannedWorld, safety: SafetyOracle): Problem[] {
   const isBreakerOpen = [...world.working?.operator.accounts() ?? []].some(({ breaker }) => breaker.isOpen);
+  const data = world.transfers?.oracle;
+  const unpurged = safety.recovery.unpurged(isBreakerOpen, (id) => data?.mayStay(id) ?? false);
   return [
-    ...world.transfers?.oracle.closed().map((what): Problem => ({ oracle: "one-writer", what })) ?? [],
-    ...world.transfers?.oracle.unpurged().map((what): Problem => ({ oracle: "purge-expired", what })) ?? [],
+    ...[...data?.closed() ?? [], ...data?.stillOpen() ?? []].map((what): Problem => ({
+      oracle: "one-writer",
+      what,
+    })),
+    ...data?.unpurged().map((what): Problem => ({ oracle: "purge-expired", what })) ?? [],
     ...convergenceProblems(world, safety).map((what): Problem => ({ oracle: "L1", what })),
-    ...safety.recovery.unpurged(isBreakerOpen).map((what): Problem => ({ oracle: "purge-expired", what })),
+    ...unpurged.map((what): Problem => ({ oracle: "purge-expired", what })),
   ];
 }
 

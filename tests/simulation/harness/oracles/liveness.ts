@@ -88,6 +88,7 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   const sourceId = source?.status?.providerId;
   if (
     source?.metadata.namespace !== metadata.namespace || source.metadata.deletionTimestamp !== undefined ||
+    (status?.copiedFrom?.source?.uid ?? source.metadata.uid) !== source.metadata.uid ||
     (sourceId !== undefined && !isSameDatabase(status?.copiedFrom?.source?.providerId ?? sourceId, sourceId))
   ) return synced === "False/NotAllowed";
   const record = world.cloud.get(sourceId ?? "");
@@ -280,6 +281,10 @@ function liveProblem(
         ? adoptionProblem(world, safety, object, existing.id)
         : expectReason(object, "DatabaseExists");
     }
+    const { storage, oracle } = world.transfers ?? {};
+    if (storage?.all().some((old) => oracle?.isWaitedFor(old, object))) {
+      return expectReason(object, "DatabaseExists");
+    }
     if (isCreatedElsewhere(world, object)) return undefined;
     if (world.cloud.databases(ACCOUNT).some((d) => isRenamed(world, object, d))) {
       return expectReason(object, "DatabaseExists", "SecretConflict");
@@ -295,7 +300,9 @@ function liveProblem(
   }
   const record = world.cloud.get(status.providerId);
   if (record === undefined || record.account !== ACCOUNT) {
-    return policiesOf(object).missing === "Report" || taggedWith(world, metadata.uid).length > 0
+    const hasReplacedData = Boolean(world.transfers?.storage.find(status.providerId)?.replaced.length);
+    return policiesOf(object).missing === "Report" || hasReplacedData ||
+        taggedWith(world, metadata.uid).length > 0
       ? expectReason(object, "ExternalMissing", "MassAbsence")
       : `its database ${status.providerId} is gone: ${condition(object, "Synced")}`;
   }

@@ -109,7 +109,7 @@ export class RecoveryOracle {
   }
 
   /** Lists the databases that must still be purged. A mass absence holds purges until its last database is back. */
-  unpurged(isBreakerOpen: boolean): string[] {
+  unpurged(isBreakerOpen: boolean, mayStay: (id: string) => boolean): string[] {
     const { cloud, clock, store } = this.world;
     const all = store.all();
     const ids = new Set(cloud.databases(ACCOUNT).map(({ id }) => id));
@@ -118,7 +118,7 @@ export class RecoveryOracle {
     }
     return cloud.databases(ACCOUNT).filter((d) =>
       d.purgeAt !== undefined && d.purgeAt < clock.now() + AWAITED_MS && d.tags[TAG.retained] === undefined &&
-      !all.some((object) =>
+      !mayStay(d.id) && !all.some((object) =>
         (this.world.sidelined.has(d.id) && mayNeedOld(object, d)) ||
         records(object, d) || waitsFor(this.world, object, d) || foundLate(this.world, object, d)
       )

@@ -92,6 +92,8 @@ export type Action =
   | { readonly do: "repoint"; readonly name: string; readonly nth: number }
   /** Requests a restore in place from `copy` or, without one, an undo. */
   | { readonly do: "restoreData"; readonly name: string; readonly copy?: string }
+  /** Requests a restore from the newest data that a move has left behind. */
+  | { readonly do: "restoreMoved"; readonly name: string }
   | { readonly do: "move"; readonly name: string; readonly onlyCheck?: boolean }
   /** Withdraws the request for a transfer. */
   | { readonly do: "cancel"; readonly name: string }
@@ -146,6 +148,10 @@ export type Action =
   /** Another login opens a session on the `nth` locked database, so that a purge is rejected. */
   | { readonly do: "session"; readonly nth: number; readonly ms: number }
   | { readonly do: "serverOutage"; readonly nth: number; readonly ms: number }
+  /** Backs up the `nth` server, and restores that backup `ms` later. */
+  | { readonly do: "rollBack"; readonly nth: number; readonly ms: number }
+  /** Drops a resource's database on its server. With `recreates`, an empty one takes its name. */
+  | { readonly do: "dropData"; readonly name: string; readonly recreates: boolean }
   /** Makes the data that transfers have taken out of service older, because its window outlasts any run. */
   | { readonly do: "ageData"; readonly ms: number }
   | { readonly do: "vanish"; readonly nth: number }

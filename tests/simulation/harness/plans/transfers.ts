@@ -65,6 +65,11 @@ function drawOnServers(original: Plan): Plan {
       { do: "annotate", name, key: ANNOTATION.rotatePassword, value: String(n) },
     ];
     if (rng.chance(0.6)) actions.push({ at: at + rng.int(1, 30_000), ...rng.pick(followers) });
+    if (n === 1) {
+      actions.push(
+        ...drawLoss(new Rng(original.seed, "losses"), name, at).filter((each) => each.at < chaosMs),
+      );
+    }
   }
   actions.push(...drawRestores({ ...plan, chaosMs: lastAt }));
   // The default window then ends within the minutes for which a run awaits purges.
@@ -82,6 +87,28 @@ function drawOnServers(original: Plan): Plan {
     cloud: { ...plan.cloud, autogrowAfterMs: 0, minorUpgradeAfterMs: 0, ...(isCalm && CALM_CLOUD) },
     actions: actions.sort((a, b) => a.at - b.at),
   };
+}
+
+/** Lets a server lose the database that moves at `movedAt`, or go back in time. The user then tries a way back. */
+function drawLoss(rng: Rng, name: string, movedAt: number): TimedAction[] {
+  const at = movedAt + rng.int(30_000, 2 * MINUTE);
+  const backupAt = Math.max(0, movedAt + rng.int(-MINUTE, 20_000));
+  const drop: TimedAction = { at, do: "dropData", name, recreates: rng.chance(0.3) };
+  const rollBack = (nth: number): TimedAction => ({ at: backupAt, do: "rollBack", nth, ms: at - backupAt });
+  const loss = rng.pick([[], [drop], [drop], [rollBack(0)], [rollBack(rng.int(0, 2))]]);
+  const later = at + rng.int(1, 3 * MINUTE);
+  const reaction = rng.pick<TimedAction[]>([
+    [],
+    [{ at: later, do: "restoreMoved", name }],
+    [{ at: later, do: "edit", name, change: { onMissing: "Recreate" } }],
+    [{ at: later, do: "edit", name, change: { recoveryWindow: "1m" } }, {
+      at: later + 5_000,
+      do: "delete",
+      name,
+    }],
+    [{ at: later, do: "delete", name }, { at: later + 1, do: "reapply", name, spec: SPEC }],
+  ]);
+  return [...loss, ...reaction];
 }
 
 function drawCopies(plan: Plan, rng: Rng): Plan {

@@ -5,6 +5,7 @@ import { KubeError } from "../../../../src/kube/port.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
 import { API_ERRORS, type Fault, type FaultRule } from "../../../../src/providers/simulated/faults.ts";
 import { requestTransfer, restoreOf, undoOf, withdraw } from "../../../support/transfers/requests.ts";
+import { backUp } from "../../../support/transfers/server_backup.ts";
 import {
   type Action,
   type ConsoleChange,
@@ -80,6 +81,17 @@ function act(world: PlannedWorld, action: Action): void {
         action.name,
         action.copy === undefined ? undoOf(transfers!, action.name) : restoreOf(transfers!, action.copy),
       );
+    case "restoreMoved": {
+      const leftBehind = store.get(key).status?.leftBehind?.at(-1)?.name ?? "";
+      return requestTransfer(transfers!, action.name, { kind: "Restore", leftBehind });
+    }
+    case "dropData": {
+      const stored = transfers!.storage.find(store.get(key).status?.providerId ?? "");
+      if (stored === undefined || !transfers!.storage.acceptsWrites(stored)) return;
+      return action.recreates ? transfers!.recreate(stored.cloud.id) : cloud.remove(stored.cloud.id);
+    }
+    case "rollBack":
+      return rollBack(world, action);
     case "move":
       return requestTransfer(
         transfers!,
@@ -241,6 +253,19 @@ function act(world: PlannedWorld, action: Action): void {
       cloud.insert({ name: action.name, tags: { [TAG.crName]: action.name, owner: "someone" } });
       return;
   }
+}
+
+function rollBack(world: PlannedWorld, { nth, ms }: Action & { readonly do: "rollBack" }): void {
+  const transfers = world.transfers!;
+  const { identity } = nthOf(transfers.servers.all, nth)!;
+  const restore = backUp(transfers, identity);
+  world.clock.setTimeout(() => {
+    // Between its switch and its end, a move rightly stops for an administrator if a server forgets the switch.
+    const isSwitching = transfers.storage.all().some(({ ledger }) => ledger?.move?.stage === "switched");
+    if (world.faultsEnded || isSwitching) return;
+    world.observer.trace("plan", `server ${identity} goes back by ${ms} ms`);
+    restore();
+  }, ms);
 }
 
 function tamperWithSecret(

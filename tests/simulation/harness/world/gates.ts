@@ -95,6 +95,9 @@ function gatedTransfers(inner: Transfers, gate: Gate): Transfers {
     target: (transfer) => gated(inner.target(transfer), transfer.target),
     purgeReplaced: (id, request, options) =>
       call(`purgeReplaced ${id}`, options, (o) => inner.purgeReplaced(id, request, o)),
+    purgeLeftBehind: (id, request, options) =>
+      call(`purgeLeftBehind ${id}`, options, (o) => inner.purgeLeftBehind(id, request, o)),
+    retire: (id, request, options) => call(`retire ${id}`, options, (o) => inner.retire(id, request, o)),
   };
 }
 
