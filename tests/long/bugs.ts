@@ -20,6 +20,8 @@ const MOVE = "tests/e2e/move/move_test.ts";
 const WRITERS = "tests/e2e/transfers/move_writers_test.ts";
 const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
 const DRAIN = "tests/e2e/drain/drain_test.ts";
+const PLANS = "tests/simulation/transfers_test.ts";
+const POINTS = "tests/scenarios/copies/restore_points_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
 
 /** The planted bugs by name. */
@@ -306,7 +308,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a deletion cuts the window of replaced data short": {
     file: "src/actor/operations/delete.ts",
-    edit: ["promisedSeconds(database))", "0)"],
+    edit: ["Math.max(ownSeconds, promisedSeconds(", "Math.min(ownSeconds, promisedSeconds("],
     test: ["tests/scenarios/copies/restore_test.ts", "waits for the window"],
   },
   "a terminating class is released from the cache alone": {
@@ -330,7 +332,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/recovery/recovery_test.ts", "is tagged as retained"],
   },
   "a purge ignores a resource that waits for the databaseName": {
-    file: "src/account/purger.ts",
+    file: "src/account/purge_dependents.ts",
     edit: ["spec.databaseName === databaseName", "false"],
     test: ["tests/scenarios/recovery/recovery_test.ts", "waits for its databaseName"],
   },
@@ -345,13 +347,13 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/simulation/recovery_oracles_test.ts", "an expired database is purged"],
   },
   "a purge ignores a resource that records the database": {
-    file: "src/account/purger.ts",
+    file: "src/account/purge_dependents.ts",
     edit: ["status.providerId === id || status.internal?.repointingTo === id", "false"],
     test: ["tests/simulation/recovery_oracles_test.ts", "a resource that records the database"],
   },
   "a purge ignores a waiting resource": {
-    file: "src/account/purger.ts",
-    edit: ["isSuccessor || ", ""],
+    file: "src/account/purge_dependents.ts",
+    edit: ["!isSuperseded(purge.database) && expectsData(object, purge)", "false"],
     test: ["tests/simulation/recovery_oracles_test.ts", "a spec that does not fit"],
   },
   "a purge trusts the watch cache": {
@@ -361,7 +363,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a long overdue purge is not postponed": {
     file: "src/account/purger.ts",
-    edit: ["unseenMs > OVERDUE_MS + account.periodMs", "false"],
+    edit: ["<= OVERDUE_MS + account.periodMs", "< Infinity"],
     test: ["tests/simulation/recovery_oracles_test.ts", "purge is postponed"],
   },
   "PostgreSQL's purge takes no mutex": {
@@ -451,7 +453,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "PostgreSQL's purge drops a database that was created again": {
     file: "src/providers/postgres/lifecycle/remove.ts",
-    edit: [" || isRecreated(row, record)", ""],
+    edit: ["instances.some((each) => isRecreated(each, record)) || ", ""],
     test: [POSTGRES, "that was created again"],
   },
   "MySQL's purge drops the next database of the same name": {
@@ -481,7 +483,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a restore leaves the replaced database open": {
     file: "src/providers/postgres/restore/swap.ts",
-    edit: ["closeSibling(found, outgoing),", ""],
+    edit: [", closeSibling(found, outgoing)", ""],
     test: ["tests/e2e/transfers/restore_test.ts", "only the data: generated"],
   },
   "a restore purges the original of an import": {
@@ -601,7 +603,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a move back drops replaced data": {
     file: "src/providers/postgres/move/target.ts",
-    edit: [", ...allSiblings(earlier)", ""],
+    edit: [" ?? allSiblings(earlier)[0]?.name", ""],
     test: [MOVE_STEPS, "a restore had replaced"],
   },
   "a move loses what changed while its Job started": {
@@ -620,9 +622,9 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [DRAIN, "kubectl edb drain"],
   },
   "a move's old database is purged although its resource is now retained": {
-    file: "src/account/purger.ts",
-    edit: ["keepsOldDatabase(object)", "false"],
-    test: [DRAIN, "kubectl edb drain"],
+    file: "src/account/purge_dependents.ts",
+    edit: [" || keepsOldDatabase(object)", ""],
+    test: [MOVE_SCENARIOS, "not purged while its resource is retained"],
   },
   // The oracle that catches each of the next bugs is in parentheses.
   "a move commits after its Job has failed (lost-rows)": {
@@ -670,5 +672,65 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       "tests/scenarios/copies/interruptions_test.ts",
       "another account ends a transfer of the kind Restore",
     ],
+  },
+  "an old database is purged although the new one is lost": {
+    file: "src/account/purge_dependents.ts",
+    edit: ["if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);", ""],
+    test: [PLANS, "is dropped"],
+  },
+  "an old database is purged although the new one was recreated": {
+    file: "src/account/purger.ts",
+    edit: [" && !predatesRecreation(old, successor)", ""],
+    test: [PLANS, "is recreated"],
+  },
+  "an old database is purged before its deleted successor": {
+    file: "src/account/purger.ts",
+    edit: ['if (succession === "released") return undefined;', ""],
+    test: [PLANS, "is deleted"],
+  },
+  "an old database outlasts its successor's purge": {
+    file: "src/account/purger.ts",
+    edit: ["await this.#dropLeftBehind(database, how);", ""],
+    test: [POINTS, "10m also erases"],
+  },
+  "a deletion without a window leaves the old database": {
+    file: "src/actor/operations/delete.ts",
+    edit: ["await mutation.purgeLeftBehind(old, isAllowed)", "void old"],
+    test: [POINTS, "0s also erases"],
+  },
+  "a deletion cuts the window of replaced data on an earlier server short": {
+    file: "src/resource/model/replaced.ts",
+    edit: ["[database, ...leftBehind]", "[database]"],
+    test: [POINTS, "keeps replaced data that a move"],
+  },
+  "replaced data is purged although the database was recreated": {
+    file: "src/resource/model/replaced.ts",
+    edit: ["if (isBefore(replacedAt, recreatedAt)) return undefined;", ""],
+    test: [PLANS, "is recreated"],
+  },
+  "a namesake starts empty beside an old database": {
+    file: "src/account/predecessors.ts",
+    edit: ["isLeftBehind(database)) return true", "isLeftBehind(database)) return false"],
+    test: [PLANS, "applied again"],
+  },
+  "an empty database replaces one that has replaced data": {
+    file: "src/actor/guarded_mutation.ts",
+    edit: ["!isTerminating(ctx.object) }", "false }"],
+    test: [POINTS, "beside replaced data"],
+  },
+  "a reopened old database stays open": {
+    file: "src/account/old_database_guard.ts",
+    edit: ["await client.transfer(id, (transfers, o) => transfers.retire(id, request, o), how);", ""],
+    test: [PLANS, "goes back"],
+  },
+  "a reopened old database is locked although the new one was recreated": {
+    file: "src/account/old_database_guard.ts",
+    edit: [" || next.transfers?.recreatedAt", ""],
+    test: [POINTS, "Warning if the new one was recreated"],
+  },
+  "a reopened old database is locked although its resource is paused": {
+    file: "src/account/old_database_guard.ts",
+    edit: ["specOf(resource).paused || ", ""],
+    test: [POINTS, "Warning if its resource is paused"],
   },
 };

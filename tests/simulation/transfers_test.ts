@@ -7,14 +7,20 @@ import { assert, assertEquals } from "@std/assert";
 import { EMPTY_PLAN, type TimedAction } from "./harness/plans/plan.ts";
 import { runPlan } from "./harness/run.ts";
 
-const spec = { engine: "postgres", version: "14", sizeGb: 10, connectionSecretRef: {} };
+const spec = {
+  engine: "postgres",
+  version: "14",
+  sizeGb: 10,
+  connectionSecretRef: {},
+  onMissing: "Report",
+} as const;
 const WEEK = 7 * 86_400_000;
 
 /** Runs the actions on the resources `a` and `b`, and returns what happened in their transfers. */
 async function run(...actions: TimedAction[]): Promise<string[]> {
   const { violation, coverage } = await runPlan({
     ...EMPTY_PLAN,
-    chaosMs: 120_000,
+    chaosMs: Math.max(...actions.map(({ at }) => at), 110_000) + 10_000,
     cloud: { recovery: true, provisionMs: 100, modifyMs: 100 },
     transfers: { servers: ["one", "two"], faultRate: 0, jobFaultRate: 0, jobMs: 500 },
     actions: [{ at: 0, do: "create", name: "a", spec }, { at: 0, do: "create", name: "b", spec }, ...actions],
@@ -41,3 +47,35 @@ Deno.test("a plan whose move is paused for good ends with one database open", as
   );
   assert(steps.includes("Move Filling"), `${steps}`);
 });
+
+/** The oracles alone judge these plans, in which `a` has replaced data on its first server and `b` on its only one. */
+const LOSSES: Record<string, (name: string) => TimedAction[]> = {
+  "is dropped": (name) => [{ at: 80_000, do: "dropData", name, recreates: false }],
+  "is recreated": (name) => [{ at: 80_000, do: "dropData", name, recreates: true }],
+  "is deleted": (
+    name,
+  ) => [{ at: 80_000, do: "edit", name, change: { recoveryWindow: "30d" } }, {
+    at: 85_000,
+    do: "delete",
+    name,
+  }],
+  "is dropped, deleted and applied again": (name) => [
+    { at: 70_000, do: "dropData", name, recreates: false },
+    { at: 75_000, do: "delete", name },
+    { at: 400_000, do: "create", name, spec },
+  ],
+  "goes back in time with its old server": () => [{ at: 49_000, do: "rollBack", nth: 0, ms: 30_000 }],
+};
+for (const [what, loss] of Object.entries(LOSSES)) {
+  Deno.test(`a plan keeps the last good data if a database ${what}`, async () => {
+    const steps = await run(
+      { at: 20_000, do: "restoreData", name: "a", copy: "b" },
+      { at: 35_000, do: "restoreData", name: "b", copy: "a" },
+      { at: 50_000, do: "move", name: "a" },
+      ...loss("a"),
+      ...loss("b"),
+      { at: 410_000, do: "ageData", ms: WEEK - 600_000 },
+    );
+    assert(steps.includes("Move committed"), `${steps}`);
+  });
+}

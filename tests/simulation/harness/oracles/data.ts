@@ -145,7 +145,7 @@ export class DataOracle {
       const stored = this.storage.find(status?.providerId ?? "");
       const isInSync = status?.conditions?.every((condition) => condition.status === "True");
       const isKept = status?.policies?.deletionPolicy !== "Delete" || spec.deletionProtection;
-      if (stored === undefined || !isInSync || isKept) return [];
+      if (stored === undefined || !isInSync || isKept || stored.ledger?.recreatedAt) return [];
       return this.storage.replacedOf(stored)
         .filter(({ ageSeconds, windowSeconds = Infinity }) => ageSeconds + 600 > windowSeconds)
         .map(({ name }) => `${name} of ${stored.cloud.id} is not purged`);
