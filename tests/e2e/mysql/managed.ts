@@ -61,11 +61,9 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
       const { closed, warnings } = await besidesOptionalGrants(provider);
       assertEquals([closed, warnings.map((text) => fixIn(text)[0]!.split(" ")[2])], [
         undefined,
-        profile.warnings ?? [],
+        profile.warning === undefined ? [] : [profile.warning.variable],
       ]);
-      if (warnings.length > 0) {
-        await assertRefused(migrate("early"), /^ER_(BINLOG_CREATE_ROUTINE_NEED_SUPER|TABLE_WITHOUT_PK):/);
-      }
+      if (profile.warning !== undefined) await assertRefused(migrate("early"), profile.warning.error);
       for (const warning of warnings) await runFix(server, warning);
       assertEquals((await besidesOptionalGrants(provider)).warnings, []);
       await migrate("late");

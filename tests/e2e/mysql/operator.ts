@@ -59,10 +59,13 @@ Deno.test("mysql2 needs only the Secret on a TLS-only server", { ignore: !LONG }
   await ns.ready("shop");
   const first = (await ns.secret("shop-connection"))!;
   assertEquals([first.type, first.sslmode, first.database], ["mysql", "verify-full", "db_shop"]);
-  const limit = `SELECT max_user_connections AS n FROM mysql.user WHERE user = '${first.username}'`;
-  assertEquals(Number((await server.sql(limit))[0]!.n), 20);
+  const [user] = await server.sql(
+    `SELECT max_user_connections AS n, ssl_type AS tls FROM mysql.user WHERE user = '${first.username}'`,
+  );
+  assertEquals([Number(user!.n), user!.tls], [20, "ANY"]);
   await write(kube.dir, first);
-  await assertRefused(connect({ uri: first.uri! }), /^ER_SECURE_TRANSPORT_REQUIRED:/);
+  // The same URI fails without TLS. MySQL checks the user's REQUIRE SSL before require_secure_transport.
+  await assertRefused(connect({ uri: first.uri! }), /^ER_ACCESS_DENIED_ERROR:/);
 
   await ns.patch("shop", { spec: { deletionPolicy: "Delete" } });
   await ns.annotate("shop", ANNOTATION.rotatePassword, "1");

@@ -15,8 +15,8 @@ interface Profile {
   readonly flags?: readonly string[];
   /** The section of the documentation that sets up the operator. Without one, it uses the administrator. */
   readonly section?: string;
-  /** The variables that the class must warn about. */
-  readonly warnings?: readonly string[];
+  /** The variable that the class must warn about, and the error with which it fails a migration. */
+  readonly warning?: { readonly variable: string; readonly error: RegExp };
   readonly otherLogins?: readonly string[];
 }
 
@@ -26,7 +26,10 @@ const throughRole = (role: string, privileges: string) =>
   GRANT ${role} TO master; SET DEFAULT ROLE ${role} TO master;`;
 const killer = (name: string) => `CREATE PROCEDURE mysql.${name}(thread BIGINT) KILL thread;`;
 
-const BINARY_LOG = { flags: ["--log-bin=binlog"], warnings: ["log_bin_trust_function_creators"] };
+const BINARY_LOG = {
+  flags: ["--log-bin=binlog"],
+  warning: { variable: "log_bin_trust_function_creators", error: /^ER_BINLOG_CREATE_ROUTINE_NEED_SUPER:/ },
+};
 const RDS_SECTION = "RDS for MySQL, RDS for MariaDB and Aurora MySQL";
 const RDS_MARIADB = { ...BINARY_LOG, engine: "mariadb", sql: direct(COMMON) + killer("rds_kill") } as const;
 const RDS_MYSQL = {
@@ -59,7 +62,7 @@ export const PROFILES: Record<string, Profile> = {
     ],
     sql: direct(COMMON) + killer("az_kill"),
     section: "Azure Database for MySQL",
-    warnings: ["sql_generate_invisible_primary_key"],
+    warning: { variable: "sql_generate_invisible_primary_key", error: /^ER_MULTIPLE_PRI_KEY:/ },
   },
   "a password policy": {
     engine: "mysql",
