@@ -1,18 +1,22 @@
 /** `connectionLimit` bounds a database, and the operator can still act on a full server. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { delay } from "@std/async";
 import { IDLE_SECONDS } from "../../../src/providers/sql/call.ts";
 import { equal } from "../../../src/util/equal.ts";
 import type { Subject, Tests } from "../../contract/provider/sql/subject.ts";
 import { probe } from "../../support/operator_process.ts";
-import { CALL } from "../../support/provider_calls.ts";
+import { CALL, waitFor } from "../../support/provider_calls.ts";
 import { CLASSES, TestCluster } from "./cluster.ts";
 import { withGrants } from "./usernames.ts";
 
 type Secret = Record<string, string>;
 
 async function start(f: Subject, connectionLimit?: string): Promise<TestCluster> {
-  const spec = { provider: f.provider.name, pollInterval: "1h", parameters: { connectionLimit } };
+  const spec = {
+    provider: f.provider.name,
+    defaults: { pollInterval: "1h" },
+    parameters: { connectionLimit },
+  };
   const cluster = await TestCluster.start(spec, { servers: f.url });
   cluster.spec = f.spec;
   return cluster;
@@ -84,6 +88,15 @@ class Greedy implements AsyncDisposable {
     return max;
   }
 
+  /** Opens `count` more sessions. It retries, because the operator's login check can hold a connection for a moment. */
+  async add(secret: Secret, count: number): Promise<void> {
+    const total = this.sessions.length + count;
+    await waitFor(`${total} sessions`, async () => {
+      await this.fill(secret, total - this.sessions.length);
+      return this.sessions.length === total;
+    });
+  }
+
   async countOpen(): Promise<number> {
     return (await Promise.all(this.sessions.map((session) => session.isOpen()))).filter(Boolean).length;
   }
@@ -125,10 +138,16 @@ export const CONNECTION_LIMIT_TESTS: Tests = withGrants({
     await cluster.create("shop", { users: [WRITER] });
     const secret = await cluster.secret("shop", "-app");
     await using app = new Greedy(f);
-    assertEquals(await app.fill(secret, 5), 5);
-    await setLimit(cluster, "20");
-    await hasShares(f, cluster, { limit: 20, main: 10, users: { app: 10 } });
-    assertEquals(await app.fill(secret, 5), 5);
+    {
+      await using early = new Greedy(f);
+      await early.add(secret, 5);
+      await setLimit(cluster, "20");
+      await hasShares(f, cluster, { limit: 20, main: 10, users: { app: 10 } });
+      await app.add(secret, 5);
+      assertEquals(await early.countOpen(), 5);
+    }
+    // MySQL does not count sessions from before the first limit, so it would admit the login check as an eleventh.
+    await app.add(secret, 5);
     await setLimit(cluster, "21");
     await hasShares(f, cluster, { limit: 21, main: 11, users: { app: 10 } });
 
@@ -139,7 +158,7 @@ export const CONNECTION_LIMIT_TESTS: Tests = withGrants({
     // The Warning's advice.
     await cluster.edit("shop", { users: [{ ...WRITER, connectionLimit: 13 }] });
     await hasShares(f, cluster, { limit: 14, main: 1, users: { app: 13 } });
-    assertEquals(await app.fill(secret, 3), 3);
+    await app.add(secret, 3);
   },
 
   async "a new writer takes half of the main user's connectionLimit, with a Warning"(f) {
@@ -274,11 +293,17 @@ export const CONNECTION_LIMIT_TESTS: Tests = withGrants({
       await others.fill(administrator);
       return (await cluster.get("shop"))!.status?.observed?.connections?.limit === 5;
     });
-    const { text } = await probe(cluster.operator!, "/metrics");
+    // The gauges show the last poll, which can have come just after the replaced provider freed a connection.
+    await cluster.request("PATCH", `${CLASSES}/production`, { spec: { defaults: { pollInterval: "10s" } } });
+    let text = "";
     const value = (name: string) =>
       Number(new RegExp(`^externaldatabase_${name}.* (\\d+)$`, "m").exec(text)?.[1]);
+    await cluster.until("a poll of the full server", async () => {
+      await others.fill(administrator);
+      ({ text } = await probe(cluster.operator!, "/metrics"));
+      return value("server_connections") >= value("server_max_connections");
+    });
     assertEquals(value('database_connections.*name="shop"'), app.sessions.length);
-    assert(value("server_connections") >= value("server_max_connections"));
     assertMatch(text, /^externaldatabase_database_bytes.*name="shop"/m);
 
     await others.fill(administrator);

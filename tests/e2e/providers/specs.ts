@@ -6,7 +6,7 @@ import { CLASSES, SECRETS, TestCluster } from "./cluster.ts";
 
 /** Starts an operator whose polls are too rare to help a test. */
 async function start(f: Subject): Promise<TestCluster> {
-  const cluster = await TestCluster.start({ provider: f.provider.name, pollInterval: "1h" }, {
+  const cluster = await TestCluster.start({ provider: f.provider.name, defaults: { pollInterval: "1h" } }, {
     servers: f.url,
   });
   cluster.spec = f.spec;
