@@ -103,7 +103,7 @@ export class OldDatabaseGuard implements PollConsumer {
     ) {
       return `It stays open, because the database that took its place is not seen in service. ${KEEP_OUT}`;
     }
-    const user = [...resources.all()].find(({ status }) => status?.providerId === id);
+    const user = [...resources.all()].find((each) => each.status?.providerId === id && !isObserveOnly(each));
     if (user !== undefined || (resource && (specOf(resource).paused || isObserveOnly(resource)))) {
       return `It stays open, because a resource uses it, is paused or is ObserveOnly. Database ${
         quote(next.id)

@@ -313,3 +313,21 @@ pointsTest(
     assert(hasRow());
   },
 );
+
+pointsTest(
+  "if the new server goes back to the middle of the move, the advice restores the old data",
+  async (rig) => {
+    const { world } = rig;
+    const hasRow = rig.mark();
+    rig.begin();
+    await rig.reach("Filling");
+    const goBack = backUp(rig.transfers, "b");
+    await rig.reach("Complete");
+    await world.available("orders");
+    goBack();
+    await rig.expire();
+    assertEquals(rig.writable(), []);
+    await rig.follow(world.message("orders", "Ready"));
+    assert(hasRow());
+  },
+);

@@ -95,15 +95,20 @@ export class SimulatedTransfers implements Backend {
     this.oracle.setBack(stored);
   }
 
+  /**
+   * Returns whether the operator rightly leaves a database to a person, and its logins to expire. It is a move's
+   * target whose old database is lost, or a server's backup has brought it back.
+   */
+  needsAdministrator(id: string): boolean {
+    const { attempt = 0, move } = this.storage.find(id)?.copy ?? {};
+    const isLastData = move !== undefined && attempt > 0 && this.world.database(move.from) === undefined;
+    return isLastData || this.oracle.everSetBack.has(id);
+  }
+
   /** Describes the Jobs, logins, open requests and unused targets that exist, for one resource or all. */
   leftovers(uid = ""): string[] {
     const { storage, jobs, world } = this;
-    /** A move's target stays on purpose if the old database is lost, and its login is left to expire. */
-    const isLastData = (id: string) => {
-      const { attempt = 0, move } = storage.find(id)?.copy ?? {};
-      return move !== undefined && attempt > 0 && world.database(move.from) === undefined;
-    };
-    const counts = (id: string) => world.database(id) !== undefined && !isLastData(id);
+    const counts = (id: string) => world.database(id) !== undefined && !this.needsAdministrator(id);
     const records = storage.all().filter(({ cloud }) => counts(cloud.id) && isUp(cloud)).flatMap(
       ({ cloud: { id, tags }, staging, copy, ledger }) => {
         const owner = tags[TAG.uid] ?? "";

@@ -39,11 +39,17 @@ const nameOf = (id: string) => id.slice(id.indexOf("/") + 1);
 
 const generationOf = ({ ledger }: Stored) => ledger?.generation ?? 0;
 
+function isNamesake({ metadata }: ExternalDatabase, { cloud: { tags } }: Stored): boolean {
+  return tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name;
+}
+
 export class DataOracle {
   /** The namespaces that a class lets copy the databases of others. */
   readonly granted = new Set<string>();
   /** The transfers that have committed, in order. */
   readonly commits: TransferRef[] = [];
+  /** The IDs of the databases that a fault has ever replaced with an earlier or an empty one. */
+  readonly everSetBack = new Set<string>();
   /** The rows that each database must have, by {@linkcode nameOf}. */
   readonly #acknowledged = new Map<string, number[]>();
   readonly #confirmed = new Set<string>();
@@ -97,7 +103,7 @@ export class DataOracle {
   /** Notes that a fault has replaced a database or its record with an earlier or an empty one. */
   setBack(stored: Stored): void {
     const { id } = stored.cloud;
-    this.coverage?.add("transfers", "database set back");
+    this.everSetBack.add(id);
     const isSuperseded = this.#sidesOf(id).some((each) =>
       each.ledger?.arrivals?.some(({ from }) => from === id) && generationOf(each) >= generationOf(stored)
     );
@@ -237,14 +243,13 @@ export class DataOracle {
   }
 
   /** Returns whether a new resource must wait, because only this old database has the data of its name. */
-  isWaitedFor(old: Stored, { metadata, spec, status }: ExternalDatabase): boolean {
-    const { tags } = old.cloud;
-    const isNamesake = tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
-      tags[TAG.uid] !== metadata.uid;
-    const isNew = status?.providerId === undefined && spec.ifExists !== "Create" &&
-      spec.providerId === undefined;
-    return isNamesake && isNew && leftOf(old) !== undefined && this.storage.exists(old) &&
+  isWaitedFor(old: Stored, object: ExternalDatabase): boolean {
+    const { metadata, spec, status } = object;
+    const isNew = status?.providerId === undefined && metadata.uid !== old.cloud.tags[TAG.uid];
+    if (!isNew || spec.ifExists === "Create" || spec.providerId !== undefined) return false;
+    const isLast = leftOf(old) !== undefined && this.storage.exists(old) &&
       this.#liveSideOf(old) === undefined;
+    return isLast && isNamesake(object, old);
   }
 
   /** Returns whether a move's old database may outlast its window, because of its successor. */
@@ -252,7 +257,9 @@ export class DataOracle {
     const old = this.storage.find(id);
     if (old === undefined || leftOf(old) === undefined) return false;
     const live = this.#liveSideOf(old);
-    if (live === undefined) return this.world.store.all().some((object) => this.#wants(object, old));
+    if (live === undefined) {
+      return this.world.store.all().some((object) => isNamesake(object, old) || this.#wants(object, old));
+    }
     const { tags } = live.cloud;
     return !isInService(live) || tags[TAG.retained] !== undefined || live.ledger?.recreatedAt !== undefined;
   }

@@ -50,6 +50,7 @@ export function convergenceProblems(world: PlannedWorld, safety: SafetyOracle): 
     if (uid === undefined || uids.has(uid) || record.tags[TAG.retained] !== undefined) continue;
     if (belongsToAnotherCluster(record.tags) || safety.provenance.isCopy(record.id)) continue;
     if (safety.ledger.disowned.has(record.id) || record.state === "Locked") continue;
+    if (world.transfers?.needsAdministrator(record.id)) continue;
     if (mustBeCleanedUp(world, safety, uid, record)) {
       problems.push(`${record.id} (${record.state}) outlives ${record.tags[TAG.crName]}, which vanished`);
     }
@@ -264,6 +265,10 @@ function liveProblem(
   }
   if (observes) return observedProblem(world, safety, object);
   if (cannotCopy(world, object)) return undefined;
+  const { providerId = "" } = status;
+  if (world.transfers?.needsAdministrator(providerId) && world.transfers.isIncomplete(providerId)) {
+    return expectReason(object, "CopyFailed");
+  }
   if (status.providerId === undefined) {
     if (spec.providerId !== undefined) return adoptionProblem(world, safety, object, spec.providerId);
     if (isAmbiguous(world, object)) return undefined;
