@@ -15,7 +15,7 @@ import { force } from "../users/access.ts";
 import { admitRoles } from "../connect_roles.ts";
 import { dropLogin, resetAccess, revokeGrants } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
-import { cannotCopy, compare, contentsOf, missingExtensions } from "../dump/fidelity.ts";
+import { cannotCopy, compare, contentsOf, wantsTemplate } from "../dump/fidelity.ts";
 import { copyProgram } from "../dump/program.ts";
 import { setSettings, trySettings } from "../dump/settings.ts";
 import { completeSteps } from "../lifecycle/create.ts";
@@ -95,7 +95,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   let contents = await makeEmpty(found.record!.copy!.stage !== undefined, found.record!.template);
   // The class's template can provide such extensions too, unless it also has objects that could collide.
   const { template } = server.parameters;
-  if (template !== found.record!.template && missingExtensions(source.contents, contents).length > 0) {
+  if (template !== found.record!.template && wantsTemplate(source.contents, contents)) {
     contents = await makeEmpty(true, template);
   }
   if (found.record!.template !== undefined && !contents.empty) contents = await makeEmpty(true, undefined);
@@ -115,11 +115,13 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
     // COPY does not check SQL_ASCII input, and would store text that the target cannot read.
     encoding: (source.contents.encoding === "SQL_ASCII" ? contents : source.contents).encoding,
     owner: found.owner,
+    forcing: source.forcing,
     skip,
     sharing,
   }, server.parameters.copyImage);
   const warnings = sameNamespace ? source.restoreWarnings : [];
-  return { program, notices: [...source.notices, ...notices, ...unshared, ...unset, ...warnings] };
+  const differences = [source.notices, source.loadNotices, notices, unshared, unset, warnings];
+  return { program, notices: differences.flat() };
 }
 
 /** Drops the target, and returns it as a create from `template` that has only made a new owner role. */

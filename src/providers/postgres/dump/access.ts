@@ -17,6 +17,7 @@ import { IS_TENANT } from "../usernames.ts";
 import type { Session } from "../session.ts";
 import { asRole, dismissVisitor, dropOwned, identifier, literal, revokeAccess } from "../statements.ts";
 import { visit, visitorName } from "../users/visit.ts";
+import { bypassingRoles, setBypass } from "./row_security.ts";
 import { groupsOf, IS_TENANTS_OWN } from "./sharing.ts";
 
 /** Selects the databases in which something depends on role $1. A privilege on a database counts for $2. */
@@ -25,8 +26,8 @@ JOIN pg_roles r ON refclassid = 'pg_authid'::regclass AND refobjid = r.oid LEFT 
 WHERE rolname = $1 AND (dbid = 0 OR datname IN ($2, 'postgres', 'template1'))`;
 
 /**
- * Drops a copy's login. If a third database has granted it something, it stays without a password or
- * memberships, like any other role of a tenant.
+ * Drops a copy's login. If a third database has granted it something, it stays without a password,
+ * memberships or attributes, like any other role of a tenant.
  */
 export async function dropLogin(
   session: Session,
@@ -34,6 +35,7 @@ export async function dropLogin(
   login: string,
 ): Promise<void> {
   if (!await roleExists(session, login)) return;
+  await revokeBypass(session, login);
   if (found !== undefined) {
     // In a source, the sessions, grants and prepared transactions of others must stay as they are.
     const isTarget = found.database.copy !== undefined;
@@ -41,8 +43,10 @@ export async function dropLogin(
     const roles = isTarget ? [login, found.owner] : [login];
     await endAccess(session, scope, roles, []);
     await endPrepared(session, scope, roles);
-    const others = (await ownRoles(session, found.key)).map(({ name }) => name)
-      .filter((name) => name !== visitorName(found.key));
+    const names = (await ownRoles(session, found.key)).map(({ name }) => name);
+    // The tenant's code could act as the login of another dump, and change its password.
+    const withheld = [visitorName(found.key), ...await bypassingRoles(session, names)];
+    const others = names.filter((name) => !withheld.includes(name));
     for (const { database } of await session.query<{ database: string }>(DEPENDENTS, [login, found.name])) {
       const own = database === found.name;
       const text = own
@@ -53,6 +57,15 @@ export async function dropLogin(
     }
   }
   await force(session, [login], dismissVisitor(login));
+}
+
+/** Takes `BYPASSRLS` from a login that has it. The operator cannot if it has meanwhile lost the attribute itself. */
+async function revokeBypass(session: Session, login: string): Promise<void> {
+  const [both] = await session.query(
+    "SELECT FROM pg_roles WHERE rolname IN ($1, session_user) AND rolbypassrls HAVING count(*) = 2",
+    [login],
+  );
+  if (both !== undefined) await force(session, [login], setBypass(login, false));
 }
 
 const GRANTEE = "CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END";

@@ -11,7 +11,6 @@ import { type Differences, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { GRANTS } from "./grants.ts";
-import type { CopyPlan } from "./program.ts";
 import type { Session } from "../session.ts";
 import { identifier } from "../statements.ts";
 
@@ -21,7 +20,7 @@ export function cannotCopy(why: string): ProviderError {
 }
 
 /** SQL that is true for an object that `pg_dump` dumps itself, and not as part of an extension or another object. */
-const dumped = (catalog: string) =>
+export const dumped = (catalog: string) =>
   `o.oid >= 16384 AND NOT EXISTS (SELECT 1 FROM pg_depend
     WHERE classid = '${catalog}'::regclass AND objid = o.oid AND objsubid = 0 AND deptype IN ('e', 'i'))`;
 
@@ -31,9 +30,6 @@ const DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database(
 /** A query for the names of objects, and the text about the first few of them. */
 type Finding = readonly [query: string, describe: (names: string) => string];
 
-/** The fix where any change to the source would weaken its protection. */
-const ASK = "Ask an administrator to copy the database.";
-
 const REFUSALS: readonly Finding[] = [[
   `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
     AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))`,
@@ -42,10 +38,6 @@ const REFUSALS: readonly Finding[] = [[
   "SELECT oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT 1 " +
   "FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT' AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))",
   (names) => `The source's owner cannot read the large objects ${names}. Make it their owner.`,
-], [
-  `SELECT oid::regclass FROM ${RELATIONS} AND relrowsecurity AND row_security_active(oid)`,
-  (names) =>
-    `Row-level security hides rows of ${names} from the source's owner, so a copy would be incomplete. ${ASK}`,
 ], [
   // A dump locks each table and sequence until it ends. The server's lock table overflows at about 1.6 times
   // its nominal size, and other tenants need some of it.
@@ -108,6 +100,8 @@ interface Extension {
   readonly tables: readonly string[];
   /** Whether those tables have rows to dump. */
   readonly hasRows: boolean;
+  /** Whether it only monitors the database, and nothing depends on it. A target can do without it. */
+  readonly isOptional: boolean;
 }
 
 /** What matters about both the source and the target. */
@@ -126,6 +120,13 @@ export interface Contents {
   readonly trusted: Readonly<Record<string, string>>;
 }
 
+/** SQL that is true if the extension `e` is {@linkcode Extension.isOptional}. A view's rule and type are its parts. */
+const IS_OPTIONAL = `CASE WHEN extname IN ('pg_stat_statements', 'pgaudit') AND extconfig IS NULL THEN NOT EXISTS (
+  WITH RECURSIVE parts (catalog, id) AS (SELECT e.tableoid, e.oid
+    UNION SELECT classid, objid FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE deptype IN ('e', 'i'))
+  SELECT FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE (classid, objid) NOT IN (TABLE parts)
+) ELSE false END`;
+
 const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_char(encoding) AS encoding,
   concat_ws('/', datctype, coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', nullif(datcollate, datctype))) AS locale,
   NOT EXISTS (SELECT 1 FROM ${RELATIONS} AND relkind <> 'i' UNION ALL SELECT 1 FROM pg_proc o WHERE ${
@@ -136,6 +137,7 @@ const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_
       array(SELECT nspname || ' ' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY(extconfig)),
       'requires', array(SELECT r.extname FROM pg_depend JOIN pg_extension r ON (refclassid, refobjid) = (r.tableoid, r.oid)
         WHERE (classid, objid) = (e.tableoid, e.oid)),
+      'isOptional', ${IS_OPTIONAL},
       'hasRows', EXISTS (SELECT FROM unnest(extconfig, extcondition) t (id, condition) JOIN pg_class c ON c.oid = id
         WHERE CASE WHEN relkind = 'r' AND has_table_privilege(id, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE')
           THEN query_to_xml(format('SELECT 1 FROM %s %s LIMIT 1', id::regclass, condition), false, true, '')::text <> '' END))
@@ -176,12 +178,27 @@ export function listed(names: readonly string[]): string {
     (names.length > 3 ? " and more" : "");
 }
 
-/** Returns the source's extensions that the target neither has in the same schema nor can install. */
+/** Returns the extensions that the source needs, and the target neither has in the same schema nor can install. */
 export function missingExtensions(source: Contents, target: Contents): Contents["extensions"] {
-  return source.extensions.filter(({ name, schema }) => {
+  return source.extensions.filter(({ name, schema, isOptional }) => {
+    if (isOptional) return false;
     const present = target.extensions.find((each) => each.name === name);
     return present === undefined ? !Object.hasOwn(target.trusted, name) : present.schema !== schema;
   });
+}
+
+/** Returns the source's optional extensions that the target neither has nor can install. */
+function omittedExtensions(source: Contents, target: Contents): Contents["extensions"] {
+  return source.extensions.filter(({ name, isOptional }) =>
+    isOptional && !Object.hasOwn(target.trusted, name) && !target.extensions.some((each) => each.name === name)
+  );
+}
+
+/** Returns whether to make the target again from a template, which may have the extensions that it lacks. */
+export function wantsTemplate(source: Contents, target: Contents): boolean {
+  if (missingExtensions(source, target).length > 0) return true;
+  // An optional extension is no reason to discard those that an administrator has installed.
+  return omittedExtensions(source, target).length > 0 && target.extensions.every(({ name }) => name === "plpgsql");
 }
 
 /** Returns the statements that install the missing extensions, each after those that it requires. */
@@ -209,7 +226,7 @@ export function compare(
   target: Contents,
   { name: database }: CatalogEntry,
   noun: "copy" | "restored database" | "moved database",
-): Pick<CopyPlan, "skip"> & Differences {
+): { readonly skip: readonly string[] } & Differences {
   const create = installStatements(source, target);
   if (create.length > 0) {
     const messages = create.map((_, n) =>
@@ -223,7 +240,16 @@ export function compare(
   const skip: string[] = [];
   const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
     .map((key) => `The ${noun} has the ${key} ${target[key]}, and its source has ${source[key]}.`);
-  for (const { name, version, tables, hasRows } of source.extensions) {
+  const omitted = omittedExtensions(source, target);
+  for (const { name, schema } of omitted) {
+    skip.push(`EXTENSION - ${name}`, `COMMENT - EXTENSION ${name}`);
+    const install = `CREATE EXTENSION IF NOT EXISTS ${name} SCHEMA ${identifier(printable(schema))}`;
+    notices.push(
+      `The ${noun} lacks the extension ${name}, which only an administrator can install. ` +
+        askToRun(install, `afterward, in database ${printable(database)}, if you need it`),
+    );
+  }
+  for (const { name, version, tables, hasRows } of source.extensions.filter((each) => !omitted.includes(each))) {
     const present = target.extensions.find((each) => each.name === name);
     const gets = present?.version ?? target.trusted[name];
     if (gets !== version) {

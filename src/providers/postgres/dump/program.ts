@@ -13,6 +13,8 @@ import { effectiveMode, isVerified } from "../../sql/tls.ts";
 import { identifier } from "../statements.ts";
 import { encodeGrantees, LIST_GRANTS, REPEAT_GRANTS } from "./grants.ts";
 import { LIST_REVOKES, REPEAT_REVOKES } from "./revokes.ts";
+import { FORCE_AGAIN, type Forcing, REQUIRE_SAFE_BYPASS } from "./row_security.ts";
+import { LIST_VIEWS, REFRESH_ENTRIES, REFRESH_VIEWS } from "./views.ts";
 
 /** How long the program waits for {@linkcode CopyPlan.mayStart}. */
 const START_TIMEOUT = "10 minutes";
@@ -117,11 +119,11 @@ await_start() {
 }
 
 # The list is taken on both sides of the dump's snapshot, so that it covers what a migration adds or drops meanwhile.
-list_privileges() { sql SOURCE -c "$LIST_PRIVILEGES" >> privileges 2> dump.log; }
+inspect() { sql SOURCE -v ON_ERROR_STOP=1 -c "$CHECK_SOURCE" -c "$LIST_KEYS" >> keys 2> dump.log; }
 
 dump() {
   use SOURCE
-  list_privileges || return
+  inspect || return
   # pg_dump takes its snapshot as soon as it has connected, before it waits for any lock.
   echo "\${EPOCHREALTIME:-$(date +%s)}" > snapshot_time
   pg_dump "$link" --no-password --format=custom --compress=0 --encoding="$ENCODING" --lock-wait-timeout=30s \\
@@ -133,7 +135,7 @@ dump() {
     sleep 0.1
   done
   wait $pid
-  ended pg_dump $? && list_privileges
+  ended pg_dump $? && inspect
 }
 
 restore() {
@@ -150,13 +152,13 @@ restore() {
 # The source's code can let someone in by changing the login's password or the database's privileges. It can undo
 # neither unnoticed: it does not know the password, and each change gives the database's row a new xmin.
 seal() { sql TARGET -c 'SELECT xmin FROM pg_database WHERE datname = current_database()'; }
-repeat_privileges() {
-  printf '%s\\n' '\\set keys \`cat privileges\`' "$REPEAT_PRIVILEGES" |
+finish() {
+  printf '%s\\n' '\\set keys \`cat keys\`' "$FINISH_TARGET" |
     sql TARGET -v ON_ERROR_STOP=1 -v owner="$OWNER" -v grantees="$GRANTEES"
 }
 
 if before=$(seal 2> restore.log) && await_start && dump | restore 2> restore.log &&
-  repeat_privileges 2> restore.log; then
+  finish 2> restore.log; then
   # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
   sql TARGET -c 'SET statement_timeout = 60000' -c ANALYZE
   [ $? -le 1 ] && [ "$(seal 2> seal.log)" = "$before" ] && { cat snapshot_time > "$RESULT_FILE"; exit 0; }
@@ -187,6 +189,7 @@ export interface CopyPlan {
   readonly encoding: string;
   /** The role that gets the restored objects. */
   readonly owner: string;
+  readonly forcing: Forcing;
   /** What is not restored besides event triggers, as `pg_restore --list` prints it between OIDs and owner. */
   readonly skip: readonly string[];
   /** Without this, the target gets no grants and no publications. */
@@ -210,6 +213,15 @@ export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
   const entries = [...plan.skip, ...publications].map((entry) =>
     entry.replace(/[\r\n]/g, " ").replace(/[$()*+.?[\\^{|]/g, "\\$&")
   );
+  const skip = [`^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?(${kinds}) |(${entries.join("|")}) [^ ]*$)`];
+  const lists = [LIST_REVOKES, LIST_GRANTS];
+  const finish = [REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
+  if (plan.forcing !== "none") {
+    // A view that is refreshed before the policies apply would show the owner every row.
+    skip.push(REFRESH_ENTRIES);
+    lists.push(LIST_VIEWS);
+    finish.push(REFRESH_VIEWS);
+  }
   return {
     major: plan.target.major,
     image,
@@ -219,13 +231,14 @@ export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
       ...variables("TARGET", plan.target),
       ENCODING: plan.encoding,
       OWNER: plan.owner,
-      SKIP: `^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?(${kinds}) |(${entries.join("|")}) [^ ]*$)`,
+      SKIP: skip.join("|"),
       MAY_START: plan.mayStart ?? "",
       AWAIT_START,
       WATCHDOG,
       GRANTEES: encodeGrantees(grantees),
-      LIST_PRIVILEGES: `${LIST_REVOKES} UNION ALL ${LIST_GRANTS}`,
-      REPEAT_PRIVILEGES: `${REPEAT_GRANTS}\n${REPEAT_REVOKES}`,
+      CHECK_SOURCE: REQUIRE_SAFE_BYPASS,
+      LIST_KEYS: lists.join(" UNION ALL "),
+      FINISH_TARGET: finish.join("\n"),
     },
   };
 }

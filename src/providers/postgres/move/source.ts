@@ -108,7 +108,7 @@ async function describe({ session }: Step, found: Recorded): Promise<Blueprint> 
 }
 
 /** Returns a checksum of what a target is made from. It leaves out what the dump itself carries, such as tables. */
-function digestOf({ record, globals, settings, contents, sharing }: Blueprint): string {
+function digestOf({ record, globals, settings, contents, sharing, forcing }: Blueprint): string {
   const { transfers: _, tags: __, ...lasting } = record;
   const roles = globals.roles.toSorted((a, b) => a.name < b.name ? -1 : 1);
   const mentioned = [sharing.grants, sharing.policies].map((all) => all.map(({ role }) => role).toSorted());
@@ -119,6 +119,7 @@ function digestOf({ record, globals, settings, contents, sharing }: Blueprint): 
     contents.extensions,
     mentioned,
     sharing.publications,
+    forcing,
   ];
   return checksum(JSON.stringify(parts));
 }
@@ -138,7 +139,7 @@ async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): P
   return {
     ...blueprint,
     record: { ...found.record, transfers: ledger },
-    connection: await admit(step, found, transfer.owner, login, save),
+    connection: await admit(step, found, transfer.owner, { ...login, forcing: blueprint.forcing }, save),
     mayStart: `(SELECT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolname = session_user) = ${
       startSignal(transfer)
     }`,

@@ -11,8 +11,10 @@ import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
 import { checkSource, contentsOf } from "../dump/fidelity.ts";
 import type { Connection } from "../dump/program.ts";
+import { checkRowSecurity } from "../dump/row_security.ts";
 import { readSettings, withOwnerSchema } from "../dump/settings.ts";
 import { readSharing } from "../dump/sharing.ts";
+import { viewNotices } from "../dump/views.ts";
 import { requireConfined } from "../users/imported.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
@@ -49,7 +51,7 @@ export function databaseSource(
       change(source.id, options, async (step) => {
         await closeSource(step, owner);
         const { found, description } = await inspect(step);
-        const { contents } = description;
+        const { contents, forcing } = description;
         const details = {
           ...description,
           restoreWarnings: await restoreWarnings(
@@ -58,7 +60,7 @@ export function databaseSource(
             contents,
             step.server.parameters.template,
           ),
-          connection: await admit(step, found, owner, login),
+          connection: await admit(step, found, owner, { ...login, forcing }),
         };
         return { bytes: contents.bytes, details };
       }),
@@ -76,11 +78,17 @@ export async function describeSource(session: Session, found: CatalogEntry): Pro
   await regainRoles(session, found);
   await requireConfined(session, found);
   const roles = [found.owner, ...(await ownRoles(session, found.key)).map(({ name }) => name)];
-  const inspected = await visit(session, found, async (inner) => ({
-    notices: await checkSource(inner, roles),
-    contents: await contentsOf(inner),
-    sharing: await readSharing(inner, found),
-  }));
+  const inspected = await visit(session, found, async (inner) => {
+    const notices = await checkSource(inner, roles);
+    const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found);
+    return {
+      notices,
+      forcing,
+      loadNotices: [...reminders, ...await viewNotices(inner, forcing)],
+      contents: await contentsOf(inner),
+      sharing: await readSharing(inner, found),
+    };
+  });
   const namespace = found.database.tags[TAG.namespace];
   const own = await readSettings(session, found);
   const settings = inspected.contents.hasOwnerSchema ? withOwnerSchema(own, found.owner) : own;

@@ -3,12 +3,13 @@
  *
  * @module
  */
+import { isDeepStrictEqual } from "node:util";
 import type { Differences } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { siblingsOf } from "../catalog/siblings.ts";
 import type { Step } from "./step.ts";
 import type { Description } from "../dump/description.ts";
-import { compare, type Contents, contentsOf, missingExtensions } from "../dump/fidelity.ts";
+import { compare, type Contents, contentsOf, missingExtensions, wantsTemplate } from "../dump/fidelity.ts";
 import type { CopyPlan } from "../dump/program.ts";
 import { planSharing } from "../dump/sharing.ts";
 import { createFromTemplate } from "../lifecycle/create.ts";
@@ -60,18 +61,10 @@ export async function makeStaging(
   source: Description,
   moved?: LocaleOptions,
 ): Promise<Omit<CopyPlan, "source" | "target"> & Differences> {
-  const { server: { parameters: { template } }, session } = step;
-  const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, true);
+  const { sharing, notices: unshared } = await planSharing(step.session, found, source.sharing, true);
   const locale = moved ?? await readLocale(session, found.name);
-  let staging = await createEmpty(step, found, name, source.contents, locale);
-  let missing = missingExtensions(source.contents, staging);
-  if (missing.length > 0 && template !== undefined) {
-    await dropSibling(session, found, { name, limit: -1 });
-    await session.mutate(endTenantSessions(template, []));
-    staging = await createEmpty(step, found, name, source.contents, locale, template);
-    // A template's other objects could collide with the source's.
-    if (staging.empty) missing = missingExtensions(source.contents, staging);
-  }
+  const staging = await createFitting(step, found, name, source.contents, locale);
+  const missing = missingExtensions(source.contents, staging);
   if (missing.length > 0) throw cannotRestore(extensionProblem(missing));
   const { skip, notices: different } = compare(
     source.contents,
@@ -79,7 +72,7 @@ export async function makeStaging(
     found,
     moved ? "moved database" : "restored database",
   );
-  const notices = [...different, ...unshared];
+  const notices = [...source.loadNotices, ...different, ...unshared];
   if (staging.isOpen && found.record!.users?.some(({ access }) => access !== "Owner")) {
     const fix = "GRANT ALL ON SCHEMA public TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC";
     notices.push(
@@ -88,7 +81,31 @@ export async function makeStaging(
     );
   }
   const { encoding } = source.contents.encoding === "SQL_ASCII" ? staging : source.contents;
-  return { owner: found.owner, encoding, skip, sharing, notices };
+  return { owner: found.owner, forcing: source.forcing, encoding, skip, sharing, notices };
+}
+
+/** Makes the empty database, from the class's template if that is of use for the source's extensions. */
+async function createFitting(
+  step: Step,
+  found: CatalogEntry,
+  name: string,
+  source: Contents,
+  locale: LocaleOptions | undefined,
+) {
+  const { server: { parameters: { template } }, session } = step;
+  const plain = await createEmpty(step, found, name, source, locale);
+  if (template === undefined || !wantsTemplate(source, plain)) return plain;
+  const isRequired = missingExtensions(source, plain).length > 0;
+  if (!isRequired && !isDeepStrictEqual(await readLocale(session, template), await readLocale(session, name))) {
+    return plain;
+  }
+  await dropSibling(session, found, { name, limit: -1 });
+  await session.mutate(endTenantSessions(template, []));
+  const seeded = await createEmpty(step, found, name, source, locale, template);
+  if (seeded.empty) return seeded;
+  // A template's other objects could collide with the source's.
+  await dropSibling(session, found, { name, limit: -1 });
+  return await createEmpty(step, found, name, source, locale);
 }
 
 async function createEmpty(

@@ -3,14 +3,17 @@
  *
  * @module
  */
+import { randomUUID } from "node:crypto";
 import type { TemporaryLogin } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { cannotCopy } from "../dump/fidelity.ts";
 import { type Connection, routeTo } from "../dump/program.ts";
+import { bypassingRoles, type Forcing, setBypass } from "../dump/row_security.ts";
 import { versionOf } from "../catalog/versions.ts";
-import { admitVisitor, limitConnections } from "../statements.ts";
+import { admitVisitor, limitConnections, retireRole } from "../statements.ts";
+import { force } from "../users/access.ts";
 import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "../users/passwords.ts";
-import { copyLoginName } from "../users/users.ts";
+import { copyLoginName, roleExists } from "../users/users.ts";
 import type { Step } from "./step.ts";
 
 /** The dump and its watchdog need one each, and a session that has just ended may still count. */
@@ -24,14 +27,21 @@ export async function admit(
   { server, session }: Step,
   { key, name, owner, row }: CatalogEntry,
   holder: string,
-  { password, seconds }: TemporaryLogin,
+  { password, seconds, forcing }: TemporaryLogin & { readonly forcing?: Forcing },
   ...also: string[]
 ): Promise<Connection> {
   if (!isUsablePassword(password)) throw cannotCopy(UNUSABLE_PASSWORD);
   const user = copyLoginName(key, holder);
+  const needsBypass = forcing === "forced";
+  // A tenant can keep an earlier login from being dropped. A function that it owns would run with its attributes.
+  const mustBeNew = needsBypass || (await bypassingRoles(session, [user])).length > 0;
+  if (mustBeNew && await roleExists(session, user)) {
+    await force(session, [user], retireRole(user, copyLoginName(key, randomUUID())));
+  }
   const { major } = versionOf(row.version);
   const until = new Date(row.now.getTime() + seconds * 1_000).toISOString();
   const create = admitVisitor(user, [owner], major, await scramVerifier(password), until);
-  await session.mutate([create, ...limitConnections(user, LOGIN_CONNECTIONS), ...also].join("; "));
+  const bypass = needsBypass ? [setBypass(user, true)] : [];
+  await session.mutate([create, ...bypass, ...limitConnections(user, LOGIN_CONNECTIONS), ...also].join("; "));
   return { ...routeTo(server.address), database: name, user, password, major };
 }
