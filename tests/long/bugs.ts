@@ -18,6 +18,7 @@ const POSTGRES = "tests/e2e/postgres/contract_test.ts";
 const MYSQL = "tests/e2e/mysql/contract.ts";
 const MOVE = "tests/e2e/move/move_test.ts";
 const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
+const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
 const DRAIN = "tests/e2e/drain/drain_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
 
@@ -412,6 +413,26 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/providers/postgres/transfer/source.ts",
     edit: ["requireState(found, source.owner,", "requireState(found, found.database.tags[TAG.uid]!,"],
     test: [POSTGRES, "to copy another resource's"],
+  },
+  "a dump bypasses the policies of a table that appeared after the check": {
+    file: "src/providers/postgres/dump/row_security.ts",
+    edit: ["IF hazard IS NOT NULL", "IF false"],
+    test: [ROW_SECURITY, "another role's table"],
+  },
+  "a dump's login that cannot be dropped keeps BYPASSRLS": {
+    file: "src/providers/postgres/dump/access.ts",
+    edit: ["await revokeBypass(session, login);", ""],
+    test: [ROW_SECURITY, "keeps from being dropped"],
+  },
+  "a login that a tenant has kept gets BYPASSRLS": {
+    file: "src/providers/postgres/transfer/temporary_login.ts",
+    edit: ["if (mustBeNew && ", "if (false && "],
+    test: [ROW_SECURITY, "keeps from being dropped"],
+  },
+  "a visitor can act as a login with BYPASSRLS": {
+    file: "src/providers/postgres/dump/access.ts",
+    edit: [", ...await bypassingRoles(session, names)]", "]"],
+    test: [ROW_SECURITY, "never acts as"],
   },
   "PostgreSQL completes any attempt of a copy": {
     file: "src/providers/postgres/copy/target.ts",

@@ -79,7 +79,8 @@ withSource("a copy under write load is consistent and complete", async (server, 
     while (writing) await sql(server, write, source.login);
   })();
   const program = await copy.fill(2).finally(() => (writing = false, load));
-  assertEquals([program.image, program.major, program.notices], ["mirror/pg:{major}-x", 15, []]);
+  assertEquals([program.image, program.major], ["mirror/pg:{major}-x", 15]);
+  assertEquals(program.notices.map((notice) => notice.includes("materialized views public.m ")), [true]);
   assert(!program.command.join().includes(COPY_PASSWORD));
 
   const { state, endpoint, copy: progress } = await other.get(copy.id, CALL);
@@ -210,11 +211,6 @@ withSource("what a copy cannot reproduce is refused or reported", async (server,
   const admin = { database: source.database };
   for (
     const [name, cause, undo] of [
-      [
-        "t",
-        "ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY",
-        "ALTER TABLE t NO FORCE ROW LEVEL SECURITY",
-      ],
       ["mine", `CREATE POLICY mine ON t TO ${source.user} USING (true)`, "DROP POLICY mine ON t"],
       ["audit", "CREATE TABLE audit ()", `GRANT SELECT ON audit TO ${source.user}`],
       [

@@ -25,13 +25,15 @@ async function startServers() {
 async function setUp(stack: AsyncDisposableStack) {
   const [from, to] = await (servers ??= startServers());
   const provider = stack.use(providerOn([from.urlOf(OPERATOR), to.urlOf(OPERATOR)]));
-  const live = await newTenant(from, stack.use(providerOn(from.urlOf(OPERATOR))));
+  const home = stack.use(providerOn(from.urlOf(OPERATOR)));
+  const live = await newTenant(from, home);
   const { database } = live;
   const record = `externaldatabase.records WHERE database = '${database}'`;
   const f = {
     from,
     to,
     provider,
+    home,
     live,
     db: restoring(from, provider, live),
     request: () => newMove(provider, live),
@@ -65,6 +67,20 @@ async function assertFails(call: Promise<unknown>, cause: string, expected = "re
   assertEquals(errorClass, expected, message);
   assertStringIncludes(message, cause);
 }
+
+test("says beforehand that it recomputes a materialized view", async (f) => {
+  await f.db.sql(`CREATE MATERIALIZED VIEW stale AS TABLE t; INSERT INTO t VALUES (2);
+    CREATE MATERIALIZED VIEW unfilled AS TABLE t WITH NO DATA`);
+  const named = (notices: readonly string[]) => notices.join().match(/stale|unfilled/g);
+  const copy = await f.db.copy(f.home);
+  assertEquals([named(copy.notices), named(await f.db.check(copy))], [["stale"], ["stale"]]);
+  const move = await f.request();
+  const { details } = await move.source().describe(CALL);
+  assertEquals(named((await move.target().check(details, CALL)).notices), ["stale"]);
+  await move.fill();
+  await move.finish();
+  assertEquals(await sql(f.to, "TABLE stale ORDER BY 1", f.live.login), [{ n: 1 }, { n: 2 }]);
+});
 
 test("keeps its filled database unless the old server proves that it is not needed", async (f) => {
   const backups = [await f.backUp()];

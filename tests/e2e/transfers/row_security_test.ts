@@ -52,7 +52,9 @@ async function assertForced(server: PostgresServer, login: Live["login"]): Promi
   for (const table of ["t", "parted"]) {
     assertEquals(await column(server, `TABLE ${table} ORDER BY 1`, admin), [1, 2, 3]);
   }
-  for (const name of ["t", "visible", "derived"]) assertEquals(await column(server, `TABLE ${name}`, login), [1]);
+  for (const name of ["t", "visible", "derived"]) {
+    assertEquals(await column(server, `TABLE ${name}`, login), [1]);
+  }
   assertEquals(await outcome(server, login, "TABLE unfilled"), "55000");
   await sql(server, "SET app.n = 2; REFRESH MATERIALIZED VIEW per_user", login);
   assertEquals(await column(server, "TABLE per_user", login), [2]);
@@ -154,7 +156,8 @@ Deno.test("a dump never bypasses the policies of another role's table", async ()
 
 for (
   const [hazard, create] of Object.entries({
-    "an extension's table with policies": `CREATE TABLE ${LONGEST} (n int); GRANT SELECT (n) ON ${LONGEST} TO PUBLIC;
+    "an extension's table with policies":
+      `CREATE TABLE ${LONGEST} (n int); GRANT SELECT (n) ON ${LONGEST} TO PUBLIC;
       ALTER TABLE ${LONGEST} ENABLE ROW LEVEL SECURITY; ALTER EXTENSION plpgsql ADD TABLE ${LONGEST}`,
     "a login trigger": `CREATE FUNCTION greet() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
       CREATE EVENT TRIGGER greet ON login EXECUTE FUNCTION greet()`,
@@ -162,7 +165,11 @@ for (
 ) {
   Deno.test(`beside ${hazard}, the owner must suspend the forcing`, async () => {
     await using stack = new AsyncDisposableStack();
-    const { server, provider, live, db } = await setUp(stack, undefined, `d${create.length}${LONGEST}`.slice(0, 63));
+    const { server, provider, live, db } = await setUp(
+      stack,
+      undefined,
+      `d${create.length}${LONGEST}`.slice(0, 63),
+    );
     await db.admin(create);
     await using copy = await newCopy(server, provider, live);
     await db.sql(advice(await refusal(copy.open())));

@@ -121,7 +121,8 @@ export interface Contents {
 }
 
 /** SQL that is true if the extension `e` is {@linkcode Extension.isOptional}. A view's rule and type are its parts. */
-const IS_OPTIONAL = `CASE WHEN extname IN ('pg_stat_statements', 'pgaudit') AND extconfig IS NULL THEN NOT EXISTS (
+const IS_OPTIONAL =
+  `CASE WHEN extname IN ('pg_stat_statements', 'pgaudit') AND extconfig IS NULL THEN NOT EXISTS (
   WITH RECURSIVE parts (catalog, id) AS (SELECT e.tableoid, e.oid
     UNION SELECT classid, objid FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE deptype IN ('e', 'i'))
   SELECT FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE (classid, objid) NOT IN (TABLE parts)
@@ -190,7 +191,8 @@ export function missingExtensions(source: Contents, target: Contents): Contents[
 /** Returns the source's optional extensions that the target neither has nor can install. */
 function omittedExtensions(source: Contents, target: Contents): Contents["extensions"] {
   return source.extensions.filter(({ name, isOptional }) =>
-    isOptional && !Object.hasOwn(target.trusted, name) && !target.extensions.some((each) => each.name === name)
+    isOptional && !Object.hasOwn(target.trusted, name) &&
+    !target.extensions.some((each) => each.name === name)
   );
 }
 
@@ -198,7 +200,8 @@ function omittedExtensions(source: Contents, target: Contents): Contents["extens
 export function wantsTemplate(source: Contents, target: Contents): boolean {
   if (missingExtensions(source, target).length > 0) return true;
   // An optional extension is no reason to discard those that an administrator has installed.
-  return omittedExtensions(source, target).length > 0 && target.extensions.every(({ name }) => name === "plpgsql");
+  return omittedExtensions(source, target).length > 0 &&
+    target.extensions.every(({ name }) => name === "plpgsql");
 }
 
 /** Returns the statements that install the missing extensions, each after those that it requires. */
@@ -249,7 +252,9 @@ export function compare(
         askToRun(install, `afterward, in database ${printable(database)}, if you need it`),
     );
   }
-  for (const { name, version, tables, hasRows } of source.extensions.filter((each) => !omitted.includes(each))) {
+  for (
+    const { name, version, tables, hasRows } of source.extensions.filter((each) => !omitted.includes(each))
+  ) {
     const present = target.extensions.find((each) => each.name === name);
     const gets = present?.version ?? target.trusted[name];
     if (gets !== version) {

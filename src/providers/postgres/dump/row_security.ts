@@ -42,10 +42,11 @@ const OF_OTHERS = `${SECURED} AND NOT pg_has_role(relowner, 'USAGE')`;
  * read-only transaction, which could read any table of this database. A login trigger can call the tenant's code in a
  * transaction that writes, which could change the login's password and so reach other databases.
  */
-const HAZARDS = `${OF_OTHERS} AND has_any_column_privilege(oid, 'SELECT')
+const HAZARDS = `${OF_OTHERS}
   UNION ALL SELECT format('event trigger %I', evtname) FROM pg_event_trigger WHERE evtevent = 'login' AND evtenabled <> 'D'`;
 
-const unsafeBecause = (hazard: string) => `A dump cannot bypass forced row-level security because of ${hazard}.`;
+const unsafeBecause = (hazard: string) =>
+  `A dump cannot bypass forced row-level security because of ${hazard}.`;
 
 /** Fails if the login has `BYPASSRLS` and that is unsafe. The program checks again, because it can start much later. */
 export const REQUIRE_SAFE_BYPASS = `DO ${
@@ -75,7 +76,9 @@ export async function checkRowSecurity(
   const { others, forced, suspended } = findings;
   if (others.length > 0) {
     throw cannotCopy(
-      `Row-level security hides rows of ${listed(others)} from the source's owner, because another role owns ` +
+      `Row-level security hides rows of ${
+        listed(others)
+      } from the source's owner, because another role owns ` +
         "that. If the source's owner may see all rows, ask an administrator to make it the owner.",
     );
   }

@@ -12,7 +12,9 @@ import type { Forcing } from "./row_security.ts";
 
 const VIEWS = `(SELECT o.oid AS id, relispopulated,
     encode(sha256(convert_to(concat_ws(' ', 'REFRESH', length(nspname), nspname, relname), 'UTF8')), 'hex') AS key
-  FROM pg_class o JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'm' AND ${dumped("pg_class")}) views`;
+  FROM pg_class o JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'm' AND ${
+  dumped("pg_class")
+}) views`;
 
 /** Matches the entries of `pg_restore --list` that refresh views. The definition of a view has another number than 0. */
 export const REFRESH_ENTRIES = "^[0-9]+; 0 [0-9]+ MATERIALIZED VIEW DATA ";
@@ -43,7 +45,8 @@ export async function viewNotices(inner: Session, forcing: Forcing): Promise<str
     `SELECT id::regclass::text AS name FROM ${VIEWS} WHERE relispopulated ORDER BY id LIMIT 4`,
   );
   if (rows.length === 0) return [];
-  const recomputed = `The rows of the materialized views ${listed(rows.map(({ name }) => name))} are recomputed, ` +
+  const recomputed =
+    `The rows of the materialized views ${listed(rows.map(({ name }) => name))} are recomputed, ` +
     "so they change if their tables have changed since the last refresh.";
   if (forcing === "none") return [recomputed];
   return [

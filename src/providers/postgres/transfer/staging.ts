@@ -61,7 +61,8 @@ export async function makeStaging(
   source: Description,
   moved?: LocaleOptions,
 ): Promise<Omit<CopyPlan, "source" | "target"> & Differences> {
-  const { sharing, notices: unshared } = await planSharing(step.session, found, source.sharing, true);
+  const { session } = step;
+  const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, true);
   const locale = moved ?? await readLocale(session, found.name);
   const staging = await createFitting(step, found, name, source.contents, locale);
   const missing = missingExtensions(source.contents, staging);
@@ -96,7 +97,10 @@ async function createFitting(
   const plain = await createEmpty(step, found, name, source, locale);
   if (template === undefined || !wantsTemplate(source, plain)) return plain;
   const isRequired = missingExtensions(source, plain).length > 0;
-  if (!isRequired && !isDeepStrictEqual(await readLocale(session, template), await readLocale(session, name))) {
+  // A template with another locale would fail the transfer.
+  if (
+    !isRequired && !isDeepStrictEqual(await readLocale(session, template), await readLocale(session, name))
+  ) {
     return plain;
   }
   await dropSibling(session, found, { name, limit: -1 });
