@@ -43,7 +43,7 @@ export interface TransferSource {
   readonly uid: string;
   readonly providerId: string;
   readonly className: string;
-  /** For an undo, the name of the replaced data of that database. */
+  /** The name of that database's replaced or left-behind data, if the transfer reads that instead. */
   readonly replaced?: string | undefined;
 }
 
@@ -68,6 +68,8 @@ interface Described extends Answer {
 export interface CheckedTransfer extends Described {
   readonly phase: "Checked";
   readonly generation: number;
+  /** The first few types that can have other OIDs after a restore or an undo. Never empty. */
+  readonly changedTypes?: readonly string[] | undefined;
 }
 
 /** The answer to a request that was not accepted. It has no `kind` if the annotation is invalid. */

@@ -4,13 +4,16 @@
  * @module
  */
 import { replacedWindow } from "../api/replaced_window.ts";
+import { asRestorePoint, isCopyOf, type RestorePoint, restorePointsOf } from "../api/restore_points.ts";
 import { isOpen } from "../api/transfer.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { TransferIntent } from "../api/transfer_request.ts";
 import { equal } from "../util/equal.ts";
 import type { Invocation } from "./arguments.ts";
 import { confirm } from "./programs.ts";
-import { copiesOf, momentOf, requirePostgres, unreadiness } from "./resource.ts";
+import { requirePostgres, unreadiness } from "./resource.ts";
+import { type Applications, restartOrAdvise, restartReminder } from "./restart.ts";
+import { planRestart, printCopyGaps } from "./restore_effects.ts";
 import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
 import { acceptedIntent } from "./transfer_status.ts";
@@ -22,34 +25,51 @@ interface Incoming {
   readonly description: string;
 }
 
-/** Restores a database from a copy, or undoes the last restore. If that is already under way, follows it. */
+/** Restores a database from a restore point, or from any resource of its namespace. If that is already under way, follows it. */
 export async function restore(invocation: Invocation): Promise<void> {
   const { kubectl, name, copy, print } = invocation;
   const target = requirePostgres(await kubectl.database(name));
-  const incoming = copy === undefined ? lastReplaced(target) : await chosenCopy(invocation, target, copy);
-  const requested = isOpen(target.status?.transfer)
-    ? requireSameRestore(invocation, target, incoming)
+  if (target.status?.endpoint === undefined) {
+    throw new Error(`${name} has never been ready, so it has no data to replace. ${unreadiness(target)}`);
+  }
+  const incoming = await chosenData(invocation, target);
+  const { requested, applications } = isOpen(target.status?.transfer)
+    ? {
+      requested: requireSameRestore(invocation, target, incoming),
+      applications: await planRestart(invocation, target),
+    }
     : await checkAndRequest(invocation, target, incoming);
-  await finish(invocation, requested);
+  await finish(invocation, requested, applications && restartReminder(invocation, applications));
   print(`${name} is restored${copy === undefined ? "" : ` from ${copy}`}.`);
+  if (applications !== undefined) await restartOrAdvise(invocation, target, applications);
 }
 
-function lastReplaced({ metadata, status }: ExternalDatabase): Incoming {
-  const last = status?.replaced?.at(-1);
-  if (last === undefined) {
-    throw new Error(`${metadata.name} has no replaced data, so there is nothing to undo.`);
-  }
-  return {
-    intent: { kind: "Undo", replaced: last.name },
-    description: `the data that it had until ${last.replacedAt}`,
-  };
+async function chosenData(invocation: Invocation, target: ExternalDatabase): Promise<Incoming> {
+  const { name, copy } = invocation;
+  // No resource has an underscore in its name.
+  if (copy !== undefined && !copy.includes("_")) return await chosenCopy(invocation, target, copy);
+  const points = restorePointsOf(target, []);
+  const point = points.find((each) => copy === undefined ? each.kind === "Replaced" : each.name === copy);
+  if (point !== undefined) return { intent: point.intent, description: describeKept(point) };
+  const problem = copy === undefined
+    ? "no replaced data, so there is nothing to undo"
+    : `no restore point ${copy}`;
+  throw new Error(
+    `${name} has ${problem}. To list its restore points, run: ${
+      kubectlCommand(invocation, `edb status ${name}`)
+    }`,
+  );
+}
+
+function describeKept({ kind, dataTime }: RestorePoint): string {
+  return `the data that it had until ${kind === "Moved" ? `its move at ${dataTime}` : dataTime}`;
 }
 
 async function chosenCopy(invocation: Invocation, target: ExternalDatabase, copy: string): Promise<Incoming> {
   const { kubectl, name } = invocation;
   const source = requirePostgres(await kubectl.database(copy));
-  const isItsCopy = copiesOf(name, [source]).length > 0;
-  if (!isItsCopy && copiesOf(copy, [target]).length > 0) {
+  const isItsCopy = isCopyOf(source, target);
+  if (!isItsCopy && isCopyOf(target, source)) {
     throw new Error(
       `${name} is a copy of ${copy}, and this would overwrite it. If you want that, restore it from a new copy of ${copy}. ` +
         "You probably meant: " +
@@ -57,10 +77,11 @@ async function chosenCopy(invocation: Invocation, target: ExternalDatabase, copy
     );
   }
   if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
-  const moment = source.spec.restoreFrom ? `, which was copied at ${momentOf(source)}` : "";
+  const { intent, dataTime } = asRestorePoint(source);
+  const moment = source.spec.restoreFrom ? `, which was copied at ${dataTime}` : "";
   const caution = isItsCopy ? "" : `. ${copy} is not a copy of ${name}`;
   return {
-    intent: { kind: "Restore", copy: { name: copy, uid: source.metadata.uid } },
+    intent,
     description: `the data in ${copy}${moment}${caution}`,
   };
 }
@@ -80,7 +101,7 @@ async function checkAndRequest(
   invocation: Invocation,
   target: ExternalDatabase,
   { intent, description }: Incoming,
-): Promise<ExternalDatabase> {
+): Promise<{ requested: ExternalDatabase; applications: Applications | undefined }> {
   const { name, yes, print } = invocation;
   const { metadata: { namespace }, spec, status } = target;
   const checked = await check(invocation, target, intent);
@@ -89,14 +110,17 @@ async function checkAndRequest(
   print(`This replaces the data in ${namespace}/${name} with ${description}.`);
   print("Applications keep their Secrets. Their sessions end once, at the swap.");
   if (readyReason(target) !== "ExternalMissing") {
+    print("All tables are replaced, so the database loses every row that the restored data lacks.");
     const undo = kubectlCommand(invocation, `edb restore ${name} --undo`);
     print(
       `The current data is kept${window ? ` for at least ${window}` : ""}. To go back to it, run: ${undo}`,
     );
   }
   for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
+  await printCopyGaps(invocation, intent);
+  const applications = await planRestart(invocation, target, checked);
   if (!yes && !await confirm("Restore?")) throw new Error("Nothing was changed. In a script, add --yes.");
-  return await start(invocation, target, intent, checked);
+  return { requested: await start(invocation, target, intent, checked), applications };
 }
 
 function readyReason({ status }: ExternalDatabase): string | undefined {

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { READER } from "../../support/logins.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
+import { advisedSql } from "../move/rig.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { newMove } from "../postgres/moves.ts";
 import { type Live, restoring } from "../postgres/restores.ts";
@@ -75,11 +76,14 @@ function advice(message: string): string {
   return statement;
 }
 
+/** Moves a database, and returns the steps of its restores on the new server. */
 async function move(stack: AsyncDisposableStack, from: PostgresServer, to: PostgresServer, live: Live) {
-  const request = await newMove(stack.use(providerOn([from.urlOf(OPERATOR), to.urlOf(OPERATOR)])), live);
+  const provider = stack.use(providerOn([from.urlOf(OPERATOR), to.urlOf(OPERATOR)]));
+  const request = await newMove(provider, live);
   await request.fill();
   await request.source().close(CALL);
   await request.finish();
+  return restoring(to, provider, { ...live, id: request.newId });
 }
 
 Deno.test("a copy, a restore and a move bring every row once the operator has BYPASSRLS", async () => {
@@ -100,10 +104,15 @@ Deno.test("a copy, a restore and a move bring every row once the operator has BY
   await assertForced(server, live.login);
 
   const to = stack.use(await start(18));
-  await move(stack, server, to, live);
+  const [replaced] = await db.replaced();
+  const moved = await move(stack, server, to, live);
   await assertForced(to, live.login);
   assertEquals(await db.rows({ ...reader, port: to.port }), [1]);
   assertEquals(await bypassing(server), []);
+
+  const leftBehind = { ...live, replaced: replaced! };
+  await moved.restore(leftBehind);
+  assertEquals([await moved.rows({ database: live.database }), await bypassing(server)], [[1, 2, 3, 4], []]);
 });
 
 Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target gets it back", async () => {
@@ -124,7 +133,13 @@ Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target ge
 
   await db.sql(suspend);
   const to = await (shared ??= start(18));
-  await move(stack, server, to, live);
+  const [replaced] = await db.replaced();
+  const moved = await move(stack, server, to, live);
+  await assertForced(to, live.login);
+
+  const leftBehind = { ...live, replaced: replaced! };
+  await sql(server, advisedSql(await refusal(moved.check(leftBehind))), { database: replaced! });
+  await moved.restore(leftBehind);
   await assertForced(to, live.login);
 });
 

@@ -8,6 +8,7 @@
  * @module
  */
 import { printable } from "../../classify.ts";
+import { isLeftBehind } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { versionOf } from "../catalog/versions.ts";
@@ -92,13 +93,17 @@ export async function checkRowSecurity(
 }
 
 /** Throws `rejected` unless the operator can safely give `BYPASSRLS` to a login. */
-async function requireBypass(session: Session, { name, row }: CatalogEntry, { forced, hazards }: Findings) {
-  // With the longest names, this just fits into an error.
-  const askToSuspend = (cause: string) =>
-    cannotCopy(
-      `${cause} Stop the applications that rely on the forcing, and suspend it. The target gets it back, and a ` +
-        `notice gives the reverse. As the owner of ${printable(name, 63)}, run: ${SUSPEND};`,
-    );
+async function requireBypass(session: Session, found: CatalogEntry, { forced, hazards }: Findings) {
+  const { row, database } = found;
+  const name = printable(found.name, 63);
+  // The owner cannot connect to what a move has left behind. With the longest names, this just fits into an error.
+  const fix = isLeftBehind(database)
+    ? `The forcing must be suspended, and the target gets it back. ${
+      askToRun(SUSPEND, `in database ${name}`)
+    }`
+    : "Stop the applications that rely on the forcing, and suspend it. The target gets it back, and a notice " +
+      `gives the reverse. As the owner of ${name}, run: ${SUSPEND};`;
+  const askToSuspend = (cause: string) => cannotCopy(`${cause} ${fix}`);
   const { major } = versionOf(row.version);
   if (major < 16) {
     const table = printable(forced[0]!, 30);

@@ -1,6 +1,6 @@
 /**
  * The target of a restore: a staging database that takes the live one's name. An undo gives that name to replaced
- * data instead, which needs no program. Both work after the live database was dropped.
+ * data instead, which needs no program. Both also work if the live database is dropped or incomplete.
  *
  * @module
  */
@@ -9,8 +9,16 @@ import { newSiblingName, siblingsOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
 import { copyProgram } from "../dump/program.ts";
-import { grantConnect, saveRecord } from "../statements.ts";
-import { lossNotices, requireFillable, requireReplaced, requireSwappable } from "../transfer/checks.ts";
+import { readOwnTypes } from "../dump/types.ts";
+import { ignoreTenantError } from "../errors.ts";
+import { grantConnect, HALF_DROPPED, saveRecord } from "../statements.ts";
+import {
+  checkSessions,
+  lossNotices,
+  requireFillable,
+  requireReplaced,
+  requireSwappable,
+} from "../transfer/checks.ts";
 import {
   accept,
   generationOf,
@@ -26,8 +34,9 @@ import { type Recorded, sizeOf, type Step, type Steps } from "../transfer/step.t
 import { admit, FILLER } from "../transfer/temporary_login.ts";
 import { regainRoles } from "../users/altered_users.ts";
 import { copyLoginName, requireConfinedIfNew } from "../users/users.ts";
+import { visit } from "../users/visit.ts";
 import { settingNotices } from "./settings.ts";
-import { withRequestEnded } from "../lifecycle/siblings.ts";
+import { dropSibling, withRequestEnded } from "../lifecycle/siblings.ts";
 import { swap } from "./swap.ts";
 
 const WAS_DROPPED =
@@ -59,7 +68,12 @@ export function undoTarget(steps: Steps, transfer: TransferRef): Target<undefine
       const found = await readSwappable(step, transfer);
       const { name } = requireReplaced(found, transfer.source.replaced ?? "");
       const notices = found.exists ? await settingNotices(step.session, found, name) : [WAS_DROPPED];
-      return { generation: generationOf(found.record), notices };
+      const warnings = await checkSessions(step.session, found);
+      return {
+        generation: generationOf(found.record),
+        notices: [...notices, ...warnings],
+        ...changed(await liveTypes(step, found)),
+      };
     });
   return { ...swapping(steps, transfer), check, prepare: (source, _, options) => check(source, options) };
 }
@@ -76,10 +90,13 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
       }),
     commit: (windowSeconds, options) =>
       change(id, options, async (step) => {
-        const found = await readOwned(step, transfer.owner);
+        const found = await readLive(step, transfer);
         if (outcomeOf(found.record, transfer) === "committed") return;
         requireOpen(found, transfer);
         await requireSwappable(step.session, found);
+        if (found.row.limit === HALF_DROPPED && found.standing === "ours") {
+          await dropSibling(step.session, found, { name: found.name, limit: HALF_DROPPED });
+        }
         await swap(step.session, found, transfer, windowSeconds);
       }),
     abort: (mayRetry, options) => change(id, options, (step) => abort(step, transfer, mayRetry)),
@@ -88,8 +105,14 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
   };
 }
 
-async function readSwappable(step: Step, { owner }: TransferRef): Promise<Recorded> {
+/** Reads the live database. One whose DROP was interrupted has no data left, and counts as dropped. */
+async function readLive(step: Step, { owner }: TransferRef): Promise<Recorded> {
   const found = await readOwned(step, owner);
+  return found.row.limit === HALF_DROPPED ? { ...found, exists: false } : found;
+}
+
+async function readSwappable(step: Step, transfer: TransferRef): Promise<Recorded> {
+  const found = await readLive(step, transfer);
   await requireSwappable(step.session, found);
   return found;
 }
@@ -100,14 +123,33 @@ async function losses({ session }: Step, found: Recorded, source: Description): 
   return [...await settingNotices(session, found), ...await lossNotices(session, found, source)];
 }
 
+function changed(types: readonly string[]): { changedTypes?: readonly string[] } {
+  return types.length === 0 ? {} : { changedTypes: types };
+}
+
+async function liveTypes({ session }: Step, found: Recorded): Promise<string[]> {
+  if (!found.exists) return [];
+  try {
+    return await visit(session, found, readOwnTypes);
+  } catch (error) {
+    ignoreTenantError(error); // A damaged database is a reason to undo.
+    return [];
+  }
+}
+
 /** Tries an empty staging database, because the operator cannot look into a template. */
 async function check(step: Step, transfer: TransferRef, source: Description) {
   const found = await readSwappable(step, transfer);
   requireFillable(found, source);
+  const warnings = await checkSessions(step.session, found);
   const lost = await losses(step, found, source);
   try {
     const { notices } = await makeStaging(step, found, newSiblingName(found.row, "staging"), source);
-    return { generation: generationOf(found.record), notices: [...lost, ...notices] };
+    return {
+      generation: generationOf(found.record),
+      notices: [...lost, ...notices, ...warnings],
+      ...changed(source.types),
+    };
   } finally {
     await dropStaging(step.session, await step.readRecord(), found.record.transfers?.staging?.name);
   }
@@ -115,7 +157,7 @@ async function check(step: Step, transfer: TransferRef, source: Description) {
 
 async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin, source: OpenedDatabase) {
   const { server, session } = step;
-  let found = await readOwned(step, transfer.owner);
+  let found = await readLive(step, transfer);
   const ledger = withAttempt(found, transfer);
   await requireSwappable(session, found);
   requireFillable(found, source);
@@ -140,10 +182,11 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   return { program, notices: [...lost, ...notices] };
 }
 
-/** Drops the staging database and its login. A database in service is no copy's target, so its owner is spared. */
+/** Drops the staging database and its login. The login has not touched the live database, so the owner is spared. */
 async function removeStaging({ session }: Step, found: Recorded): Promise<void> {
   await dropStaging(session, found);
-  await dropLogin(session, found, copyLoginName(found.key, FILLER));
+  const live = { ...found, database: { ...found.database, copy: undefined } };
+  await dropLogin(session, live, copyLoginName(found.key, FILLER));
 }
 
 async function abort(

@@ -6,13 +6,13 @@
 import { TAG } from "../../../api/constants.ts";
 import { messageOf } from "../../../util/text.ts";
 import { printable } from "../../classify.ts";
-import { ProviderError } from "../../provider.ts";
+import { movedTo, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { type Replaced, replacedOf } from "../catalog/siblings.ts";
+import { type Replaced, replacedOf, timeOf } from "../catalog/siblings.ts";
 import { DROPPED } from "../catalog/state.ts";
 import type { Description } from "../dump/description.ts";
-import { type Contents, listed, missingExtensions } from "../dump/fidelity.ts";
+import { type Contents, contentsOf, listed, missingExtensions } from "../dump/fidelity.ts";
 import { planSharing, readSharing, type Sharing } from "../dump/sharing.ts";
 import { ignoreTenantError } from "../errors.ts";
 import { readExtensions } from "../lifecycle/extensions.ts";
@@ -23,6 +23,7 @@ import { regainRoles } from "../users/altered_users.ts";
 import { IS_CREATED } from "../usernames.ts";
 import { requireConfinedIfNew } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
+import { sessionProblem } from "./sessions.ts";
 
 /** How many replaced databases one database can have. */
 export const MAX_REPLACED = 3;
@@ -66,13 +67,18 @@ export async function restoreWarnings(
   const problems = await replicationProblems(session, found);
   const missing = missingExtensions(contents, { ...contents, extensions: [] });
   if (missing.length > 0 && template === "template0") problems.push(extensionProblem(missing));
+  const sessions = await sessionProblem(session, found);
+  if (sessions !== undefined) problems.push(sessions.message);
   return problems.map((problem) => `The source could not be restored as it is. ${printable(problem, 512)}`);
 }
 
-/** Throws `rejected` unless the database is in service, or was until someone dropped it. */
+/** Throws `rejected` unless the database is in service, or would be if it had its data. */
 export function requireInService({ database, record, row, conflict, owner }: CatalogEntry): void {
-  const isDropped = database.providerState === DROPPED && record?.copy === undefined;
-  if (database.state !== "Available" && !isDropped) {
+  const isIncomplete = database.providerState === "Copying" && record?.ready && !record.unchecked;
+  const isDropped = database.providerState === DROPPED || database.problem?.kind === "DataLost";
+  const lacksOnlyData = (isDropped || isIncomplete) && conflict === undefined &&
+    movedTo(database) === undefined;
+  if (database.state !== "Available" && !lacksOnlyData) {
     throw cannotRestore(
       conflict ?? `The database is in state ${database.providerState}. Resolve that first.`,
     );
@@ -93,6 +99,13 @@ export async function requireSwappable(session: Session, found: CatalogEntry): P
   if (problem !== undefined) throw cannotRestore(problem);
 }
 
+/** Throws `rejected` if the swap would fail on a session that is open now. Otherwise, warns of any that could open. */
+export async function checkSessions(session: Session, found: CatalogEntry): Promise<string[]> {
+  const problem = await sessionProblem(session, found);
+  if (problem?.isConnected) throw cannotRestore(problem.message);
+  return problem === undefined ? [] : [problem.message];
+}
+
 /** Throws `rejected` if the source is unfit, or if there is no room for another replaced database. */
 export function requireFillable(found: CatalogEntry, source: Description): void {
   // The source's code runs as the live database's owner.
@@ -108,9 +121,16 @@ export function requireFillable(found: CatalogEntry, source: Description): void 
   }
   const replaced = replacedOf(found);
   if (found.exists && replaced.length >= MAX_REPLACED) {
+    // The oldest is the data from before all restores, and each other one had been restored from a copy.
+    const servedMs = (n: number) => timeOf(replaced[n]!.name) - timeOf(replaced[n - 1]!.name);
+    const [briefest] = replaced.map((_, n) => n).slice(1).sort((a, b) => servedMs(a) - servedMs(b));
     throw cannotRestore(
       `Earlier restores have left ${replaced.length} replaced databases, and no more can be kept. ` +
-        askToRun(`DROP DATABASE ${replaced[0]!.name}`, "to discard the oldest for good"),
+        "You can still restore any of them. " +
+        askToRun(
+          `DROP DATABASE ${replaced[briefest!]!.name}`,
+          "to discard for good the one that was in service for the shortest time",
+        ),
     );
   }
 }
@@ -145,6 +165,7 @@ export async function lossNotices(
     live = await visit(session, found, async (inner) => ({
       sharing: await readSharing(inner, found),
       extensions: Object.keys(await readExtensions(inner)),
+      contents: await contentsOf(inner),
       administered: await inner.query<{ name: string }>(ADMINISTERED),
     }));
   } catch (error) {
@@ -158,6 +179,11 @@ export async function lossNotices(
     "grants to": grants.map(({ role }) => role).filter((role) => !kept.includes(role)),
     "extensions": live.extensions.filter((name) => lacks(source.contents.extensions, name)),
     "publications": publications.filter(({ name, all }) => !all && lacks(source.sharing.publications, name))
+      .map(({ name }) => name),
+    "rows that were added to the tables of the extensions": live.contents.extensions
+      .filter(({ name, hasRows }) =>
+        hasRows && source.contents.extensions.some((each) => each.name === name && !each.hasRows)
+      )
       .map(({ name }) => name),
     "administrator's": live.administered.map(({ name }) => name),
   };
