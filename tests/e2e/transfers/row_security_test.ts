@@ -111,8 +111,8 @@ Deno.test("a copy, a restore and a move bring every row once the operator has BY
   assertEquals(await bypassing(server), []);
 
   const leftBehind = { ...live, replaced: replaced! };
-  await moved.restore(leftBehind);
-  assertEquals([await moved.rows({ database: live.database }), await bypassing(server)], [[1, 2, 3, 4], []]);
+  const { staging } = await moved.stage(leftBehind);
+  assertEquals([await moved.rows({ database: staging }), await bypassing(server)], [[1, 2, 3, 4], []]);
 });
 
 Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target gets it back", async () => {
@@ -139,8 +139,11 @@ Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target ge
 
   const leftBehind = { ...live, replaced: replaced! };
   await sql(server, advisedSql(await refusal(moved.check(leftBehind))), { database: replaced! });
-  await moved.restore(leftBehind);
-  await assertForced(to, live.login);
+  const staged = { database: (await moved.stage(leftBehind)).staging };
+  assertEquals(await moved.rows(staged), [1, 2, 3]);
+  assertEquals(await column(to, "SELECT relforcerowsecurity FROM pg_class WHERE relname = 't'", staged), [
+    true,
+  ]);
 });
 
 Deno.test("a source without forced row-level security gets no login with BYPASSRLS", async () => {

@@ -244,14 +244,15 @@ export function compare(
   const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
     .map((key) => `The ${noun} has the ${key} ${target[key]}, and its source has ${source[key]}.`);
   const omitted = omittedExtensions(source, target);
-  for (const { name, schema } of omitted) {
-    skip.push(`EXTENSION - ${name}`, `COMMENT - EXTENSION ${name}`);
-    const install = `CREATE EXTENSION IF NOT EXISTS ${name} SCHEMA ${identifier(printable(schema))}`;
-    notices.push(
-      `The ${noun} lacks the extension ${name}, which only an administrator can install. ` +
-        askToRun(install, `afterward, in database ${printable(database)}, if you need it`),
-    );
-  }
+  skip.push(...omitted.flatMap(({ name }) => [`EXTENSION - ${name}`, `COMMENT - EXTENSION ${name}`]));
+  notices.push(
+    ...omitted.map(({ name, schema }) =>
+      `The ${noun} lacks the extension ${name}, which only an administrator can install. ` + askToRun(
+        `CREATE EXTENSION IF NOT EXISTS ${name} SCHEMA ${identifier(printable(schema))}`,
+        `afterward, in database ${printable(database)}, if you need it`,
+      )
+    ),
+  );
   for (
     const { name, version, tables, hasRows } of source.extensions.filter((each) => !omitted.includes(each))
   ) {
