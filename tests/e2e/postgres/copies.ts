@@ -41,7 +41,7 @@ export async function newCopy(
     request: copy,
     attempt,
     owner: copy,
-    source,
+    source: { id: source.id, owner: source.owner },
     target: id,
   });
   const target = (attempt = 1, via = provider) => via.transfers.target(refOf(attempt));
