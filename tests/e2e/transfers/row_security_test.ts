@@ -168,6 +168,8 @@ Deno.test("a dump never bypasses the policies of another role's table", async ()
 
   assertStringIncludes(await refusal(copy.open(2)), "secret");
   assertEquals(await bypassing(server), []);
+  await db.sql("ALTER TABLE t NO FORCE ROW LEVEL SECURITY; ALTER TABLE parted NO FORCE ROW LEVEL SECURITY");
+  assertStringIncludes(await refusal(copy.open(2)), "secret");
   await db.admin(`ALTER TABLE secret OWNER TO ${live.user}`);
   await copy.fill(2);
 });
