@@ -46,7 +46,7 @@ export function restoring(server: PostgresServer, provider: PostgresProvider, li
   const { id, owner, login } = live;
   const { transfers } = provider;
   const refTo = (source: TransferRef["source"]): TransferRef => ({
-    kind: source.replaced === undefined ? "Restore" : "Undo",
+    kind: source.replaced === undefined || source.id !== id ? "Restore" : "Undo",
     request: crypto.randomUUID(),
     attempt: 1,
     owner,

@@ -13,9 +13,11 @@ import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
 import { checkSource, contentsOf } from "../dump/fidelity.ts";
 import type { Connection } from "../dump/program.ts";
+import { checkRowSecurity } from "../dump/row_security.ts";
 import { readSettings, withOwnerSchema } from "../dump/settings.ts";
 import { readSharing } from "../dump/sharing.ts";
 import { readOwnTypes } from "../dump/types.ts";
+import { viewNotices } from "../dump/views.ts";
 import { requireConfined } from "../users/imported.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
@@ -54,7 +56,7 @@ export function databaseSource(
       change(source.id, options, async (step) => {
         await closeSource(step, owner);
         const { found, description } = await inspect(step);
-        const { contents } = description;
+        const { contents, forcing } = description;
         const details = {
           ...description,
           restoreWarnings: await restoreWarnings(
@@ -63,7 +65,7 @@ export function databaseSource(
             contents,
             step.server.parameters.template,
           ),
-          connection: await admit(step, found, owner, login, ...connectTo(found, owner)),
+          connection: await admit(step, found, owner, { ...login, forcing }, ...connectTo(found, owner)),
         };
         return { bytes: contents.bytes, details };
       }),
@@ -103,12 +105,18 @@ export async function describeSource(session: Session, found: CatalogEntry): Pro
   await regainRoles(session, found);
   await requireConfined(session, found);
   const roles = [found.owner, ...(await ownRoles(session, found.key)).map(({ name }) => name)];
-  const inspected = await visit(session, found, async (inner) => ({
-    notices: await checkSource(inner, roles),
-    contents: await contentsOf(inner),
-    sharing: await readSharing(inner, found),
-    types: await readOwnTypes(inner),
-  }));
+  const inspected = await visit(session, found, async (inner) => {
+    const notices = await checkSource(inner, roles);
+    const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found);
+    return {
+      notices,
+      forcing,
+      loadNotices: [...reminders, ...await viewNotices(inner, forcing)],
+      contents: await contentsOf(inner),
+      sharing: await readSharing(inner, found),
+      types: await readOwnTypes(inner),
+    };
+  });
   const namespace = found.database.tags[TAG.namespace];
   const own = await readSettings(session, found);
   const settings = inspected.contents.hasOwnerSchema ? withOwnerSchema(own, found.owner) : own;
