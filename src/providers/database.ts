@@ -5,7 +5,7 @@
  */
 import type { ConnectionBudget } from "../api/connections.ts";
 import type { DatabaseAccess } from "./access.ts";
-import type { TransferOutcome } from "./capabilities/transfers.ts";
+import type { Arrival, TransferOutcome } from "./capabilities/transfers.ts";
 
 /**
  * The state of a database. Each provider maps its own status values to the closest of these. A `Locked`
@@ -85,17 +85,6 @@ export interface TransferRecord {
   readonly recreatedAt?: string | undefined;
   /** The replaced databases that still exist, oldest first. */
   readonly replaced: readonly ReplacedDatabase[];
-}
-
-/** A complete move, as the new database's record has it. It still counts if the old server forgets the move. */
-export interface Arrival {
-  /** The ID of the old database. */
-  readonly from: string;
-  readonly request: string;
-  /** The generation that the move gave both records. */
-  readonly generation: number;
-  /** When the move switched, in RFC 3339 format. */
-  readonly time: string;
 }
 
 /** An external database, as read from its provider. */

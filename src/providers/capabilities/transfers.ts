@@ -24,7 +24,6 @@
  */
 import type { TransferKind } from "../../api/transfer.ts";
 import type { CallOptions } from "../call.ts";
-import type { Arrival } from "../database.ts";
 
 /** Names one attempt of a transfer. */
 export interface TransferRef {
@@ -166,6 +165,17 @@ export interface Target<Described = unknown, Opened = Described> {
    * that can still be committed, or that may hold the last data that is left.
    */
   discard(options: CallOptions): Promise<void>;
+}
+
+/** A complete move, as the new database's record has it. It still counts if the old server forgets the move. */
+export interface Arrival {
+  /** The ID of the old database. */
+  readonly from: string;
+  readonly request: string;
+  /** The generation that the move gave both records. */
+  readonly generation: number;
+  /** When the move switched, in RFC 3339 format. */
+  readonly time: string;
 }
 
 /** A request to take a database out of service again, because a move has already done so once. */

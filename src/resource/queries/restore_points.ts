@@ -53,7 +53,7 @@ function isKept(ctx: Context, old: Database): boolean {
     (database !== undefined && predatesRecreation(old, database));
 }
 
-/** Returns whether `kubectl edb restore` works for the resource. On RDS, applications switch to a copy instead. */
+/** Returns whether `kubectl edb restore` works for the resource. Otherwise, applications switch to a copy instead. */
 export function restoresInPlace({ object, view }: Pick<Context, "object" | "view">): boolean {
   const hasCopies = view.provider?.fields?.includes("restoreFrom.database") === true;
   return hasCopies && supportsRecovery(view) && !isObserveOnly(object);
