@@ -151,7 +151,8 @@ function userRows(database: ExternalDatabase, now: number): string[][] {
 }
 
 function pointRow({ name, kind, dataTime, purgeAt = "<kept>", unready }: RestorePoint): string[] {
-  return [name, unready === undefined ? kind : `${kind} (${unready})`, dataTime, purgeAt];
+  const time = dataTime.replace(/\.\d+Z$/, "Z"); // Only a copy's time has milliseconds.
+  return [name, unready === undefined ? kind : `${kind} (${unready})`, time, purgeAt];
 }
 
 function seenAt({ series, eventTime, metadata }: CoreEvent): number {
