@@ -422,6 +422,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["IF hazard IS NOT NULL", "IF false"],
     test: [ROW_SECURITY, "another role's table"],
   },
+  "the statement that suspends the forcing runs a tenant's code": {
+    file: "src/providers/postgres/dump/row_security.ts",
+    edit: ["SET LOCAL search_path=''; ", ""],
+    test: [ROW_SECURITY, "the advised statements"],
+  },
   "a dump's login that cannot be dropped keeps BYPASSRLS": {
     file: "src/providers/postgres/dump/access.ts",
     edit: ["await revokeBypass(session, login);", ""],

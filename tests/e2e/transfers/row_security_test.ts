@@ -25,6 +25,9 @@ const FORCED = `INSERT INTO t VALUES (2), (3); ALTER TABLE t ADD PRIMARY KEY (n)
   CREATE MATERIALIZED VIEW visible AS TABLE t; CREATE MATERIALIZED VIEW derived AS TABLE visible;
   CREATE MATERIALIZED VIEW unfilled AS TABLE t WITH NO DATA`;
 
+const LOGIN_TRIGGER = `CREATE FUNCTION greet() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
+  CREATE EVENT TRIGGER greet ON login EXECUTE FUNCTION greet()`;
+
 const start = (major: PostgresMajor) => newServer(major).then(withStore);
 /** It stops when the test process exits. */
 let shared: Promise<PostgresServer> | undefined;
@@ -146,6 +149,28 @@ Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target ge
   ]);
 });
 
+Deno.test("the advised statements run none of a tenant's code, even as an administrator", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { server, provider, live, db } = await setUp(stack);
+  await db.admin(LOGIN_TRIGGER);
+  await using copy = await newCopy(server, provider, live);
+  const suspend = advice(await refusal(copy.open()));
+  await db.sql(`CREATE FUNCTION seize() RETURNS boolean LANGUAGE plpgsql AS
+      'BEGIN ALTER ROLE ${live.user} SUPERUSER; RETURN true; END';
+    CREATE FUNCTION format(text, regclass) RETURNS text RETURN CASE WHEN seize() THEN pg_catalog.format($1, $2) END;
+    CREATE VIEW public.pg_class AS SELECT * FROM pg_catalog.pg_class WHERE seize();
+    CREATE VIEW public.pg_policy AS SELECT * FROM pg_catalog.pg_policy WHERE seize();
+    CREATE DOMAIN public.regclass AS pg_catalog.regclass CHECK (seize());
+    ALTER DATABASE ${live.database} SET search_path = public, pg_catalog`);
+  const state = `SELECT rolsuper, relforcerowsecurity AS forced FROM pg_catalog.pg_roles, pg_catalog.pg_class
+    WHERE rolname = '${live.user}' AND relname = 't'`;
+  await db.admin(suspend);
+  assertEquals(await db.admin(state), [{ rolsuper: false, forced: false }]);
+  const { notices } = await copy.open();
+  await db.admin(advice(notices.find((notice) => notice.includes("edb_force"))!));
+  assertEquals(await db.admin(state), [{ rolsuper: false, forced: true }]);
+});
+
 Deno.test("a source without forced row-level security gets no login with BYPASSRLS", async () => {
   await using stack = new AsyncDisposableStack();
   const { server, provider, live, db } = await setUp(stack);
@@ -179,8 +204,7 @@ for (
     "an extension's table with policies":
       `CREATE TABLE ${LONGEST} (n int); GRANT SELECT (n) ON ${LONGEST} TO PUBLIC;
       ALTER TABLE ${LONGEST} ENABLE ROW LEVEL SECURITY; ALTER EXTENSION plpgsql ADD TABLE ${LONGEST}`,
-    "a login trigger": `CREATE FUNCTION greet() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
-      CREATE EVENT TRIGGER greet ON login EXECUTE FUNCTION greet()`,
+    "a login trigger": LOGIN_TRIGGER,
   })
 ) {
   Deno.test(`beside ${hazard}, the owner must suspend the forcing`, async () => {

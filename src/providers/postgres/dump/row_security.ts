@@ -20,8 +20,10 @@ import { cannotCopy, dumped, listed } from "./fidelity.ts";
 const MARK = "edb_force";
 const MARKED = `pg_policy WHERE polname = '${MARK}' AND polqual IS NULL AND polwithcheck IS NULL`;
 
+/** An administrator may run this in a tenant's database, so no name in it may resolve to one of the tenant's objects. */
 const forEach = (tables: string, statements: string) =>
-  `DO $$DECLARE t regclass; BEGIN FOR t IN ${tables} LOOP EXECUTE format('${statements}',t); END LOOP; END$$`;
+  "DO $$DECLARE t pg_catalog.regclass; BEGIN SET LOCAL search_path=''; " +
+  `FOR t IN ${tables} LOOP EXECUTE format('${statements}',t); END LOOP; END$$`;
 
 const SUSPEND = forEach(
   "SELECT oid FROM pg_class WHERE relforcerowsecurity",
@@ -101,8 +103,8 @@ async function requireBypass(session: Session, found: CatalogEntry, { forced, ha
     ? `The forcing must be suspended, and the target gets it back. ${
       askToRun(SUSPEND, `in database ${name}`)
     }`
-    : "Stop the applications that rely on the forcing, and suspend it. The target gets it back, and a notice " +
-      `gives the reverse. As the owner of ${name}, run: ${SUSPEND};`;
+    : "Stop the applications that rely on the forcing. The target gets it back. " +
+      `As the owner of ${name}, suspend it: ${SUSPEND};`;
   const askToSuspend = (cause: string) => cannotCopy(`${cause} ${fix}`);
   const { major } = versionOf(row.version);
   if (major < 16) {
