@@ -13,12 +13,12 @@ import type { ClusterAccess } from "./kubectl.ts";
 export const USAGE = `Work with an ExternalDatabase.
 
 Usage:
-  kubectl edb status NAME                 Show its health, usage, users, copies, transfers and recent Events
+  kubectl edb status NAME                 Show its health, usage, users, restore points, transfers and recent Events
   kubectl edb connect NAME [-- ARGS...]   Run psql or mysql with the credentials in its Secret
   kubectl edb rotate NAME                 Change the passwords of all its users, and wait
   kubectl edb reconcile NAME              Retry now, and wait until it is ready and synced
   kubectl edb copy NAME [COPY]            Copy its PostgreSQL database to a new resource, and wait
-  kubectl edb restore NAME --from=COPY    Replace its data with that of a copy, and wait
+  kubectl edb restore NAME --from=POINT   Replace its data with a restore point, such as a copy, and wait
   kubectl edb restore NAME --undo         Go back to the data that the last restore replaced
   kubectl edb move NAME                   Move it to another server of its class. It is down meanwhile
   kubectl edb drain CLASS SERVER          Move all databases off a cordoned server, one at a time

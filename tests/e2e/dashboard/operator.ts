@@ -7,6 +7,7 @@ import { hostOperator } from "../../../src/cli/runtime/host.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
 import { systemRandom as random } from "../../../src/util/random.ts";
 import { loadClusterConfig } from "../../../src/kube/config/load.ts";
+import type { Jobs } from "../../../src/kube/jobs_port.ts";
 import type { Operator } from "../../../src/controller/manager.ts";
 import { createProvider } from "../../../src/providers/index.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
@@ -27,7 +28,7 @@ const SPECS = {
 export const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
 
 /** Starts the operator with three databases and waits until they are Ready. */
-export async function startOperator() {
+export async function startOperator(jobs?: Jobs) {
   const cluster = await TestCluster.open();
   const stop = new AbortController();
   const cloud = new SimulatedCloud({ clock, random, provisionMs: 500, modifyMs: 3_000, account: "demo" });
@@ -40,6 +41,7 @@ export async function startOperator() {
       createProvider: (request) =>
         createProvider(request, { clock, random, timeoutMs: 10_000, caller: "page-test" }),
     },
+    jobs,
     identity: "page-test",
     listen: { hostname: "127.0.0.1", port: 0 },
     namespaces: [],
@@ -67,6 +69,7 @@ export async function startOperator() {
     /** The dashboard URL, without a trailing slash. */
     url,
     cloud,
+    kubeconfig: cluster.kubeconfig,
     /** Sends a request to the Kubernetes API. */
     kube: cluster.request.bind(cluster),
     /** Stops a resource's actor without waiting for the idle period. Returns false if it is busy. */

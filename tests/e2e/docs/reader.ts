@@ -21,11 +21,12 @@ export class Reader {
 
   constructor(private readonly shell: ShellOptions, private readonly fillIn = (text: string) => text) {}
 
-  /** Runs the commands of a page, or only those of one section. */
-  async follow(page: string, heading?: string): Promise<void> {
+  /** Runs the commands of a page, or only those of one section. `variables` are those that it asks to set. */
+  async follow(page: string, heading?: string, variables: Record<string, string> = {}): Promise<void> {
     this.pages.add(page);
     const text = heading === undefined ? await read(page) : await readSection(page, heading);
-    await runDocument(`${page} ${heading ?? ""}`, this.fillIn(text), this.shell);
+    const env = { ...this.shell.env, ...variables };
+    await runDocument(`${page} ${heading ?? ""}`, this.fillIn(text), { ...this.shell, env });
   }
 
   async run(script: string): Promise<string> {

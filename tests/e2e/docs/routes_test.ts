@@ -85,6 +85,11 @@ Deno.test("the administrator's and the developer's guides work one after another
   }
   const grant = async (name: string) =>
     await reader.run((await blockWith(IMPORT, "ENTRY=")).replaceAll("legacy", name));
+  /** Restores the newest point of a kind, with the guide's command. */
+  async function restoreNewest(kind: string) {
+    const [, point] = (await reader.run("kubectl edb status orders")).match(`\n(db_\\w+) +${kind} `)!;
+    await reader.follow(COPY, "Go back further", { POINT: point! });
+  }
 
   await step("set up a server", async () => {
     await sql(server, createLogin);
@@ -145,7 +150,8 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(COPY, "Undo a restore");
     assertEquals(await reader.query("TABLE orders"), "2");
     await reader.follow(COPY, "See what happened");
-    await reader.query("UPDATE orders SET id = 1");
+    await restoreNewest("Replaced");
+    await reader.assertHasRow();
     await reader.follow(COPY, "Copy every night");
     await reader.follow(COPY, "Copy with a manifest");
     assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
@@ -161,6 +167,13 @@ Deno.test("the administrator's and the developer's guides work one after another
   await step("get data back", async () => {
     await reader.query("DROP TABLE orders");
     await reader.follow(GET_BACK, "A table was dropped");
+    await reader.assertHasRow();
+    await sql(server, `DROP DATABASE ${await reader.secret("orders-connection", "database")} WITH (FORCE)`);
+    await assertRejects(() => reader.run("kubectl edb reconcile orders"), Error, "was not found");
+    await reader.follow(GET_BACK, "The database is missing");
+    // The newest point is the data without the table, so choose another, as the guide says.
+    const [advised] = (await reader.run("kubectl edb status orders")).match(/kubectl edb restore [^"]+/)!;
+    await reader.run(`${advised.replace(/db_replaced__\w+/, "orders-before")} --yes`);
     await reader.assertHasRow();
     await reader.run("kubectl delete edb orders");
     await reader.follow(GET_BACK, "A resource was deleted");
@@ -194,6 +207,9 @@ Deno.test("the administrator's and the developer's guides work one after another
     await ns.provision("orders", { version: "15", ifExists: "Create" });
     await reader.query("CREATE TABLE moved AS SELECT 7");
     await reader.follow(MOVE, "Move one database");
+    await reader.query("DROP TABLE moved");
+    await reader.follow(MOVE, "Go back after a move");
+    await restoreNewest("Moved");
     await reader.follow(MOVE, "Move an imported database");
     await reader.run("kubectl delete edb billing");
     // The guide to renaming has set this field, and the table of refusals says to remove it.

@@ -91,7 +91,7 @@ for (const [name, given] of Object.entries(CASES)) {
       const { cloud, orders } = await provision(accounts, given);
       const { policies, providerId } = orders().status!;
       assertEquals(policies, { ...DEFAULTS, ...given.policies });
-      assertMatch(deletionEffect(orders()), given.says);
+      assertMatch(deletionEffect(orders(), [], 0), given.says);
       accounts.world.cluster.delete("default", "orders");
       await accounts.world.run(5 * MINUTE);
       assertEquals(cloud.get(providerId!)?.state ?? "gone", given.outcome);
@@ -118,9 +118,9 @@ Deno.test("the policies of an earlier spec are not shown while the class is unus
     const { orders } = await provision(accounts, { spec: { deletionPolicy: "Retain" } });
     classes.apply("gold", { ...GOLD, parameters: { unknown: "x" } }, { isDefault: true });
     await world.run(MINUTE);
-    assertMatch(deletionEffect(orders()), /keeps/);
+    assertMatch(deletionEffect(orders(), [], 0), /keeps/);
     world.cluster.edit("default", "orders", { deletionPolicy: "Delete" });
-    assertMatch(deletionEffect(orders()), /unknown/);
+    assertMatch(deletionEffect(orders(), [], 0), /unknown/);
     await world.run(MINUTE);
     assertEquals(orders().status?.policies, undefined);
   }));

@@ -32,7 +32,7 @@ export function RestorePoints({ row, restorePoints }: Props): JSX.Element | null
             {command && <CopyButton text={() => displayText(command)} label="Restore command" />}
             <p class="muted">
               {KINDS[kind]}
-              {unready && ` (${displayText(unready)})`} · data from <RelativeTime at={dataTime} /> ·{" "}
+              {unready && ` (${displayText(unready)})`} · data from <RelativeTime at={displayText(dataTime)} /> ·{" "}
               {purgeAt === undefined ? "kept" : (
                 <>
                   expires <RelativeTime at={purgeAt} />

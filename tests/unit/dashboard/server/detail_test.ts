@@ -2,6 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
 import { fleetRows, type RunnerView } from "../../../../src/dashboard/server/operator/rows.ts";
 import { TAG } from "../../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { buildDatabase, buildResource } from "../../../support/builders.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 import type { Database } from "../../../../src/providers/provider.ts";
@@ -10,8 +11,9 @@ const history = { namespace: "default", name: "orders", uid: "u-1", dropped: 0, 
 const stores = { cache: {}, failures: [] };
 const object = buildResource({ spec: { version: "14", sizeGb: 20 } });
 
-function detail(runner: object) {
-  return detailOf({ object, stores, ...runner } as unknown as RunnerView, history, new ManualClock());
+function detail(runner: object, resources: readonly ExternalDatabase[] = []) {
+  const view = { object, stores, ...runner } as unknown as RunnerView;
+  return detailOf(view, history, new ManualClock(), resources);
 }
 
 /** Returns the stores of a resource whose cache holds this database. It is the resource's own by default. */
@@ -146,4 +148,39 @@ Deno.test("reveals no settings of a database that belongs to another resource", 
     snapshot: { children: {}, value: "Pending", context: { object, cache: stores.cache } },
   });
   assertEquals(fields.map(({ observed }) => observed), [undefined, undefined, undefined]);
+});
+
+Deno.test("lists a moved and renamed database's copies, with a command for those that can be restored", () => {
+  const database = `db_default_shop_${"a".repeat(20)}`;
+  const copy = (name: string, day: number, isReady: boolean, namespace = "default") =>
+    buildResource({
+      meta: { name, namespace, uid: name },
+      spec: { restoreFrom: { database: { name: "shop", namespace: "default" } } },
+      status: {
+        copiedFrom: {
+          source: { name: "default/shop", uid: "u-0", className: "postgres", providerId: `1/${database}` },
+          time: `2026-01-0${day}T00:00:00Z`,
+        },
+        conditions: [{
+          type: "Ready",
+          status: isReady ? "True" : "False",
+          reason: isReady ? "Available" : "Copying",
+          message: "",
+          lastTransitionTime: "2026-01-01T00:00:00Z",
+        }],
+      },
+    });
+  const copies = [copy("saved", 1, true), copy("unfinished", 2, false), copy("preview", 3, true, "pr-1")];
+  const moved = { ...object, status: { providerId: `2/${database}` } };
+  const pointsWith = (fields: string[]) => {
+    const context = () => ({ object: moved, view: { provider: { fields } } });
+    const { restorePoints } = detail({ object: moved, stores: { ...stores, context } }, copies);
+    return restorePoints?.items.map(({ name, command }) => [name, command]);
+  };
+  assertEquals(pointsWith(["restoreFrom.database", "recoveryWindow"]), [
+    ["unfinished", undefined],
+    ["saved", "kubectl edb restore orders --from=saved -n default"],
+  ]);
+  // RDS has copies, but no restore in place.
+  assertEquals(pointsWith(["restoreFrom.database"]), [["unfinished", undefined], ["saved", undefined]]);
 });

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { formatFilter, isFiltered, parseFilter, selectRows } from "../../../../src/dashboard/server/query.ts";
+import { formatFilter, isFiltered, nestCopies, parseFilter, selectRows } from "../../../../src/dashboard/server/query.ts";
 import { rowCondition } from "../../../../src/dashboard/server/fleet.ts";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { count, duration, relative, roundedDuration } from "../../../../src/dashboard/ui/text/format.ts";
@@ -81,4 +81,14 @@ Deno.test("formats durations, relative times and counts", () => {
   const times = [at(42), at(-200), at(0), "no time"];
   assertEquals(times.map((time) => relative(time, NOW)), ["in 42 s", "3 m 20 s ago", "now", "–"]);
   assertEquals([0, 999, 1_234_567].map(count), ["0", "999", "1,234,567"]);
+});
+
+Deno.test("a copy stays under its source after a move and a rename, but not under a namesake", () => {
+  const orderWith = (database: string) => {
+    const source = { namespace: "shop", name: "before-rename", providerId: `1/${database}` };
+    const rows = [sampleRow({ name: "copy", source }), sampleRow({ providerId: `2/${database}` })];
+    return nestCopies(rows).map(({ name }) => name);
+  };
+  assertEquals(orderWith(`db_shop_orders_${"a".repeat(20)}`), ["orders", "copy"]);
+  assertEquals(orderWith("chosen_name"), ["copy", "orders"]);
 });

@@ -197,6 +197,16 @@ Deno.test("the dashboard shows a replaced database and its copies", async () => 
   for (const id of ["db-lost", "db-copy"]) assertStringIncludes(html, id);
 });
 
+Deno.test("a missing database's page offers the newest usable restore point, and never Recreate", async () => {
+  const row = sampleRow({ state: "Drifted", ready: "False", reason: "ExternalMissing" });
+  fleet([row]);
+  const commandsOf = async (detail: DatabaseDetail) =>
+    [...(await show("/databases/shop/orders", detail)).matchAll(/<pre><code>(.*?)</g)].map(([, text]) => text);
+  const detail = sampleDetail(row);
+  assertEquals(await commandsOf(detail), [detail.restorePoints!.items[1]!.command]);
+  assertEquals(await commandsOf({ ...detail, restorePoints: { total: 0, items: [] } }), []);
+});
+
 Deno.test("a drifted database shows its Synced message as the problem, and can be found by it", async () => {
   const synced = { status: "False", reason: "DriftReported", message: "synced-message" } as const;
   fleet([sampleRow({ state: "Drifted", attention: true, message: "ready-message", synced })]);

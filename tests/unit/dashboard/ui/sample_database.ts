@@ -4,6 +4,8 @@ import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.
 import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";
 import { at, NOW, sampleRow } from "./samples.ts";
 
+const MOVED = "db_moved__x4k2m7qzv3b5n6c2d7fa_1767225600000";
+
 /** Returns a history in which a database is created, drifts and is updated. */
 export function sampleHistory(now = NOW): HistoryEntry[] {
   const ran = (
@@ -61,6 +63,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
 
 /** Returns the detail for a row, with a pending resize and a failed operation. */
 export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDetail {
+  const restore = (point: string) => `kubectl edb restore ${row.name} --from=${point} -n ${row.namespace}`;
   return {
     row,
     activeState: row.detail ?? row.state,
@@ -92,6 +95,20 @@ export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDe
         unwritten: true,
       },
     ],
+    restorePoints: {
+      total: 3,
+      items: [
+        { name: "nightly", kind: "Copy", dataTime: at(-60, now), unready: "Copying" },
+        {
+          name: MOVED,
+          kind: "Moved",
+          dataTime: at(-3_600, now),
+          purgeAt: at(601_200, now),
+          command: restore(MOVED),
+        },
+        { name: "saved", kind: "Copy", dataTime: at(-86_400, now), command: restore("saved") },
+      ],
+    },
     generation: 3,
     observedGeneration: 2,
     deletion:
