@@ -2,6 +2,7 @@
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { shellEnv } from "../../docs/run.ts";
@@ -52,26 +53,27 @@ browserTest("a database's page lists its restore points, and offers the best", a
   const textsOf = (selector: string) =>
     page.$$eval(selector, (all) => all.map((each) => each.textContent ?? ""));
 
-  await step("after DROP DATABASE, it offers a restore command that works, and never Recreate", async () => {
-    await sql(old, `DROP DATABASE ${await reader.secret("shop-connection", "database")} WITH (FORCE)`);
-    await waitForText(page, "ExternalMissing", ".lead");
-    const command = await textOf(page, ".lead .command pre");
-    assertEquals(command, "kubectl edb restore shop --from=saved -n default");
-    assertNotMatch((await textsOf(".command")).join(), /Recreate/);
-    await page.screenshot({ path: "/tmp/docs-1.png", fullPage: true }); // SHOT
-    await reader.run(`${command} --yes`);
-    await reader.assertHasRow("shop");
+  await step("after a move, it lists the old database and still lists the copy", async () => {
+    // The plugin's move looks for Deployments, which the embedded API does not have.
+    const { uid, providerId } = (await operator.detail("shop")).row;
+    const time = new Date().toISOString();
+    const request = JSON.stringify({ kind: "Move", version: "18", uid, providerId, generation: 0, time });
+    await operator.patch("shop", { metadata: { annotations: { [ANNOTATION.transfer]: request } } });
+    await reader.run("kubectl wait edb/shop --for=jsonpath={.status.transfer.phase}=Complete --timeout=2m");
+    await waitForText(page, "db_moved__", ".restore-points");
+    assertMatch((await textsOf(".restore-points li > :first-child")).join(" "), /^db_moved__\w+ saved$/);
+    assertEquals(await textsOf('.restore-points a[href="/databases/default/saved"]'), ["saved"]);
   });
 
-  await step("after a move, it lists the old database and still lists the copy", async () => {
-    await reader.run("kubectl edb restore shop --from=saved --yes"); // SHOT
-    await reader.run("kubectl edb move shop --version=18 --yes");
-    await waitForText(page, "db_moved__", ".restore-points");
-    await page.screenshot({ path: "/tmp/docs-2.png", fullPage: true }); // SHOT
-    await page.setViewport({ width: 360, height: 740 }); await (await page.$(".restore-points"))!.screenshot({ path: "/tmp/docs-3.png" }); // SHOT
-    assertMatch((await textsOf(".restore-points li > :first-child")).join(" "), /^db_moved__\w+ .*saved$/);
-    await page.click('.restore-points a[href="/databases/default/saved"]');
-    await waitForText(page, "default/shop", ".status-line");
+  await step("after DROP DATABASE, it offers a restore command that works, and never Recreate", async () => {
+    await reader.run("kubectl edb copy shop latest");
+    await sql(next, `DROP DATABASE ${await reader.secret("shop-connection", "database")} WITH (FORCE)`);
+    await waitForText(page, "ExternalMissing", ".lead");
+    const command = await textOf(page, ".lead .command pre");
+    assertEquals(command, "kubectl edb restore shop --from=latest -n default");
+    assertNotMatch((await textsOf(".command")).join(), /Recreate/);
+    await reader.run(`${command} --yes`);
+    await reader.assertHasRow("shop");
   });
   assertEquals(errors, []);
 });

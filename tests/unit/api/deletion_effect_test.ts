@@ -17,7 +17,9 @@ interface Case {
   readonly others?: readonly ExternalDatabase[];
 }
 
-function effectOf({ status, deletionPolicy = "Delete", recoveryWindow = "0s", now = NOW, others = [] }: Case) {
+function effectOf(
+  { status, deletionPolicy = "Delete", recoveryWindow = "0s", now = NOW, others = [] }: Case,
+) {
   const policies = { deletionPolicy, recoveryWindow, driftPolicy: "Repair", onMissing: "Report" } as const;
   const object = buildResource({ status: { ...status, observedGeneration: 1, policies } });
   return deletionEffect(object, restorePointsOf(object, others), Date.parse(now));

@@ -29,11 +29,11 @@ export function RestorePoints({ row, restorePoints }: Props): JSX.Element | null
             {kind === "Copy"
               ? <Link href={databasePath(row.namespace, name)}>{displayText(name)}</Link>
               : <code>{displayText(name)}</code>}
-            {command && <CopyButton text={() => displayText(command)} label="Restore command" />}
+            {command && <CopyButton text={() => displayText(command)} label="Copy restore command" />}
             <p class="muted">
               {KINDS[kind]}
-              {unready && ` (${displayText(unready)})`} · data from <RelativeTime at={displayText(dataTime)} /> ·{" "}
-              {purgeAt === undefined ? "kept" : (
+              {unready && ` (${displayText(unready)})`} · data from{" "}
+              <RelativeTime at={displayText(dataTime)} /> · {purgeAt === undefined ? "no expiry" : (
                 <>
                   expires <RelativeTime at={purgeAt} />
                 </>

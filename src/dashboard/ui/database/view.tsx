@@ -145,8 +145,8 @@ export function DatabaseContent({ detail, gone }: {
         <div class="left">
           <Conditions row={row} conditions={detail.conditions} />
           <Failures failures={detail.failures} />
-          <Fields {...detail} />
           {!gone && <RestorePoints {...detail} />}
+          <Fields {...detail} />
           {detail.copiedTo && <Copies {...detail.copiedTo} />}
         </div>
         <div class="right">

@@ -1,5 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
-import { formatFilter, isFiltered, nestCopies, parseFilter, selectRows } from "../../../../src/dashboard/server/query.ts";
+import {
+  formatFilter,
+  isFiltered,
+  nestCopies,
+  parseFilter,
+  selectRows,
+} from "../../../../src/dashboard/server/query.ts";
 import { rowCondition } from "../../../../src/dashboard/server/fleet.ts";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { count, duration, relative, roundedDuration } from "../../../../src/dashboard/ui/text/format.ts";

@@ -201,7 +201,9 @@ Deno.test("a missing database's page offers the newest usable restore point, and
   const row = sampleRow({ state: "Drifted", ready: "False", reason: "ExternalMissing" });
   fleet([row]);
   const commandsOf = async (detail: DatabaseDetail) =>
-    [...(await show("/databases/shop/orders", detail)).matchAll(/<pre><code>(.*?)</g)].map(([, text]) => text);
+    [...(await show("/databases/shop/orders", detail)).matchAll(/<pre><code>(.*?)</g)].map(([, text]) =>
+      text
+    );
   const detail = sampleDetail(row);
   assertEquals(await commandsOf(detail), [detail.restorePoints!.items[1]!.command]);
   assertEquals(await commandsOf({ ...detail, restorePoints: { total: 0, items: [] } }), []);
