@@ -163,6 +163,9 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(DELETE, "Erase the data now");
     await reader.applyAgain();
     await reader.assertHasRow();
+    const { policies, replaced } = (await ns.get("orders"))!.status!;
+    assertEquals(policies?.recoveryWindow, "0s");
+    assertStringIncludes(await reader.run("kubectl edb status orders"), `until ${replaced!.at(-1)!.purgeAt}`);
   });
   await step("get data back", async () => {
     await reader.query("DROP TABLE orders");
