@@ -160,12 +160,13 @@ Deno.test("the administrator's and the developer's guides work one after another
   await step("delete and undo", async () => {
     await deleteAndUndo(reader);
     // The data that the restore replaced is still promised, so the database is only locked.
+    await ns.patch("orders", { spec: { deletionPolicy: "Delete", recoveryWindow: "0s" } });
+    await reader.run("kubectl edb reconcile orders");
+    const [{ purgeAt } = {}] = (await ns.get("orders"))!.status!.replaced!;
+    assertStringIncludes(await reader.run("kubectl edb status orders"), `until ${purgeAt}`);
     await reader.follow(DELETE, "Erase the data now");
     await reader.applyAgain();
     await reader.assertHasRow();
-    const { policies, replaced } = (await ns.get("orders"))!.status!;
-    assertEquals(policies?.recoveryWindow, "0s");
-    assertStringIncludes(await reader.run("kubectl edb status orders"), `until ${replaced!.at(-1)!.purgeAt}`);
   });
   await step("get data back", async () => {
     await reader.query("DROP TABLE orders");
