@@ -619,7 +619,7 @@ spec:
                           maxLength: 253
                           description: Class of that resource.
                         replaced:
-                          description: For an undo, the name of the replaced data.
+                          description: Name of the replaced or left-behind data that is read instead of the database in service.
                           type: string
                           maxLength: 63
                       required:
@@ -743,7 +743,7 @@ spec:
                             maxLength: 253
                             description: Class of that resource.
                           replaced:
-                            description: For an undo, the name of the replaced data.
+                            description: Name of the replaced or left-behind data that is read instead of the database in service.
                             type: string
                             maxLength: 63
                         required:
@@ -808,13 +808,50 @@ spec:
                         description: When a restore replaced it.
                         maxLength: 64
                       purgeAt:
-                        description: When it is dropped. Unset if it is kept.
+                        description: When it is dropped, if the resource's database is in service then. Unset if it is kept.
                         type: string
                         format: date-time
                         maxLength: 64
                     required:
                       - name
                       - replacedAt
+                  x-kubernetes-list-type: atomic
+                leftBehind:
+                  description: The data that moves have left on earlier servers, oldest first. Applications cannot connect to it.
+                  maxItems: 32
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 63
+                        description: Name of the restore point.
+                      kind:
+                        type: string
+                        enum:
+                          - Moved
+                          - Replaced
+                        description: Moved for the database as the move left it. Replaced for data that an earlier restore replaced.
+                      providerId:
+                        type: string
+                        maxLength: 253
+                        description: ID that the database had on that server.
+                      dataTime:
+                        type: string
+                        format: date-time
+                        description: The moment that the data is from.
+                        maxLength: 64
+                      purgeAt:
+                        description: When it is dropped, if the resource's database is in service then. Unset if it is kept.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                    required:
+                      - name
+                      - kind
+                      - providerId
+                      - dataTime
                   x-kubernetes-list-type: atomic
                 copiedFrom:
                   description: The origin of the copy in spec.restoreFrom.database.
