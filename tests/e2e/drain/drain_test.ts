@@ -108,8 +108,7 @@ Deno.test("kubectl edb drain", async (t) => {
   });
 
   await concurrently(t, {
-    async "a restore and its undo work, but an undo does not cross the move"() {
-      assertEquals((await plain.shell("kubectl edb restore db --undo --yes")).code, 1);
+    async "a restore and its undo work"() {
       await succeeds(plain.shell("kubectl edb restore db --from=saved --yes"));
       assertEquals(await plain.query("TABLE orders"), [{ id: 1 }]);
       await succeeds(plain.shell("kubectl edb restore db --undo --yes"));

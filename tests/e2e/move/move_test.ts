@@ -245,7 +245,7 @@ Deno.test("a database moves within its version, and back", async (t) => {
   });
   await step("once the resource's data is dropped, the old database does not return", async () => {
     await app.ns.deleteAll();
-    assertEquals(await leftovers(rig.from), []);
+    assertEquals([await leftovers(rig.from), await leftovers(rig.to)], [[], []]);
     await app.ns.provision("db", app.spec);
     await assertRejects(() => app.query("TABLE orders"));
   });

@@ -181,7 +181,7 @@ async function dropDatabase(app: App): Promise<string> {
   await sql(app.server, `DROP DATABASE "${(await app.secret()).database}" WITH (FORCE)`);
   await app.ns.annotate("db", ANNOTATION.reconcile, "dropped");
   const missing = await app.ns.reaches("db", "Ready", "False/ExternalMissing");
-  return `${quotedCommand(messageOf(missing, "Ready")).replace("COPY", "saved")} --yes`;
+  return `${quotedCommand(messageOf(missing, "Ready"))} --yes`;
 }
 
 const STORIES: Record<string, (app: App) => Promise<void>> = {

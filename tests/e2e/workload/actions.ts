@@ -144,7 +144,7 @@ export const ACTIONS = {
     run: (tenant, pick) => deleteDuringMove(tenant, pick([100, 500, 1_000, 1_500, 2_500])),
   },
   "let the old database's window expire": {
-    from: ["live", "deleted"],
+    from: ["live"],
     needs: ({ leftBehind }) => leftBehind !== undefined,
     weight: 1,
     run: purgeLeftBehind,
@@ -182,8 +182,12 @@ export const ACTIONS = {
       await tenant.apply();
       await tenant.delete();
       await deleteCopy(tenant);
-      if (tenant.replaced.length > 0) await skipReplacedWindow(tenant, tenant.serverOf(secret), database);
-      await purgeLeftBehind(tenant);
+      // What a move has left behind goes with the database, which waits for the replaced data on both servers.
+      const promisedOn = tenant.leftBehind?.replaced.length ? tenant.leftBehind.server : undefined;
+      if (promisedOn) await skipReplacedWindow(tenant, promisedOn, database);
+      if (promisedOn || tenant.replaced.length > 0) {
+        await skipReplacedWindow(tenant, tenant.serverOf(secret), database);
+      }
       await tenant.purged(database);
     },
   },

@@ -4,7 +4,7 @@ import { delay } from "@std/async";
 import { advisedSql } from "../move/rig.ts";
 import { ask, complete, send } from "./requests.ts";
 import { endWindow, skipReplacedWindow } from "./restores.ts";
-import { MAIN, type Tenant } from "./tenant.ts";
+import { MAIN, NAME, type Tenant } from "./tenant.ts";
 
 const MOVE = { kind: "Move" } as const;
 
@@ -53,7 +53,10 @@ async function dropLeftBehind(tenant: Tenant): Promise<void> {
   if (tenant.leftBehind === undefined) return;
   const { server, database, replaced } = tenant.leftBehind;
   const kept = [database, ...replaced].map((name) => `database ${name}`);
-  const remaining = async () => (await server.objects()).filter((object) => kept.includes(object)).sort();
+  // The first refusal renames the old database. The new name has the digest that the ID ends with.
+  const renamed = `database db_moved__${(await tenant.ns.get(NAME))!.status!.providerId!.slice(-20)}`;
+  const remaining = async () =>
+    (await server.objects()).filter((object) => kept.includes(object) || object.startsWith(renamed)).sort();
   assertEquals(await tenant.retry(remaining), kept.toSorted(), "kept on the old server");
   await tenant.retry(async () => {
     while ((await remaining()).length > 0) await server.admin(advisedSql((await ask(tenant, MOVE)).message!));

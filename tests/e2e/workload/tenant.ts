@@ -224,7 +224,7 @@ export class Tenant {
     });
     await this.check();
     this.#hasDatabase = false;
-    Object.assign(this, { state: "absent", spec: {}, rows: [], replaced: [] });
+    Object.assign(this, { state: "absent", spec: {}, rows: [], replaced: [], leftBehind: undefined });
     for (const collection of [this.users, this.#seen, this.#retired]) collection.clear();
   }
 
