@@ -18,6 +18,9 @@ import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
 import { acceptedIntent } from "./transfer_status.ts";
 
+/** The reasons for `Ready` with which a restore passes its check, but has no data to replace. */
+const DATA_LOST = ["ExternalMissing", "MassAbsence", "DatabaseFailed"];
+
 /** The data that is to become the live data. */
 interface Incoming {
   readonly intent: TransferIntent;
@@ -109,7 +112,7 @@ async function checkAndRequest(
   const window = replacedWindow(spec, status?.policies);
   print(`This replaces the data in ${namespace}/${name} with ${description}.`);
   print("Applications keep their Secrets. Their sessions end once, at the swap.");
-  if (readyReason(target) !== "ExternalMissing") {
+  if (!DATA_LOST.includes(readyReason(target) ?? "")) {
     print("All tables are replaced, so the database loses every row that the restored data lacks.");
     const undo = kubectlCommand(invocation, `edb restore ${name} --undo`);
     print(

@@ -73,8 +73,8 @@ function saveSwap(found: CatalogEntry, record: DatabaseRecord): string {
   return [saveRecord(found, { ...completed(found, record), logins: [], stamp }), ...stamping].join("; ");
 }
 
-function incomingOf(found: CatalogEntry, { source, attempt }: TransferRef): Incoming {
-  if (source.replaced !== undefined) return requireReplaced(found, source.replaced);
+function incomingOf(found: CatalogEntry, { kind, source, attempt }: TransferRef): Incoming {
+  if (kind === "Undo") return requireReplaced(found, source.replaced ?? "");
   const { last, staging } = found.record!.transfers!;
   const filled = siblingsOf(found.row, "staging").find(({ instance }) => instance === staging?.instance);
   if (filled !== undefined && last.attempt === attempt) return { ...filled, created: true };
