@@ -28,9 +28,12 @@ export function deletionEffect(
   if (spec.managementPolicy === "ObserveOnly") return "Deleting this resource does not change the database.";
   // The status does not say who created an adopted database. Only SQL servers report a recovery window.
   const mayBeImported = status.adopted && status.policies.recoveryWindow !== undefined;
+  const isMissing = status.conditions?.some(({ type, reason }) =>
+    type === "Ready" && reason === "ExternalMissing"
+  );
   const effect = policyEffect(status.policies, points, now) +
     (mayBeImported ? " (an imported database is only locked, until an administrator drops it)" : "");
-  const rest = pointsEffect(status.policies, points);
+  const rest = isMissing ? missingEffect(status.policies, points) : pointsEffect(status.policies, points);
   if (spec.paused) return `A deletion waits while spec.paused is true, and then ${effect}.${rest}`;
   return spec.deletionProtection && status.policies.deletionPolicy !== "Retain"
     ? `A deletion is blocked until spec.deletionProtection is false, and then ${effect}.${rest}`
@@ -60,6 +63,12 @@ function policyEffect(
   return windowMs > 0
     ? `locks the database, which can be recovered for ${recoveryWindow} before it is dropped`
     : "deletes the database and its data, with no undo";
+}
+
+function missingEffect(policies: Policies, points: readonly RestorePoint[]): string {
+  const expires = policies.deletionPolicy !== "Retain" && points.some(({ kind }) => kind !== "Copy");
+  return " But the database is missing, so applying the resource again would not bring it back." +
+    (expires ? " Restore it first, because a deletion lets replaced and moved data expire." : "");
 }
 
 /** Returns sentences that each start with a space. */

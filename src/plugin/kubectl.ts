@@ -88,11 +88,12 @@ export class Kubectl {
     return JSON.parse(await this.#run("get", ["events", `--field-selector=${selector}`])).items;
   }
 
-  /** Returns whether the user may list a kind of resource in the namespace. */
+  /**
+   * Returns whether the user is known to be allowed to list a kind of resource in the namespace. If the API server
+   * cannot tell, as in the demo, kubectl prints why.
+   */
   async mayList(resource: string): Promise<boolean> {
-    const { code, text } = await this.#exec("auth", ["can-i", ...this.flags, "list", resource]);
-    // A refusal and a failure have the same exit code.
-    if (code !== 0 && !text.startsWith("no")) throw new KubectlFailed(code);
+    const { code } = await this.#exec("auth", ["can-i", ...this.flags, "list", resource]);
     return code === 0;
   }
 

@@ -2,7 +2,6 @@
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { ANNOTATION } from "../../../src/api/constants.ts";
 import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { shellEnv } from "../../docs/run.ts";
@@ -54,12 +53,7 @@ browserTest("a database's page lists its restore points, and offers the best", a
     page.$$eval(selector, (all) => all.map((each) => each.textContent ?? ""));
 
   await step("after a move, it lists the old database and still lists the copy", async () => {
-    // The plugin's move looks for Deployments, which the embedded API does not have.
-    const { uid, providerId } = (await operator.detail("shop")).row;
-    const time = new Date().toISOString();
-    const request = JSON.stringify({ kind: "Move", version: "18", uid, providerId, generation: 0, time });
-    await operator.patch("shop", { metadata: { annotations: { [ANNOTATION.transfer]: request } } });
-    await reader.run("kubectl wait edb/shop --for=jsonpath={.status.transfer.phase}=Complete --timeout=2m");
+    await reader.run("kubectl edb move shop --version=18 --yes");
     await waitForText(page, "db_moved__", ".restore-points");
     assertMatch((await textsOf(".restore-points li > :first-child")).join(" "), /^db_moved__\w+ saved$/);
     assertEquals(await textsOf('.restore-points a[href="/databases/default/saved"]'), ["saved"]);

@@ -58,3 +58,15 @@ Deno.test("a deletion is said to leave the resource's own copies", () => {
   assertMatch(effectOf({ others: [copy("a", "orders"), copy("b", "orders")] }), /no undo.*2 copies stay/);
   assertEquals(effectOf({ others: [copy("a", "another")] }), effectOf({}));
 });
+
+Deno.test("the deletion of a missing database is not said to be reversible", () => {
+  const ready = {
+    type: "Ready",
+    status: "False",
+    reason: "ExternalMissing",
+    message: "",
+    lastTransitionTime: NOW,
+  } as const;
+  const status = { conditions: [ready], leftBehind: [{ ...OLD, kind: "Moved" as const }] };
+  assertMatch(effectOf({ status, recoveryWindow: "7d" }), /is missing.*Restore it first/);
+});
