@@ -96,7 +96,7 @@ onSharedServer(
   async (server, plain) => {
     await sql(server, `CREATE ROLE backup ${LOGIN}; ${pin("backup")}`);
     await using provider = providerOn(server.urlOf(OPERATOR), { connectRoles: ["backup"] });
-    for (const change of [{ extensions: ["file_fdw"] }, { copyFrom: {} as Database }]) {
+    for (const change of [{ extensions: ["file_fdw"] }, { copyFrom: { id: "1/source" } as Database }]) {
       const { id, databaseName } = await plain.create(requestFor(server, change), CALL);
       assert((await provider.get(id, CALL)).needsGrants);
       const { state } = await provider.grant(id, CALL);

@@ -43,7 +43,8 @@ import { newServer, OPERATOR, providerOn } from "./support.ts";
 let details: Promise<unknown> | undefined;
 const sourceOf = (f: Subject) => (details ??= sourceDetails(f)) as Promise<{ connection: object }>;
 const target: Given = async (f) => await filledTarget(f, await sourceOf(f));
-const unopened: Given = (f) => sourceOf(f).then(() => createEmpty(f, { copyFrom: {} as Database }));
+const unopened: Given = (f) =>
+  sourceOf(f).then(() => createEmpty(f, { copyFrom: { id: "1/source" } as Database }));
 const lockedTarget: Given = async (f) => await lock(f, await target(f));
 const complete = (attempt: number): Send => (f, { id }) =>
   asTarget(f.provider, id, attempt).commit(undefined, CALL);

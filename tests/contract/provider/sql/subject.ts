@@ -110,7 +110,7 @@ export async function sourceDetails(f: Subject): Promise<unknown> {
 
 /** Creates the target of a copy whose first attempt has restored the table `t`. */
 export async function filledTarget(f: Subject, source: unknown): Promise<Database> {
-  const target = await createEmpty(f, { copyFrom: {} as Database, password: undefined });
+  const target = await createEmpty(f, { copyFrom: { id: "1/source" } as Database, password: undefined });
   await asTarget(f.provider, target.id, 1).prepare(source, LOGIN, CALL);
   return await fill(f, target);
 }
