@@ -25,7 +25,11 @@ export async function installCrd(kube: Kube, folder = CRDS): Promise<void> {
       ["wait", "--for=condition=Established", `crd/${CRD_NAME}`, `crd/${CLASS_CRD_NAME}`, "--timeout=30s"],
     ]
   ) {
-    const output = await kube.kubectl(...args);
+    let output = await kube.kubectl(...args);
+    // kubectl fails instead of waiting if the API server has not written the first condition yet.
+    for (let retry = 0; retry < 5 && output.stderr.includes("accessor error"); retry++) {
+      output = await kube.kubectl(...args);
+    }
     if (output.code !== 0) throw new Error(`Installing the CRD failed: ${output.stderr.trim()}`);
   }
 }
