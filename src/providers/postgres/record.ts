@@ -98,9 +98,16 @@ export const recordSchema = z.looseObject({
     recreatedAt: z.iso.datetime().optional(),
     /** The live database's `instance`, if the operator created that. It tells an import's original from the rest. */
     created: z.string().optional(),
+    /** If a restore filled the live database: since when it has been in service, as if without a break. */
+    servingSince: z.iso.datetime().optional(),
     /** The replaced databases that the operator created. It drops no others. */
     replaced: z.array(
-      z.looseObject({ name: z.string(), instance: z.string(), windowSeconds: z.number().optional() }),
+      z.looseObject({
+        name: z.string(),
+        instance: z.string(),
+        windowSeconds: z.number().optional(),
+        servedMs: z.number().optional(),
+      }),
     ).optional(),
   }).optional(),
   ...LOGIN_FIELDS,

@@ -295,3 +295,15 @@ test("back does not drop the data that a restore had replaced", async (f) => {
   const back = await newMove(f.provider, { ...f.live, id: move.newId });
   await assertFails(back.open(), replaced!);
 });
+
+test("does not lock an old database that has had another transfer since its server forgot the move", async (f) => {
+  const { id, owner } = f.live;
+  const move = await f.request();
+  await move.target().abort(false, CALL);
+  await (await f.request()).target().abort(false, CALL);
+  const arrival = { from: id, request: "forgotten", generation: 1, time: new Date().toISOString() };
+  const request = { owner, arrival, to: move.newId, address: undefined, windowSeconds: 0 };
+  await assertFails(f.provider.transfers.retire(id, request, CALL), "changed since");
+  await assertFails(f.provider.transfers.purgeLeftBehind(id, { owner }, CALL), "No move");
+  assertEquals(await f.isWritable(), true);
+});

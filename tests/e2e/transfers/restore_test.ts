@@ -344,9 +344,9 @@ withLive("replaced data is bounded, and outlasts a dropped database", async (db,
   const { id, owner } = db;
   const copy = await db.copy();
   for (let n = 0; n < MAX_REPLACED; n++) await db.restore(copy);
-  const full = await refusal(db.check(copy));
+  await refusal(db.check(copy));
   await db.undo({ windowSeconds: 3_600 });
-  await sql(server, advice(full));
+  await sql(server, `DROP DATABASE ${(await db.replaced())[1]}`);
   await db.sql("UPDATE t SET n = 2");
   await db.restore(copy, { windowSeconds: undefined });
   const results = [];
@@ -371,6 +371,39 @@ withLive("replaced data is bounded, and outlasts a dropped database", async (db,
   assertEquals([await db.rows(), (await provider.get(id, CALL)).state], [[2], "Available"]);
   await sql(server, advice(await dropAndPurge()));
 });
+
+withLive("the advice that makes room spares the original, also after an undo", async (db, server) => {
+  const copy = await db.copy();
+  await db.sql("UPDATE t SET n = 2");
+  await db.restore(copy);
+  await db.restore(copy);
+  const undo = await db.accept({ id: db.id, owner: db.owner, replaced: (await db.replaced())[0]! });
+  await db.finish(undo);
+  await db.restore(copy);
+  await sql(server, advice(await refusal(db.check(copy))));
+  await db.undo();
+  assertEquals([await db.rows(), await db.check(copy)], [[2], []]);
+});
+
+withLive(
+  "replaced data is not purged once someone has dropped the database",
+  async (db, server, provider) => {
+    const { id, owner, login: { database, user } } = db;
+    await db.restore(await db.copy());
+    const request = { owner, name: (await db.replaced())[0]! };
+    const mishaps = [
+      () => sql(server, `DROP DATABASE ${database} WITH (FORCE)`),
+      () => sql(server, `CREATE DATABASE ${database} OWNER ${user}`),
+      () => provider.restrictAccess!(id, CALL),
+    ];
+    for (const mishap of mishaps) {
+      await mishap();
+      await refusal(provider.transfers.purgeReplaced(id, request, CALL));
+    }
+    await db.undo();
+    assertEquals(await db.rows(), [1]);
+  },
+);
 
 onSharedServer("an import's original is never purged, even after an undo", async (server, provider) => {
   {

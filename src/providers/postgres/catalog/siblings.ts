@@ -22,6 +22,8 @@ export interface Replaced extends SiblingRow {
   /** Whether the record proves that the operator created this very database. */
   readonly created: boolean;
   readonly windowSeconds: number | undefined;
+  /** How long it has been in service in total. Unset unless it is known to have come from a restore. */
+  readonly servedMs: number | undefined;
 }
 
 /** Starts the names of the siblings of the database whose record has this key. */
@@ -51,7 +53,8 @@ export function replacedOf({ row, record }: Family): Replaced[] {
     const noted = record?.transfers?.replaced?.find(({ name }) => name === sibling.name);
     const created = noted !== undefined && !isRecreated(sibling, noted);
     const ageSeconds = Math.max(0, Math.floor((row.now.getTime() - timeOf(sibling.name)) / 1_000));
-    return { ...sibling, ageSeconds, created, windowSeconds: created ? noted.windowSeconds : undefined };
+    const { windowSeconds, servedMs } = created ? noted : {};
+    return { ...sibling, ageSeconds, created, windowSeconds, servedMs };
   });
 }
 

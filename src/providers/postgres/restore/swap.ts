@@ -37,7 +37,7 @@ import { foreignSessions, requireNoObstacle } from "../lifecycle/siblings.ts";
 import { closeSibling } from "../users/sibling_access.ts";
 import { FILLER } from "../transfer/temporary_login.ts";
 
-type Incoming = Pick<Replaced, "name" | "instance" | "created">;
+type Incoming = Pick<Replaced, "name" | "instance" | "created" | "servedMs">;
 
 /** Swaps the databases for the open request. */
 export async function swap(
@@ -77,7 +77,7 @@ function incomingOf(found: CatalogEntry, { kind, source, attempt }: TransferRef)
   if (kind === "Undo") return requireReplaced(found, source.replaced ?? "");
   const { last, staging } = found.record!.transfers!;
   const filled = siblingsOf(found.row, "staging").find(({ instance }) => instance === staging?.instance);
-  if (filled !== undefined && last.attempt === attempt) return { ...filled, created: true };
+  if (filled !== undefined && last.attempt === attempt) return { ...filled, created: true, servedMs: 0 };
   throw cannotRestore("The staging database that this attempt filled no longer exists. Restore again.");
 }
 
@@ -90,12 +90,15 @@ function swapped(
 ): DatabaseRecord {
   const { key, row, record } = found;
   const transfers = record!.transfers!;
+  const now = row.now.getTime();
   const remaining = siblingsOf(row, "replaced").map(({ name }) => name).filter((name) =>
     name !== incoming.name
   );
   const replaced = transfers.replaced?.filter(({ name }) => remaining.includes(name)) ?? [];
   if (found.exists && (isCreated(key) || transfers.created === row.instance)) {
-    replaced.push({ name: outgoing, instance: row.instance!, windowSeconds });
+    const { servingSince } = transfers;
+    const servedMs = servingSince === undefined ? undefined : now - Date.parse(servingSince);
+    replaced.push({ name: outgoing, instance: row.instance!, windowSeconds, servedMs });
   }
   return {
     ...record!,
@@ -105,6 +108,9 @@ function swapped(
       last: { ...transfers.last, outcome: "committed" },
       created: incoming.created ? incoming.instance : undefined,
       recreatedAt: undefined,
+      servingSince: incoming.servedMs === undefined
+        ? undefined
+        : new Date(now - incoming.servedMs).toISOString(),
       replaced,
     },
   };

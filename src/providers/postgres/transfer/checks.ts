@@ -9,7 +9,7 @@ import { printable } from "../../classify.ts";
 import { movedTo, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { type Replaced, replacedOf, timeOf } from "../catalog/siblings.ts";
+import { type Replaced, replacedOf } from "../catalog/siblings.ts";
 import { DROPPED } from "../catalog/state.ts";
 import type { Description } from "../dump/description.ts";
 import { type Contents, contentsOf, listed, missingExtensions } from "../dump/fidelity.ts";
@@ -121,14 +121,13 @@ export function requireFillable(found: CatalogEntry, source: Description): void 
   }
   const replaced = replacedOf(found);
   if (found.exists && replaced.length >= MAX_REPLACED) {
-    // The oldest is the data from before all restores, and each other one had been restored from a copy.
-    const servedMs = (n: number) => timeOf(replaced[n]!.name) - timeOf(replaced[n - 1]!.name);
-    const [briefest] = replaced.map((_, n) => n).slice(1).sort((a, b) => servedMs(a) - servedMs(b));
+    // The original, which came from no restore, ranks last. After an undo, it is not the oldest.
+    const briefest = replaced.reduce((a, b) => (a.servedMs ?? Infinity) < (b.servedMs ?? Infinity) ? a : b);
     throw cannotRestore(
       `Earlier restores have left ${replaced.length} replaced databases, and no more can be kept. ` +
         "You can still restore any of them. " +
         askToRun(
-          `DROP DATABASE ${replaced[briefest!]!.name}`,
+          `DROP DATABASE ${briefest.name}`,
           "to discard for good the one that was in service for the shortest time",
         ),
     );
