@@ -56,7 +56,11 @@ export function promisedSeconds(database: Database, leftBehind: readonly Databas
   const least = parseDuration(MIN_REPLACED_WINDOW) / 1_000;
   const remaining = [database, ...leftBehind].flatMap(({ transfers }) => transfers?.replaced ?? [])
     .map(({ windowSeconds = least, ageSeconds }) => windowSeconds - ageSeconds);
-  return Math.ceil(Math.max(0, ...remaining));
+  // On an earlier server, the status gives replaced data the expiry of the database that was left with it.
+  const listed = leftBehind.map(({ transfers, lock }) =>
+    transfers?.replaced.length ? lock?.remainingSeconds ?? 0 : 0
+  );
+  return Math.ceil(Math.max(0, ...remaining, ...listed));
 }
 
 /**
