@@ -108,11 +108,13 @@ Deno.test("kubectl edb drain", async (t) => {
   });
 
   await concurrently(t, {
-    async "a restore and its undo work"() {
-      await succeeds(plain.shell("kubectl edb restore db --from=saved --yes"));
-      assertEquals(await plain.query("TABLE orders"), [{ id: 1 }]);
-      await succeeds(plain.shell("kubectl edb restore db --undo --yes"));
-      await plain.assertOn(to);
+    async "a copy and replaced data from before the move can be restored, and that can be undone"() {
+      for (const point of ["--undo", "--from=saved"]) {
+        await succeeds(plain.shell(`kubectl edb restore db ${point} --yes`));
+        assertEquals(await plain.query("TABLE orders"), [{ id: 1 }]);
+        await succeeds(plain.shell("kubectl edb restore db --undo --yes"));
+        await plain.assertOn(to);
+      }
     },
     async "users get the tables that are created later, and a deletion can be undone"() {
       await named.query("SET ROLE NONE; CREATE TABLE later ()", await named.secret("db-migrator"));

@@ -240,7 +240,9 @@ Deno.test("a database moves within its version, and back", async (t) => {
     await app.assertOn(rig.to);
   });
   await step("the way back is open once the advised statement has dropped the old database", async () => {
-    await sql(rig.from, advisedSql(await app.failedMove(line)));
+    const statement = advisedSql(await app.failedMove(line));
+    await assertRejects(() => sql(rig.to, statement), Error, "does not exist");
+    await sql(rig.from, statement);
     await app.move(line, rig.from);
   });
   await step("once the resource's data is dropped, the old database does not return", async () => {

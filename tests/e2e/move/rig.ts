@@ -21,7 +21,12 @@ export const MOVE = "kubectl edb move db --version=18 --yes";
 export const READER = { name: "reader", access: "ReadOnly" };
 
 /** Starts an API server, the operator and two PostgreSQL servers: `from` runs `major`, and `to` runs 18. */
-export async function startRig(stack: AsyncDisposableStack, major: PostgresMajor = 15, pollInterval = "10s") {
+export async function startRig(
+  stack: AsyncDisposableStack,
+  major: PostgresMajor = 15,
+  pollInterval = "10s",
+  flags: readonly string[] = [],
+) {
   const kube = stack.use(await startKube());
   const start = async (major: PostgresMajor) => await withStore(stack.use(await newServer(major)));
   const [from, to, bin] = await Promise.all([
@@ -31,11 +36,11 @@ export async function startRig(stack: AsyncDisposableStack, major: PostgresMajor
     installCrd(kube),
   ]);
   const jobs = operatorJobs(kube.dir);
-  const launch = () =>
+  const launch = (more: readonly string[] = []) =>
     stack.use(
       startOperator(
         kube.kubeconfig,
-        [jobs.flag, `--poll-interval=${pollInterval}`, "--leader-elect=false"],
+        [jobs.flag, `--poll-interval=${pollInterval}`, "--leader-elect=false", ...flags, ...more],
         jobs.launch,
       ),
     );
@@ -45,16 +50,16 @@ export async function startRig(stack: AsyncDisposableStack, major: PostgresMajor
     from,
     to,
     jobs,
-    /** Kills the operator, and starts another after `meanwhile`. */
-    async restart(meanwhile?: () => Promise<unknown>): Promise<void> {
+    /** Kills the operator, and starts another after `meanwhile`, with `more` flags. */
+    async restart(meanwhile?: () => Promise<unknown>, more?: readonly string[]): Promise<void> {
       await operator[Symbol.asyncDispose]();
       await meanwhile?.();
-      operator = launch();
+      operator = launch(more);
     },
     /** Applies the class `shared` with one server cordoned, or none, and waits until the operator has seen that. */
-    async configure(cordoned?: PostgresServer, spec: object = {}): Promise<void> {
+    async configure(cordoned?: PostgresServer, spec: object = {}, listed = [from, to]): Promise<void> {
       const secret = { namespace: "default", name: "servers" };
-      const urls = [from, to].map((server) => {
+      const urls = listed.map((server) => {
         const url = new URL(server.urlOf(OPERATOR));
         if (server === cordoned) url.searchParams.set("cordoned", "true");
         return url.href;
@@ -66,7 +71,7 @@ export async function startRig(stack: AsyncDisposableStack, major: PostgresMajor
       await until("the class is current", async () => {
         const { metadata, status } = (await request(kube, "GET", `${CLASSES}/shared`)).body;
         return status?.observedGeneration === metadata.generation &&
-          status.servers?.every((server: Manifest) =>
+          status.servers?.length === listed.length && status.servers.every((server: Manifest) =>
             server.reachable && server.databases !== undefined &&
             server.address.endsWith(`:${cordoned?.port}`) === (server.cordoned === true)
           );
@@ -87,8 +92,8 @@ export class App {
 
   constructor(readonly rig: Rig, readonly ns: Namespace, readonly spec: object) {}
 
-  static async create(rig: Rig, spec: object = {}): Promise<App> {
-    const app = new App(rig, await Namespace.create(rig.kube), {
+  static async create(rig: Rig, spec: object = {}, ns?: Namespace): Promise<App> {
+    const app = new App(rig, ns ?? await Namespace.create(rig.kube), {
       className: "shared",
       version: `${rig.from.major}`,
       ...spec,

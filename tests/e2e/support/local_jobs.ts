@@ -10,7 +10,8 @@ import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { finalState } from "../../support/jobs.ts";
 
-const INSTALLATIONS = Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/postgresql";
+/** The folder that has a PostgreSQL installation for each major version. */
+export const INSTALLATIONS = Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/postgresql";
 
 /** A PATH with the `bin` folder of each PostgreSQL installation, followed by the PATH of the test process. */
 export const CLIENTS_PATH = [...globSync(`${INSTALLATIONS}/*/bin`), Deno.env.get("PATH")].join(":");

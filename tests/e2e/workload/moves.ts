@@ -1,6 +1,7 @@
 /** Moves a tenant's PostgreSQL database to the other server of its class, and updates the model. @module */
 import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
+import { siblingPrefix } from "../../../src/providers/postgres/catalog/siblings.ts";
 import { advisedSql } from "../move/rig.ts";
 import { ask, complete, send } from "./requests.ts";
 import { endWindow, skipReplacedWindow } from "./restores.ts";
@@ -53,8 +54,8 @@ async function dropLeftBehind(tenant: Tenant): Promise<void> {
   if (tenant.leftBehind === undefined) return;
   const { server, database, replaced } = tenant.leftBehind;
   const kept = [database, ...replaced].map((name) => `database ${name}`);
-  // The first refusal renames the old database. The new name has the digest that the ID ends with.
-  const renamed = `database db_moved__${(await tenant.ns.get(NAME))!.status!.providerId!.slice(-20)}`;
+  const key = (await tenant.ns.get(NAME))!.status!.providerId!.split("/").at(-1)!;
+  const renamed = `database ${siblingPrefix(key, "moved")}`; // The first refusal renames the old database.
   const remaining = async () =>
     (await server.objects()).filter((object) => kept.includes(object) || object.startsWith(renamed)).sort();
   assertEquals(await tenant.retry(remaining), kept.toSorted(), "kept on the old server");

@@ -25,6 +25,7 @@ import { checkChosenName, databaseName, nameTaken } from "../../sql/names.ts";
 import { checkSize, requestDigest } from "../../sql/requests.ts";
 import { requireUnused } from "../users/users.ts";
 import type { DatabaseRecord } from "../record.ts";
+import { requireNotLeftBehind } from "./left_names.ts";
 import { freeName } from "./remove.ts";
 import { NAME_IN_USE } from "../catalog/rows.ts";
 import { requestedSettings } from "../../sql/settings.ts";
@@ -125,6 +126,9 @@ async function createOwner(
   const owner = username ?? key;
   const named = username === undefined ? undefined : { username };
   if (chosen !== undefined) await freeName(session, chosen, request.tags);
+  if (chosen !== undefined || named !== undefined) {
+    await requireNotLeftBehind(session, { name, owner }, request.tags);
+  }
   const record = { ...await firstRecord(session, server, request), verifier };
   if (named !== undefined) await requireUnused(session, named);
   const statements = [
