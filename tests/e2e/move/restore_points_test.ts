@@ -345,7 +345,6 @@ async function replaceCluster(rig: Rig): Promise<void> {
 Deno.test("restore points", async (t) => {
   await using stack = new AsyncDisposableStack();
   const rig = await startRig(stack, 15, "10s", FLAGS);
-  await (await import("/tmp/p_dev.ts")).dev(t, rig); // DEV
   for (const [name, story] of Object.entries({ ...DISASTERS, ...LONG && MORE_DISASTERS })) {
     await t.step(name, () => story(rig, named()));
     if (LONG) await t.step(`${name} (generated names)`, () => story(rig, {}));
@@ -367,7 +366,7 @@ longTest(
     await rig.configure(rig.to);
     const app = await App.create(rig, { ...named(), onMissing: "Recreate" });
     await rig.configure();
-    await app.move();
+    await succeeds(app.shell(MOVE));
     await rig.configure(rig.to);
     await sql(rig.to, `DROP DATABASE ${(await app.secret()).database} WITH (FORCE)`);
     const advice = await unreadyBecause(app, "ExternalMissing");
