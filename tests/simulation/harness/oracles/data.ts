@@ -258,7 +258,12 @@ export class DataOracle {
     if (old === undefined || leftOf(old) === undefined) return false;
     const live = this.#liveSideOf(old);
     if (live === undefined) {
-      return this.world.store.all().some((object) => isNamesake(object, old) || this.#wants(object, old));
+      // The database that replaced the lost one can still be recovered, together with its restore points.
+      const hasHeir = this.storage.all().some((each) =>
+        this.storage.exists(each) && !leftOf(each) && each.cloud.name === old.cloud.name
+      );
+      return hasHeir ||
+        this.world.store.all().some((object) => isNamesake(object, old) || this.#wants(object, old));
     }
     const { tags } = live.cloud;
     return !isInService(live) || tags[TAG.retained] !== undefined || live.ledger?.recreatedAt !== undefined;
