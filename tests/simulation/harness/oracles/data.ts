@@ -17,7 +17,7 @@
 import { isPending, summarizeSecret } from "../../../../src/actor/connection_secret/secret.ts";
 import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
-import { requestIdOf } from "../../../../src/api/transfer.ts";
+import { isOpen, requestIdOf } from "../../../../src/api/transfer.ts";
 import { parseTransferRequest } from "../../../../src/api/transfer_request.ts";
 import type { ReplacedDatabase, TransferRef } from "../../../../src/providers/provider.ts";
 import type { Change } from "../../../support/kube/store.ts";
@@ -182,6 +182,13 @@ export class DataOracle {
     if (data.bytes !== SOURCE_BYTES) this.fail("incomplete-copy", `${target} got incomplete data`);
     if (kind === "Copy" || this.#confirmed.has(request)) {
       this.#acknowledged.set(nameOf(target), [...data.rows]);
+    }
+  }
+
+  /** Notes a cluster restore. Only the status records that a copy has failed, so that can make it try again. */
+  clusterRestored(): void {
+    for (const { status: { transfer } = {} } of this.world.store.all()) {
+      if (transfer?.kind === "Copy" && isOpen(transfer)) this.#ended.delete(transfer.request);
     }
   }
 

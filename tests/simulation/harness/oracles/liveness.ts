@@ -473,7 +473,10 @@ function isAmbiguous(world: PlannedWorld, object: ExternalDatabase): boolean {
     return false;
   }
   const tagged = taggedWith(world, object.metadata.uid);
-  const originals = tagged.filter((d) => !world.clones.has(d.id) && d.tags[TAG.retained] === undefined);
+  const originals = tagged.filter((d) =>
+    !world.clones.has(d.id) && d.tags[TAG.retained] === undefined &&
+    !world.transfers?.needsAdministrator(d.id)
+  );
   const [original] = originals;
   if (original === undefined || originals.length > 1) return tagged.length > 0;
   const superseded = Number(original.tags[TAG.incarnation]) < (object.status?.incarnation ?? 1);

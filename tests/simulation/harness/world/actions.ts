@@ -184,6 +184,7 @@ function act(world: PlannedWorld, action: Action): void {
         store.restore(clock.monotonic() - action.ms, action.bump),
         kube.secrets.restore(clock.monotonic() - action.ms, action.bump),
       );
+      transfers?.oracle.clusterRestored();
       return kube.breakWatches();
     case "deleteCrd":
       store.deleteCrd();
