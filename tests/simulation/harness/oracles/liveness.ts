@@ -305,9 +305,9 @@ function liveProblem(
   }
   const record = world.cloud.get(status.providerId);
   if (record === undefined || record.account !== ACCOUNT) {
+    const hasClone = taggedWith(world, metadata.uid).some(({ id }) => !hasMoved(world, id));
     const hasReplacedData = Boolean(world.transfers?.storage.find(status.providerId)?.replaced.length);
-    return policiesOf(object).missing === "Report" || hasReplacedData ||
-        taggedWith(world, metadata.uid).length > 0
+    return policiesOf(object).missing === "Report" || hasReplacedData || hasClone
       ? expectReason(object, "ExternalMissing", "MassAbsence")
       : `its database ${status.providerId} is gone: ${condition(object, "Synced")}`;
   }
@@ -460,6 +460,10 @@ function bindingProblem(
     : `the Secret ${left.metadata.name} was not deleted`;
 }
 
+function hasMoved({ transfers }: PlannedWorld, id: string): boolean {
+  return transfers?.storage.find(id)?.ledger?.move?.stage === "retired";
+}
+
 function taggedWith({ cloud }: PlannedWorld, uid: string | undefined): CloudRecord[] {
   return cloud.databases(ACCOUNT).filter((d) => d.tags[TAG.uid] === uid);
 }
@@ -492,7 +496,7 @@ function isRefused(
 ): boolean {
   if (condition(object, "Synced") !== "False/Conflict") return false;
   // The data that a move has left behind is outdated.
-  if (world.transfers?.storage.find(id)?.ledger?.move?.stage === "retired") return true;
+  if (hasMoved(world, id)) return true;
   const owned = world.store.all().some(({ metadata, status }) =>
     metadata.uid !== object.metadata.uid &&
     (status?.providerId === undefined
