@@ -50,7 +50,8 @@ export function dependsOn(object: ExternalDatabase, purge: DuePurge): boolean {
 
 function needsOldDatabase(object: ExternalDatabase, purge: DuePurge): boolean {
   const { database: { id }, isLastData, inventory } = purge;
-  if (openTransfer(object)?.source.providerId === id) return true;
+  const source = openTransfer(object)?.source;
+  if (source?.providerId === id && source.replaced !== undefined) return true; // It is being restored.
   if (isSameDatabase(object.status?.providerId, id)) return isLastData || keepsOldDatabase(object);
   if (!isLastData) return false;
   const heir = resourceAsHeir(object);

@@ -346,6 +346,8 @@ function observedProblem(
 
 /** A tenant can guess the names on SQL servers, so a missing database that it never had looks like a refused one. */
 function hidesAbsence({ plan }: PlannedWorld, object: ExternalDatabase): boolean {
+  // A refusal from before the purge of a move's old database changes at the next retry.
+  if (object.status?.conditions?.some(({ message }) => message.includes("has moved to"))) return false;
   return Boolean(plan.transfers?.servers.length) && object.spec.providerId !== object.status?.providerId &&
     condition(object, "Synced") === "False/Conflict";
 }
