@@ -20,7 +20,6 @@ const MOVE = "tests/e2e/move/move_test.ts";
 const WRITERS = "tests/e2e/transfers/move_writers_test.ts";
 const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
 const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
-const DRAIN = "tests/e2e/drain/drain_test.ts";
 const PLANS = "tests/simulation/transfers_test.ts";
 const POINTS = "tests/scenarios/copies/restore_points_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
@@ -645,7 +644,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a move's old database can be adopted": {
     file: "src/actor/operations/adopt.ts",
     edit: ["if (isLeftBehind(database))", "if (false)"],
-    test: [DRAIN, "kubectl edb drain"],
+    test: [POINTS, "cannot be adopted"],
   },
   "a move's old database is purged although its resource is now retained": {
     file: "src/account/purge_dependents.ts",
@@ -681,11 +680,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ['outcome === "committed"', "false"],
     test: [MOVE_SCENARIOS, "a cancellation that comes after the switch"],
   },
-  "a move's old database is purged while the new one is lost (last-copy)": {
-    file: "src/resource/model/replaced.ts",
-    edit: ["!isReady || ", ""],
-    test: [MOVE_SCENARIOS, "while the new one is lost"],
-  },
   "replaced data is purged within its window (last-copy)": {
     file: "src/resource/model/replaced.ts",
     edit: ["Math.max(windowSeconds, current)", "current"],
@@ -699,7 +693,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       "another account ends a transfer of the kind Restore",
     ],
   },
-  "an old database is purged although the new one is lost": {
+  "an old database is purged although the new one is lost (last-copy)": {
     file: "src/account/purge_dependents.ts",
     edit: ["if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);", ""],
     test: [PLANS, "is dropped"],
@@ -734,7 +728,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["if (isBefore(replacedAt, recreatedAt)) return undefined;", ""],
     test: [PLANS, "is recreated"],
   },
-  "a namesake starts empty beside an old database": {
+  "a namesake starts empty beside an old database (start-empty)": {
     file: "src/account/predecessors.ts",
     edit: ["isLeftBehind(database)) return true", "isLeftBehind(database)) return false"],
     test: [PLANS, "applied again"],

@@ -129,6 +129,19 @@ pointsTest("another resource cannot restore what a move has left behind", async 
   ]);
 });
 
+pointsTest("an old database cannot be adopted, even if it is retained", async (rig) => {
+  const { world } = rig;
+  rig.edit({ deletionPolicy: "Retain" });
+  const old = await rig.move();
+  await world.delete("orders");
+  world.cluster.create("default", "shop", { providerId: old });
+  await world.run(POLL_INTERVAL);
+  assertEquals([world.condition("shop", "Synced"), world.get("shop")!.status!.providerId], [
+    "False/Conflict",
+    undefined,
+  ]);
+});
+
 pointsTest("the advice for a moved database that is lost restores the old one, however late", async (rig) => {
   await rig.copyOrders("older");
   const hasRow = rig.mark();
