@@ -680,6 +680,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ['outcome === "committed"', "false"],
     test: [MOVE_SCENARIOS, "a cancellation that comes after the switch"],
   },
+  "a move's old database is purged while its resource is not Ready": {
+    file: "src/resource/model/replaced.ts",
+    edit: ["!isReady || ", ""],
+    test: [MOVE_SCENARIOS, "while its resource is not Ready"],
+  },
   "replaced data is purged within its window (last-copy)": {
     file: "src/resource/model/replaced.ts",
     edit: ["Math.max(windowSeconds, current)", "current"],

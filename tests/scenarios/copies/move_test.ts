@@ -298,6 +298,7 @@ const KEEPING: Record<string, (rig: TransferRig) => unknown> = {
     rig.world.cloud.remove(rig.id());
   },
   "the new server is down": ({ transfers }) => transfers.servers.of("b")!.stop(),
+  "its resource is not Ready": (rig) => rig.world.cloud.edit(rig.id(), { word: "storage-full" }),
   "its resource is retained": ({ edit }) => edit({ deletionPolicy: "Retain" }),
   "its resource is protected": ({ edit }) => edit({ deletionProtection: true }),
 };
