@@ -23,8 +23,8 @@ import {
   purgeTimeOf,
   statusOf,
   unreadyBecause,
-} from "./restore_points.ts";
-import { advisedSql, App, MOVE, READER, type Rig, startRig } from "./rig.ts";
+} from "./support.ts";
+import { advisedSql, App, MOVE, READER, type Rig, startRig } from "../move/rig.ts";
 
 type Story = (rig: Rig) => Promise<void>;
 

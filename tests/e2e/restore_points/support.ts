@@ -8,7 +8,7 @@ import { Namespace, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
-import type { App, Rig } from "./rig.ts";
+import type { App, Rig } from "../move/rig.ts";
 
 /** Returns the restore points that `kubectl edb status` lists, newest first, and what it says about a deletion. */
 export async function statusOf(app: App, name = "db") {
