@@ -45,11 +45,12 @@ export async function writeTransfer(
 /** Returns the fields that outlast a phase. Cancels the operation if the status has left the transfer's phase. */
 export function lasting({ stores }: OperationRun, transfer: OpenTransfer): AcceptedTransfer {
   const current = openTransfer(stores.resource.object);
-  const { kind, request, time, source, target, attempt, failures, sourceBytes, notices, dataTime } = transfer;
+  const { kind, request, source, target, attempt, failures, sourceBytes, notices, dataTime } = transfer;
   precondition(
     "sameTransfer",
     current?.request === request && current.attempt === attempt && current.phase === transfer.phase,
   );
+  const { time } = current;
   return { kind, request, time, source, target, attempt, failures, sourceBytes, notices, dataTime };
 }
 
@@ -60,8 +61,9 @@ export async function advance(
   change: OpenPhase & Partial<AcceptedTransfer>,
   also?: ExternalDatabaseStatus,
 ): Promise<OpenTransfer> {
-  const time = change.phase === transfer.phase ? transfer.time : timestamp(run.env.clock);
-  const next = { ...lasting(run, transfer), time, ...change };
+  const before = lasting(run, transfer);
+  const time = change.phase === transfer.phase ? before.time : timestamp(run.env.clock);
+  const next = { ...before, time, ...change };
   await writeTransfer(run, next, also);
   return next;
 }
