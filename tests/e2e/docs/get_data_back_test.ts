@@ -205,11 +205,18 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
     },
 
     async "after its namespace was deleted, even once the recovery window has ended"(server) {
-      const app = await new App(old, server, "namespace", { recoveryWindow: "40s" }).create();
-      const { username } = await app.login();
+      const app = await new App(old, server, "namespace").create();
+      const { username, database } = await app.login();
       await app.ns.kubectl(`delete namespace ${app.ns.name}`);
       await app.follow("A resource was deleted");
       await app.waits("namespaceMatch");
+      // A short window could end before the resource is back.
+      await server.admin(
+        `UPDATE externaldatabase.records SET record = regexp_replace(record, '(?<="purgeAt":)"[^"]*"',
+          '${JSON.stringify(new Date())}')
+        WHERE ${server.engine === "postgres" ? "database" : "name"} = '${database}'`,
+        "externaldatabase",
+      );
       await app.waits("The purge waits for this resource");
       await app.follow("A namespace was deleted");
       await app.assertHasData();
