@@ -17,12 +17,20 @@ export interface ProviderSummary {
   readonly secretKeys?: string;
   /** Whether a class can set `spec.tags`. */
   readonly classTags?: true;
+  /** Whether a class can set `spec.backups`. */
+  readonly backups?: true;
   /** Never list credentials, roles, endpoints, regions, templates, prefixes, images or timing bounds. */
   readonly settings?: Settings;
 }
 
+/** Returns the fields of a class's `spec` that only other providers support. */
+export function unsupportedClassFields({ classTags, backups }: ProviderSummary): ("tags" | "backups")[] {
+  return [...classTags ? [] : ["tags" as const], ...backups ? [] : ["backups" as const]];
+}
+
 /** Returns the rules for the `spec` of one provider's classes. `checkClass` has the operator's checks. */
-export function providerRules({ name, classTags, settings = {} }: ProviderSummary): Rule<unknown>[] {
+export function providerRules(provider: ProviderSummary): Rule<unknown>[] {
+  const { name, settings = {} } = provider;
   const names = Object.keys(settings);
   const parameters: Rule<unknown> = {
     cel: (spec) =>
@@ -32,11 +40,11 @@ export function providerRules({ name, classTags, settings = {} }: ProviderSummar
       names.length === 0 ? "must be empty" : `can list only ${names.join(", ")}`
     }`,
   };
-  const tags: Rule<unknown> = {
-    cel: (spec) => `${spec}.provider != '${name}' || !has(${spec}.tags)`,
-    message: `provider ${name} does not support tags; remove spec.tags`,
-  };
-  return classTags ? [parameters] : [parameters, tags];
+  const refusals = unsupportedClassFields(provider).map((field): Rule<unknown> => ({
+    cel: (spec) => `${spec}.provider != '${name}' || !has(${spec}.${field})`,
+    message: `provider ${name} does not support ${field}; remove spec.${field}`,
+  }));
+  return [parameters, ...refusals];
 }
 
 type Range<T> = { readonly min?: T | undefined; readonly max?: T | undefined };

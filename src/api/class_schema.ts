@@ -4,6 +4,7 @@
  * @module
  */
 import * as z from "zod";
+import { classBackupsSchema, classSecretRefSchema } from "./backup_schema.ts";
 import {
   COPY_GRANT_RULES,
   providerRules,
@@ -14,7 +15,7 @@ import {
 } from "./class_rules.ts";
 import { MAX_HELD } from "./constants.ts";
 import { durationSchema } from "./duration_schema.ts";
-import { ENGINE, ENGINE_VERSION, NAMESPACE, OBJECT_NAME } from "./formats.ts";
+import { ENGINE, ENGINE_VERSION, NAMESPACE } from "./formats.ts";
 import { eachItem, mapList, text, withRules } from "./rules.ts";
 import { conditionSchema, type ObjectMeta, specSchema } from "./schema.ts";
 import { tagsSchema } from "./tags.ts";
@@ -63,13 +64,10 @@ const classSpecSchema = z.object({
     .describe(
       "Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.",
     ),
-  credentialsSecretRef: z.object({
-    namespace: text(63, NAMESPACE).optional()
-      .describe("Namespace of the Secret. Default: the operator's namespace."),
-    name: text(253, OBJECT_NAME).describe(
-      "Name of the Secret.",
-    ),
-  }).optional(),
+  credentialsSecretRef: classSecretRefSchema.optional(),
+  backups: classBackupsSchema.optional().describe(
+    "Backs up every database of this class to a bucket, for postgres only. The BackupsReady condition reports problems with the bucket.",
+  ),
   allowed: z.object({
     namespaceSelector: withRules(labelSelectorSchema, ...SELECTOR_RULES).optional().describe(
       "Selects the namespaces that may use this class. Default: all namespaces.",
@@ -181,7 +179,7 @@ export function classSpecSchemaFor(providers: readonly ProviderSummary[]) {
 
 const classConditionSchema = conditionSchema.extend({
   type: conditionSchema.shape.type.describe(
-    "Type of the condition: Accepted, Ready, Configured, ConnectionVerified, Reconciling or Stalled.",
+    "Type of the condition: Accepted, Ready, Configured, ConnectionVerified, BackupsReady, Reconciling or Stalled.",
   ),
   status: conditionSchema.shape.status.describe(
     "Status of the condition. Ready is Unknown until the provider first responds.",

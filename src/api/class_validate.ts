@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { ProviderSummary } from "./class_rules.ts";
+import { type ProviderSummary, unsupportedClassFields } from "./class_rules.ts";
 import { type ClassSpec, classSpecSchemaFor, type LabelSelector } from "./class_schema.ts";
 import { isDuration, parseDuration } from "./duration.ts";
 import { POLL_INTERVAL, POLL_INTERVAL_MS } from "./duration_schema.ts";
@@ -54,9 +54,9 @@ export function checkClass(value: unknown, providers: readonly ProviderSummary[]
   let invalid = issues[0] && issueMessage(value, issues[0]);
   if (spec !== undefined) {
     const provider = providers.find(({ name }) => name === spec.provider)!;
-    if (spec.tags !== undefined && !provider.classTags) {
-      invalid ??= `spec.tags is not supported by provider "${provider.name}"`;
-      delete spec.tags;
+    for (const field of unsupportedClassFields(provider).filter((field) => spec[field] !== undefined)) {
+      invalid ??= `spec.${field} is not supported by provider "${provider.name}"`;
+      delete spec[field];
     }
     invalid ??= overridesProblem(spec, provider);
     dropOpenGrants(spec, clamped);

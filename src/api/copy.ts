@@ -4,6 +4,7 @@
  * @module
  */
 import * as z from "zod";
+import { BACKUP_ID } from "./backups.ts";
 import { NAMESPACE, OBJECT_NAME } from "./formats.ts";
 import { matching, text } from "./rules.ts";
 
@@ -14,6 +15,10 @@ const TIME = matching(
 const SNAPSHOT = matching(
   /^[A-Za-z][A-Za-z0-9:-]*$/,
   "must start with a letter and have only letters, digits, hyphens and colons, such as orders-final",
+);
+const BACKUP = matching(
+  BACKUP_ID,
+  "must be an ID in the source's status.backups, such as 20260301T093000Z-1a2b3c",
 );
 
 /** Schema of `spec.restoreFrom`. */
@@ -28,6 +33,9 @@ export const restoreFromSchema = z.object({
   time: text(40, TIME).optional().describe(
     "Copies the database as it was at this time, such as 2026-03-01T09:30:00Z, on RDS only. Default: the latest restorable time.",
   ),
+  backup: text(32, BACKUP).optional().describe(
+    "Copies this backup of the database instead of its live data, on PostgreSQL only. The source must have this resource's namespace, and its backups must be in the bucket of this resource's class.",
+  ),
   snapshot: text(253, SNAPSHOT).optional().describe(
     "Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.",
   ),
@@ -40,13 +48,18 @@ export type RestoreFrom = z.infer<typeof restoreFromSchema>;
  * Returns the value of the tag that records where a database came from. It is cut to the 256 characters that
  * RDS allows.
  */
-export function originOf({ database, snapshot = "", time }: RestoreFrom): string {
+export function originOf({ database, snapshot = "", time, backup }: RestoreFrom): string {
   if (database === undefined) return snapshot;
-  return `${database.namespace}/${database.name}${time ? `@${time}` : ""}`.slice(0, 256);
+  const point = backup ?? time;
+  return `${database.namespace}/${database.name}${point ? `@${point}` : ""}`.slice(0, 256);
 }
 
 /** The inverse of {@linkcode originOf}. */
 export function parseOrigin(origin: string): RestoreFrom {
-  const [namespace, name, time] = origin.split(/[/@]/);
-  return name === undefined ? { snapshot: origin } : { database: { name, namespace }, ...(time && { time }) };
+  const [namespace, name, point] = origin.split(/[/@]/);
+  if (name === undefined) return { snapshot: origin };
+  return {
+    database: { name, namespace },
+    ...(point && { [BACKUP_ID.test(point) ? "backup" : "time"]: point }),
+  };
 }

@@ -77,6 +77,15 @@ export const CREATION_RULES: readonly CreationRule[] = [{
   holds: ({ restoreFrom: from }) => from?.time === undefined || from.database !== undefined,
   message: "spec.restoreFrom.time requires spec.restoreFrom.database",
 }, {
+  field: "restoreFrom",
+  anyOf: [
+    "!has(self.spec.restoreFrom)",
+    "!has(self.spec.restoreFrom.backup)",
+    "has(self.spec.restoreFrom.database)",
+  ],
+  holds: ({ restoreFrom: from }) => from?.backup === undefined || from.database !== undefined,
+  message: "spec.restoreFrom.backup requires spec.restoreFrom.database",
+}, {
   field: "users",
   anyOf: [
     "!has(self.spec.users)",

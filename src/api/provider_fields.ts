@@ -20,6 +20,7 @@ export const PROVIDER_FIELDS = [
   "restoreFrom.snapshot",
   "restoreFrom.database",
   "restoreFrom.time",
+  "restoreFrom.backup",
   "recoveryWindow",
 ] as const;
 

@@ -1,25 +1,28 @@
 /**
- * A *restore point* is data that the operator keeps and can put back: a copy, data that a restore replaced, or the
- * database that a move left behind. The conditions, the plugin and the dashboard all show this one list.
+ * A *restore point* is data that the operator keeps and can put back: a copy, data that a restore replaced, the
+ * database that a move left behind, or a backup. The conditions, the plugin and the dashboard all show this one list.
  *
  * @module
  */
+import { BACKUP_PREFIX } from "./backups.ts";
 import { copyRequestOf } from "./copy_request.ts";
 import { isSameDatabase } from "./provider_id.ts";
-import type { ExternalDatabase } from "./schema.ts";
+import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
 import type { TransferIntent } from "./transfer_request.ts";
 
 /** One restore point of a resource. Times are in RFC 3339 format. */
 export interface RestorePoint {
-  /** What `kubectl edb restore --from` takes. Only a copy's name has no underscore, so no two kinds share one. */
+  /** What `kubectl edb restore --from` takes. No two kinds can share a name. */
   readonly name: string;
-  readonly kind: "Copy" | "Replaced" | "Moved";
+  readonly kind: "Copy" | "Replaced" | "Moved" | "Backup";
   /** The moment that the data is from. */
   readonly dataTime: string;
   /** When it expires. A copy never does: it stays until its resource is deleted. */
   readonly purgeAt?: string | undefined;
   /** The reason why a copy cannot be restored now, such as `Copying`. */
   readonly unready?: string | undefined;
+  /** A backup's entry in the status. */
+  readonly backup?: NonNullable<ExternalDatabaseStatus["backups"]>[number] | undefined;
   /** The request that restores it. */
   readonly intent: TransferIntent;
 }
@@ -29,8 +32,13 @@ export function restorePointsOf(
   object: ExternalDatabase,
   resources: readonly ExternalDatabase[],
 ): RestorePoint[] {
-  const { replaced = [], leftBehind = [] } = object.status ?? {};
+  const { replaced = [], leftBehind = [], backups = [] } = object.status ?? {};
   const points: RestorePoint[] = [
+    ...backups.map((backup): RestorePoint => {
+      const { id, dataTime, purgeAt } = backup;
+      const intent = { kind: "Restore", backup: id } as const;
+      return { name: BACKUP_PREFIX + id, kind: "Backup", dataTime, purgeAt, backup, intent };
+    }),
     ...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint),
     ...leftBehind.map(({ name, kind, dataTime, purgeAt }) => (
       { name, kind, dataTime, purgeAt, intent: { kind: "Restore", leftBehind: name } } as const
@@ -77,7 +85,7 @@ export function momentOf(copy: ExternalDatabase): string {
 
 /** Returns the point with the newest data that can be restored now. */
 export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
-  return points.find(({ unready }) => unready === undefined);
+  return points.find(({ unready, backup }) => unready === undefined && backup?.trialFailedAt === undefined);
 }
 
 /** Returns the command that restores a point. */

@@ -8,6 +8,8 @@
  * @module
  */
 import * as z from "zod";
+import { listedBackupSchema, scheduledFailureSchema } from "./backup_schema.ts";
+import { MAX_LISTED_BACKUPS } from "./backups.ts";
 import { restoreFromSchema } from "./copy.ts";
 import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
 import { DATABASE_NAME, ENGINE, ENGINE_VERSION, OBJECT_NAME, OPTIONAL_NAME } from "./formats.ts";
@@ -20,6 +22,7 @@ import {
   leftBehindSchema,
   MAX_KEPT_DATA,
   replacedSchema,
+  scheduledTransferSchema,
   TRANSFER_LIMITS,
   transferSchema,
 } from "./transfer_schema.ts";
@@ -103,6 +106,9 @@ export const specSchema = z.object({
     ),
   restoreFrom: restoreFromSchema.optional().describe(
     "Creates the database as a copy of another resource's database, or from a snapshot. If you change it after the database exists, the operator reports the change but does not apply it.",
+  ),
+  backupPolicy: z.enum(["Scheduled", "None"]).optional().describe(
+    "Whether the database is backed up, if its class has spec.backups. Scheduled: at the class's interval, and on request. None: never, and all its backups expire. Default: None if restoreFrom is set, else Scheduled.",
   ),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
@@ -247,6 +253,12 @@ const internalStatusSchema = z.object({
   provisioningFailures: z.int32().min(0).optional().describe(
     "Number of consecutive databases that failed before becoming available.",
   ),
+  backupFailure: scheduledFailureSchema.optional().describe(
+    "The scheduled backups that have failed in a row.",
+  ),
+  trialFailure: scheduledFailureSchema.optional().describe(
+    "The trials in a row that ended without a result.",
+  ),
   recreateCount: z.int32().min(0).optional().describe(
     "Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.",
   ),
@@ -323,6 +335,12 @@ export const statusSchema = z.object({
   ),
   leftBehind: z.array(leftBehindSchema).max(MAX_KEPT_DATA).optional().describe(
     "The data that moves have left on earlier servers, oldest first. Applications cannot connect to it.",
+  ),
+  backups: z.array(listedBackupSchema).max(MAX_LISTED_BACKUPS).optional().describe(
+    "The latest backups in the class's bucket, oldest first.",
+  ),
+  scheduledTransfer: scheduledTransferSchema.optional().describe(
+    "The scheduled backup or trial that is running. Its result appears in the BackedUp condition.",
   ),
   copiedFrom: copiedFromSchema.optional().describe("The origin of the copy in spec.restoreFrom.database."),
   lostProviderId: z.string().max(253).optional().describe(

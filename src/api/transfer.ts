@@ -12,10 +12,36 @@
 import { checksum } from "../util/checksum.ts";
 
 /** The kinds of transfer. They differ only in their source and target. */
-export const TRANSFER_KINDS = ["Copy", "Restore", "Undo", "Move"] as const;
+export const TRANSFER_KINDS = [
+  "Copy",
+  "Restore",
+  "Undo",
+  "Move",
+  "Backup",
+  "ScheduledBackup",
+  "Trial",
+] as const;
 
 /** One of {@linkcode TRANSFER_KINDS}. */
 export type TransferKind = typeof TRANSFER_KINDS[number];
+
+/** The kinds that the operator starts by itself. They use `status.scheduledTransfer`, and give way to a request. */
+export type ScheduledKind = "ScheduledBackup" | "Trial";
+
+/** Returns whether a kind is a {@linkcode ScheduledKind}. */
+export function isScheduled(kind: TransferKind | undefined): kind is ScheduledKind {
+  return kind === "ScheduledBackup" || kind === "Trial";
+}
+
+/** Returns whether a kind's target is the bucket. */
+export function isBackup(kind: TransferKind | undefined): boolean {
+  return kind === "Backup" || kind === "ScheduledBackup";
+}
+
+/** Returns whether the annotation asks for this kind. */
+export function isRequested(kind: TransferKind): boolean {
+  return kind !== "Copy" && !isScheduled(kind);
+}
 
 /** The phases between the acceptance of a transfer and its result, in order. */
 export const OPEN_PHASES = [
@@ -45,6 +71,8 @@ export interface TransferSource {
   readonly className: string;
   /** The name of that database's replaced or left-behind data, if the transfer reads that instead. */
   readonly replaced?: string | undefined;
+  /** The ID of that database's backup, if the transfer reads that instead. */
+  readonly backup?: string | undefined;
 }
 
 interface Answer {
@@ -87,6 +115,8 @@ export interface AcceptedTransfer extends Described {
   readonly failures: number;
   /** The moment that the data is from, once the target is filled. */
   readonly dataTime?: string | undefined;
+  /** The ID of the backup that the last attempt writes. */
+  readonly backup?: string | undefined;
 }
 
 /** The fields of a transfer that depend on its open phase. */

@@ -1,10 +1,11 @@
 /**
- * The annotation with which a command requests a transfer: a restore, an undo or a move. A copy needs no request,
+ * The annotation with which a command requests a transfer: a restore, an undo, a move or a backup. A copy needs no request,
  * because `spec.restoreFrom.database` asks for it.
  *
  * @module
  */
 import * as z from "zod";
+import { BACKUP_ID } from "./backups.ts";
 
 const common = {
   /** The UID of the resource. An object that Git or a backup creates again has another, and ignores the request. */
@@ -33,6 +34,9 @@ const requestSchema = z.union([
     /** A name in `status.leftBehind`. */
     leftBehind: z.string().max(63),
   }),
+  z.strictObject({ ...common, kind: z.literal("Restore"), backup: z.string().regex(BACKUP_ID) }),
+  // A backup replaces no data, so it has no check and ignores `generation`.
+  z.strictObject({ ...common, kind: z.literal("Backup") }),
   z.strictObject({
     ...common,
     kind: z.literal("Undo"),

@@ -4,7 +4,14 @@
  * @module
  */
 import * as z from "zod";
-import { type EndedTransfer, OPEN_PHASES, RESULTS, TRANSFER_KINDS, type TransferStatus } from "./transfer.ts";
+import {
+  type EndedTransfer,
+  OPEN_PHASES,
+  type OpenTransfer,
+  RESULTS,
+  TRANSFER_KINDS,
+  type TransferStatus,
+} from "./transfer.ts";
 
 /** The limits of `status.transfer`. A text can hold SQL statements. */
 export const TRANSFER_LIMITS = { text: 4_096, notices: 16, history: 5 } as const;
@@ -17,6 +24,7 @@ const sourceSchema = z.object({
   uid: z.string().max(253).describe("UID of that resource."),
   providerId: z.string().max(253).describe("ID of its database."),
   className: z.string().max(253).describe("Class of that resource."),
+  backup: z.string().max(32).optional().describe("ID of the backup that is read instead of the database."),
 });
 
 const fields = {
@@ -40,10 +48,15 @@ const fields = {
   message: text.optional().describe("What the transfer waits for, or its result."),
   sourceBytes: z.int().min(0).optional().describe("Size of the source."),
   dataTime: time.optional().describe("The moment that the data is from, which is the dump's snapshot."),
+  backup: z.string().max(32).optional().describe("ID of the backup that the last attempt writes."),
   notices: z.array(text).max(TRANSFER_LIMITS.notices).optional().describe(
     "What is lost or differs afterward, besides the data.",
   ),
 };
+
+const next = z.enum(["Queued", ...RESULTS]).optional().describe(
+  "In the phases Aborting and CleaningUp, the phase that follows the cleanup.",
+);
 
 /** Schema of `status.transfer`. A CRD cannot have a union, so it has the fields of all phases. */
 export const transferSchema = z.object({
@@ -58,10 +71,15 @@ export const transferSchema = z.object({
     "In the phase Checked, the first few types that can have other OIDs after the restore. Some drivers then need a restart.",
   ),
   copiedBytes: z.int().min(0).optional().describe("In the phase Filling, the size of the target so far."),
-  next: z.enum(["Queued", ...RESULTS]).optional().describe(
-    "In the phases Aborting and CleaningUp, the phase that follows the cleanup.",
-  ),
+  next,
 }) as z.ZodType as z.ZodType<TransferStatus>;
+
+/** Schema of `status.scheduledTransfer`. */
+export const scheduledTransferSchema = z.object({
+  phase: z.enum(OPEN_PHASES).describe("Progress of the transfer."),
+  ...fields,
+  next,
+}) as z.ZodType as z.ZodType<OpenTransfer>;
 
 /** Schema of an entry of `status.transferHistory`. */
 export const endedTransferSchema = z.object({

@@ -29,6 +29,9 @@ export const podSettingsSchema = z.strictObject({
 /** The values of {@linkcode podSettingsSchema}. */
 export type PodSettings = z.infer<typeof podSettingsSchema>;
 
+/** The exit code of a program whose input is damaged or cannot be loaded: `EX_DATAERR` of sysexits.h. */
+export const EXIT_BAD_DATA = 65;
+
 /** How long a finished Job is kept if nobody deletes it. */
 export const FINISHED_JOB_SECONDS = 3_600;
 
@@ -51,6 +54,11 @@ export interface JobRequest {
   readonly command: readonly string[];
   /** Environment variables. They are stored only in a Secret that the Job owns, or in memory. */
   readonly env: Readonly<Record<string, string>>;
+  /**
+   * The environment of a second program, the *streamer*, which carries a dump to or from a bucket. The two share only
+   * the folder `STREAM_DIR`, and neither has the other's variables. The Job succeeds only if both do.
+   */
+  readonly streamerEnv?: Readonly<Record<string, string>> | undefined;
   /** The Job fails after this time. */
   readonly deadlineSeconds: number;
 }
@@ -61,6 +69,10 @@ export interface JobState {
   readonly phase: "Pending" | "Running" | "Succeeded" | "Failed";
   /** Why the Job is pending or has failed, or the `RESULT_FILE` of one that succeeded. Untrusted text. */
   readonly message?: string | undefined;
+  /** The `RESULT_FILE` of the streamer of a Job that succeeded. */
+  readonly streamerResult?: string | undefined;
+  /** Set if the Job failed because of its input, so that another attempt would fail too. See {@linkcode EXIT_BAD_DATA}. */
+  readonly isBadData?: boolean | undefined;
 }
 
 /** Requests reject like those of a `Cluster`. */

@@ -14,6 +14,7 @@ const LAYERS = [
   "account",
   "statechart",
   "resource",
+  "backups",
   "providers",
   "kube",
   "telemetry",

@@ -9,6 +9,7 @@
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { checkClass, type ClassCheck } from "../../api/class_validate.ts";
 import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
+import type { OpenBucket } from "../../backups/bucket.ts";
 import { hadCreate } from "../../resource/model/policies_tag.ts";
 import type { Services } from "../../telemetry/services.ts";
 import { LONG_AGO } from "../../util/clock.ts";
@@ -34,6 +35,7 @@ export interface ClassesDeps {
   readonly port: ClassesPort;
   /** Creates the provider for a class. Throws an error that names the invalid field. */
   readonly createProvider: (request: ClassRequest, name: string) => DatabaseProvider;
+  readonly openBucket: OpenBucket;
   /** Default namespace of credentials Secrets. */
   readonly ownNamespace: string;
 }

@@ -3,10 +3,12 @@
  *
  * | Kind | Source | Target | Commit |
  * | --- | --- | --- | --- |
- * | Copy | another database | the resource's new, empty database | mark it complete |
- * | Restore | another database, or what a move left behind | a staging database | swap the names |
+ * | Copy | another database, or a backup | the resource's new, empty database | mark it complete |
+ * | Restore | another database, what a move left behind, or a backup | a staging database | swap the names |
  * | Undo | replaced data | the resource's database, without a program | swap the names |
  * | Move | the resource's database, with its writers stopped | a database on another server | switch |
+ * | Backup | the resource's database | the bucket | the operator writes the manifest |
+ * | Trial | a backup | a staging database | the operator writes the result |
  *
  * Every kind makes the same calls:
  *
@@ -19,6 +21,10 @@
  * The record of the resource's database alone says whether a transfer may still commit, and whether it has. So every
  * call can be interrupted and repeated, and a late call changes nothing. An error of the class `rejected` is final,
  * and gives the cause and the way forward.
+ *
+ * A backup or a trial changes no live data, and has no part in the record. The bucket decides it, so of its target's
+ * calls, only `prepare` and `discard` do anything. The provider never sees the bucket: its program exchanges the dump
+ * with the Job's streamer.
  *
  * @module
  */
@@ -91,6 +97,13 @@ export interface CheckResult extends Differences {
   readonly changedTypes?: readonly string[] | undefined;
 }
 
+/** A target that can be filled. */
+export interface Prepared extends Differences {
+  readonly program?: TransferProgram | undefined;
+  /** Only for a backup: the JSON value to keep beside its dump. It holds no password and no verifier. */
+  readonly description?: unknown;
+}
+
 /** Whether a transfer can still commit (`open`), has committed, or never will (`aborted`). */
 export type TransferOutcome = "open" | "committed" | "aborted";
 
@@ -137,7 +150,7 @@ export interface Target<Described = unknown, Opened = Described> {
     source: Opened,
     login: TemporaryLogin,
     options: CallOptions,
-  ): Promise<Differences & { readonly program?: TransferProgram | undefined }>;
+  ): Promise<Prepared>;
   /** Returns the size of the target so far, in bytes, including uncommitted data. Changes nothing. */
   size(options: CallOptions): Promise<number>;
   /**
@@ -193,6 +206,11 @@ export interface RetireRequest {
 /** Offers the sources and targets of transfers, and removes what those have taken out of service. */
 export interface Transfers {
   source(transfer: TransferRef): Source;
+  /**
+   * Returns the source that reads a backup, and needs no server. `description` is what the backup's `prepare` returned,
+   * after its way through the bucket. The source fails as `rejected` if that is invalid.
+   */
+  backupSource(description: unknown): Source;
   target(transfer: TransferRef): Target;
   /** Drops replaced data whose window has ended by the server's clock. Succeeds if it is already gone. */
   purgeReplaced(

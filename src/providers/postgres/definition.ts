@@ -42,6 +42,7 @@ export const postgres: ProviderDefinition<z.output<typeof parameters>> = {
   secretKeys: SECRET_KEYS,
   parameters,
   settings: PER_DATABASE,
+  backups: true,
   engines: ["postgres"],
   open(request, options) {
     const all = {

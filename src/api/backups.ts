@@ -1,0 +1,35 @@
+/**
+ * The names and settings of backups. They are separate from the schemas, because the plugin loads no packages.
+ *
+ * @module
+ */
+
+/** The format of a backup's ID: when it began, and a suffix that makes it unique. */
+export const BACKUP_ID = /^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$/;
+
+/** Starts the name of a backup as a restore point. */
+export const BACKUP_PREFIX = "backup/";
+
+/** The defaults of a class's `spec.backups`. */
+export const BACKUP_DEFAULTS = {
+  interval: "24h",
+  keep: "14d",
+  verifyInterval: "7d",
+  verifyMaxSizeGb: 10,
+} as const;
+
+/** How many requested backups of one database are kept. */
+export const MAX_REQUESTED_BACKUPS = 10;
+
+/** How many backups `status.backups` lists. An older one can still be restored by its ID. */
+export const MAX_LISTED_BACKUPS = 64;
+
+/** A class's `spec.backups` with its defaults. */
+export interface BackupSettings {
+  readonly url: string;
+  readonly intervalMs: number;
+  readonly keepMs: number;
+  /** With 0, there are no trials. */
+  readonly verifyIntervalMs: number;
+  readonly verifyMaxBytes: number;
+}

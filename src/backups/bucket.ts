@@ -1,0 +1,66 @@
+/**
+ * The interface to the bucket that holds a class's backups.
+ *
+ * The operator itself reads and writes only small *documents*, such as manifests. The dumps pass through a Job's second
+ * program, the *streamer*. Keys are relative to the prefix in the class's URL. Whoever can write to the bucket is
+ * untrusted.
+ *
+ * @module
+ */
+import type { DumpDigests } from "./manifest.ts";
+
+/**
+ * A failed request. The message is complete sentences with the cause and the fix, and holds no secret.
+ *
+ * - `absent`: the object does not exist. A missing bucket is `unavailable`.
+ * - `unreadable`: no listed key opens the document, or it is cut, changed, too large, or was written for another path.
+ * - `unavailable`: anything else, such as an outage or a denied request. A write may have taken effect.
+ */
+export class BucketError extends Error {
+  override readonly name = "BucketError";
+
+  constructor(
+    readonly kind: "absent" | "unreadable" | "unavailable",
+    message: string,
+    options?: ErrorOptions,
+  ) {
+    super(message, options);
+  }
+}
+
+/** An object in a list. */
+export interface ListedObject {
+  readonly key: string;
+  readonly bytes: number;
+  /** Changes whenever the object is written, like an ETag. */
+  readonly version: string;
+}
+
+/** What a streamer is to do with the dump of the backup in `folder`. */
+export type StreamTask =
+  | { readonly direction: "upload"; readonly folder: string; readonly sourceBytes: number }
+  | { readonly direction: "download"; readonly folder: string; readonly digests: DumpDigests };
+
+/** A bucket and its keys. Requests reject with a {@linkcode BucketError}. The caller sets deadlines and retries. */
+export interface Bucket {
+  /** Lists every object below a folder, which is empty or ends with a slash. */
+  list(folder: string, signal: AbortSignal): Promise<ListedObject[]>;
+  /** Returns the JSON value that {@linkcode write} stored under this very key, with the current or an older identity. */
+  read(key: string, signal: AbortSignal): Promise<unknown>;
+  /** Signs, encrypts and stores a JSON value, either completely or not at all. */
+  write(key: string, value: unknown, signal: AbortSignal): Promise<void>;
+  /** Succeeds if the object is already gone. */
+  delete(key: string, signal: AbortSignal): Promise<void>;
+  /** Discards the parts of the unfinished uploads of a backup's dump. */
+  abortUploads(folder: string, signal: AbortSignal): Promise<void>;
+  /** Returns the environment of a streamer. It holds the bucket's keys, and is never logged. */
+  streamerEnv(task: StreamTask): Readonly<Record<string, string>>;
+  /** Closes idle connections. */
+  close(): void;
+}
+
+/**
+ * Opens the bucket at a class's `spec.backups.url`, without a request. `secret` is the decoded data of its Secret.
+ * Rejects with an error that names what is invalid, and the fix.
+ */
+export type OpenBucket = (url: string, secret: Readonly<Record<string, string>>) => Promise<Bucket>;

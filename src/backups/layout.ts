@@ -1,0 +1,70 @@
+/**
+ * Where a backup's objects are, below the bucket's prefix.
+ *
+ * ```text
+ * NAMESPACE/NAME/DATABASE-KEY/                 a series
+ *                             ended.age        the database was purged
+ *                             ID/              a backup's folder, with the FILES
+ * ```
+ *
+ * @module
+ */
+import { BACKUP_ID } from "../api/backups.ts";
+import { lastingId } from "../api/provider_id.ts";
+import type { ObjectKey } from "../api/schema.ts";
+import { checksum } from "../util/checksum.ts";
+
+/** The objects in a backup's folder, in the order in which they are written. */
+export const FILES = {
+  /** What the provider must know about the source before it loads the dump. */
+  description: "description.age",
+  /** A compressed archive of `pg_dump`, in its custom format. */
+  dump: "dump.age",
+  privileges: "privileges.age",
+  /** Without it, there is no backup. */
+  manifest: "manifest.age",
+  /** The result of the last trial. */
+  trial: "trial.age",
+} as const;
+
+/** The object in a series that says that its database was purged. */
+export const END_MARKER = "ended.age";
+
+/** Returns the part of a path that tells a database from its namesakes. No move or restore changes it. */
+export function databaseKeyOf(providerId: string): string {
+  return checksum(lastingId(providerId)).slice(0, 20);
+}
+
+/** Returns the folder that has a database's backups from the time when its resource had this name. */
+export function seriesOf({ namespace, name }: ObjectKey, providerId: string): string {
+  return `${namespace}/${name}/${databaseKeyOf(providerId)}`;
+}
+
+/** Returns the ID of a backup that begins at `time`, in milliseconds since the epoch. `unique` names its attempt. */
+export function newBackupId(time: number, unique: string): string {
+  return `${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}-${checksum(unique).slice(0, 6)}`;
+}
+
+/** The parts of a series' path. */
+export interface Series extends ObjectKey {
+  readonly series: string;
+  readonly databaseKey: string;
+}
+
+/** The parts of the path of a backup's folder. */
+export interface Folder extends Series {
+  readonly id: string;
+  readonly folder: string;
+}
+
+const KEY = /^(([a-z0-9-]{1,63})\/([a-z0-9][a-z0-9.-]{0,252})\/([0-9a-f]{20}))\/(?:([^/]+)\/)?([a-z]+\.age)$/;
+
+/** Returns where an object belongs, or `undefined` if the operator never writes such a key. */
+export function placeOf(key: string): Series | Folder | undefined {
+  const [, series, namespace = "", name = "", databaseKey = "", id, file] = KEY.exec(key) ?? [];
+  if (series === undefined) return undefined;
+  const place = { series, namespace, name, databaseKey };
+  if (id === undefined) return file === END_MARKER ? place : undefined;
+  const isKnown = BACKUP_ID.test(id) && Object.values(FILES).some((each) => each === file);
+  return isKnown ? { ...place, id, folder: `${series}/${id}` } : undefined;
+}

@@ -1,0 +1,81 @@
+/**
+ * The documents that the operator keeps beside a dump. None holds a password or its verifier.
+ *
+ * @module
+ */
+import * as z from "zod";
+import type { Folder } from "./layout.ts";
+
+const time = z.iso.datetime();
+const tags = z.record(z.string(), z.string());
+
+/** How many bytes at the start of an encrypted file its digest covers. They include the whole age header. */
+export const HEAD_BYTES = 1_024;
+
+/**
+ * The size of an encrypted file, and the SHA-256 of its first {@linkcode HEAD_BYTES}. The header fixes the file key,
+ * which authenticates each later block. So a swapped dump is refused before any of its SQL runs, which a digest of the
+ * whole file could not ensure.
+ */
+const digest = z.object({ bytes: z.int().min(0), head: z.string().regex(/^[0-9a-f]{64}$/) });
+
+/** Schema of what the streamer reports after an upload. */
+export const digestsSchema = z.object({ dump: digest, privileges: digest });
+
+/** The digests of a backup's streamed files. */
+export type DumpDigests = z.infer<typeof digestsSchema>;
+
+/** The database as it was when its backup began. Its tags say whose the backup is. */
+const database = z.object({
+  id: z.string().max(253),
+  engine: z.string().max(63),
+  version: z.string().max(63),
+  tags,
+  usedBytes: z.int().min(0),
+  /** See `TransferRecord.generation`. */
+  generation: z.int().min(0),
+});
+
+/** Schema of a description. The provider validates its `details`. */
+export const descriptionSchema = z.object({ database, details: z.unknown() });
+
+/** What is written before a backup's Job starts. It is separate from the manifest, because every start reads those. */
+export type BackupDescription = z.infer<typeof descriptionSchema>;
+
+/** Schema of a manifest. */
+export const manifestSchema = z.object({
+  format: z.literal(1),
+  database,
+  /** The moment that the data is from. */
+  dataTime: time,
+  /** The ID of the user's request, unless the backup was scheduled. */
+  request: z.string().max(32).optional(),
+  digests: digestsSchema,
+});
+
+/** What commits a backup. */
+export type Manifest = z.infer<typeof manifestSchema>;
+
+/** Schema of a trial's result. It has an `error` if the dump could not be loaded. */
+export const trialSchema = z.object({ time, error: z.string().max(1_024).optional() });
+
+/** The result of a trial. */
+export type Trial = z.infer<typeof trialSchema>;
+
+/** Schema of an end marker. */
+export const endMarkerSchema = z.object({ time, tags });
+
+/** A complete backup. */
+export interface Backup extends Folder, Manifest {
+  readonly trial?: Trial | undefined;
+}
+
+/** Returns whether the last trial of a backup loaded it. */
+export function isVerified({ trial }: Backup): boolean {
+  return trial !== undefined && trial.error === undefined;
+}
+
+/** Orders backups by their data, newest first. */
+export function newestFirst(a: Backup, b: Backup): number {
+  return Date.parse(b.dataTime) - Date.parse(a.dataTime) || (a.id < b.id ? 1 : -1);
+}
