@@ -100,6 +100,72 @@ spec:
                       description: Name of the Secret.
                   required:
                     - name
+                backups:
+                  description: Backs up every database of this class to a bucket, for postgres only. The BackupsReady condition reports problems with the bucket.
+                  type: object
+                  properties:
+                    url:
+                      type: string
+                      maxLength: 512
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^(s3:[/][/][a-z0-9][a-z0-9.-]*([/][A-Za-z0-9_][A-Za-z0-9_.=-]*)*[/]?|file:[/][/][/].+)$"))
+                          message: must have the form s3://bucket/prefix, with only letters, digits, _, ., = and - between the slashes
+                          optionalOldSelf: true
+                      description: Where the backups are stored, as s3://bucket/prefix. With the flag --local-jobs, a file:// URL also works.
+                    secretRef:
+                      type: object
+                      properties:
+                        namespace:
+                          description: "Namespace of the Secret. Default: the operator's namespace."
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+                              message: must have only lowercase letters, digits and hyphens, and start and end with a letter or digit, such as team-a
+                              optionalOldSelf: true
+                        name:
+                          type: string
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"))
+                              message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
+                              optionalOldSelf: true
+                          description: Name of the Secret.
+                      required:
+                        - name
+                      description: Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and ageIdentity, and optionally AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.
+                    interval:
+                      description: "Time between two backups of a database. Default: 24h."
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
+                          message: must be a duration of at least 1s, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
+                    keep:
+                      description: "How long a backup is kept. A database's newest backup and its newest verified one stay while it exists. Default: 14d."
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
+                          message: must be a duration of at least 1s, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
+                    verifyInterval:
+                      description: "Time between two trials, each of which loads a database's newest backup into a staging database. 0s turns trials off. Default: 7d."
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
+                          message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
+                          optionalOldSelf: true
+                    verifyMaxSizeGb:
+                      description: "Size in GiB above which a database gets no trial, because a trial needs that much disk. Default: 10."
+                      type: integer
+                      minimum: 0
+                      maximum: 65536
+                  required:
+                    - url
+                    - secretRef
                 allowed:
                   description: Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.
                   type: object
@@ -496,11 +562,17 @@ spec:
                 - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'simulated' || !has(self.tags))
                   message: provider simulated does not support tags; remove spec.tags
                   optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'simulated' || !has(self.backups))
+                  message: provider simulated does not support backups; remove spec.backups
+                  optionalOldSelf: true
                 - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'http' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in []))
                   message: with provider http, allowed.parameters must be empty
                   optionalOldSelf: true
                 - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'http' || !has(self.tags))
                   message: provider http does not support tags; remove spec.tags
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'http' || !has(self.backups))
+                  message: provider http does not support backups; remove spec.backups
                   optionalOldSelf: true
                 - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'postgres' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["encoding","locale","collation","connectionLimit"]))
                   message: with provider postgres, allowed.parameters can list only encoding, locale, collation, connectionLimit
@@ -514,8 +586,14 @@ spec:
                 - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'mysql' || !has(self.tags))
                   message: provider mysql does not support tags; remove spec.tags
                   optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'mysql' || !has(self.backups))
+                  message: provider mysql does not support backups; remove spec.backups
+                  optionalOldSelf: true
                 - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'aws-rds' || !has(self.allowed) || !has(self.allowed.parameters) || self.allowed.parameters.all(p, p.name in ["instanceClass","multiAz","backupRetentionDays","storageType","maxAllocatedStorage","parameterGroup"]))
                   message: with provider aws-rds, allowed.parameters can list only instanceClass, multiAz, backupRetentionDays, storageType, maxAllocatedStorage, parameterGroup
+                  optionalOldSelf: true
+                - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.provider != 'aws-rds' || !has(self.backups))
+                  message: provider aws-rds does not support backups; remove spec.backups
                   optionalOldSelf: true
               description: Provider, credentials, limits and defaults of the class.
             status:
@@ -612,7 +690,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 316
-                        description: "Type of the condition: Accepted, Ready, Configured, ConnectionVerified, Reconciling or Stalled."
+                        description: "Type of the condition: Accepted, Ready, Configured, ConnectionVerified, BackupsReady, Reconciling or Stalled."
                       status:
                         type: string
                         enum:

@@ -1,6 +1,6 @@
 /**
  * Groups the components that serve one provider account: the client, rate limiter, poller, identity check,
- * server tracker, circuit breaker, orphan detector, grant keeper and purger.
+ * server tracker, circuit breaker, orphan detector, grant keeper, backup keeper and purger.
  *
  * Each account has its own components, so throttling or an outage in one account does not delay resources in
  * another.
@@ -18,6 +18,7 @@ import type { Services } from "../telemetry/services.ts";
 import type { Tracing } from "../telemetry/tracing.ts";
 import { LONG_AGO, NEVER } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
+import { BackupKeeper } from "./backups/keeper.ts";
 import type { ProviderCall } from "./call_context.ts";
 import { CircuitBreaker } from "./circuit_breaker.ts";
 import { type ClientAccount, ProviderClient } from "./client.ts";
@@ -88,6 +89,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
   readonly poller: Readonly<Poller>;
   readonly orphans: OrphanDetector;
   readonly purger: Purger;
+  readonly backups: BackupKeeper;
   readonly inventory: Inventory = new Inventory((database) => this.purger.schedule(database));
   readonly resources: AccountResources;
   /**
@@ -135,6 +137,11 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
       onChange: (isOpen, held) => this.#onBreakerChanged(isOpen, held),
     });
     this.orphans = new OrphanDetector(shared);
+    const fence = () => {
+      link.fence();
+      link.checkMutation();
+    };
+    this.backups = new BackupKeeper({ ...shared, inventory, fence, account: this });
     this.purger = new Purger({ ...shared, account: this });
     const grants = new GrantKeeper(this.client, resources, scope, servers, stopped);
     const onRemoved = (id: string) => inventory.update(id, undefined, clock.monotonic());

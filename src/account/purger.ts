@@ -21,6 +21,7 @@ import type { Tenant } from "../resource/model/tenancy.ts";
 import type { Logger } from "../telemetry/log.ts";
 import { type Clock, LONG_AGO } from "../util/clock.ts";
 import { messageOf, quote } from "../util/text.ts";
+import type { BackupKeeper } from "./backups/keeper.ts";
 import type { CircuitBreaker } from "./circuit_breaker.ts";
 import type { MutationCall, ProviderClient } from "./client.ts";
 import type { Inventory } from "./inventory.ts";
@@ -52,6 +53,7 @@ export interface PurgerOptions {
     readonly breaker: Pick<CircuitBreaker, "isOpen">;
     readonly poller: Pick<Poller, "listedAt" | "requestPoll">;
     readonly inventory: Inventory;
+    readonly backups: Pick<BackupKeeper, "settings" | "markEnded">;
     /** The poll interval in milliseconds. */
     readonly periodMs: number;
     /** Returns the locked and retained databases in the scope. */
@@ -183,7 +185,10 @@ export class Purger {
     if (isRetained(database)) return "It is tagged as retained. Adopt it to unlock it.";
 
     // The data of a database in the state Deleting is already lost, so only its logins and record remain.
-    if (database.state === "Deleting") return void await this.#drop(database, unconditional(signal));
+    if (database.state === "Deleting") {
+      await this.#endBackups(database, unconditional(signal));
+      return void await this.#drop(database, unconditional(signal));
+    }
     if (await this.#extendWindow(database, purge, signal)) return undefined;
     if (database.dropStatement !== undefined) return void await this.#reportDrop(database, purge, signal);
     if (await this.#postponeIfOverdue(database, -lock.remainingSeconds * 1_000, purge, signal)) {
@@ -197,6 +202,7 @@ export class Purger {
       return "The database that took its place in a move is not in service, or was created again. See its resource's conditions.";
     }
     const how = this.#ifUnused(database, purge, signal, succession === "gone");
+    await this.#endBackups(database, how);
     await this.#dropLeftBehind(database, how);
     return void await this.#drop(database, how);
   }
@@ -212,6 +218,15 @@ export class Purger {
       name: tags[TAG.crName],
     });
     if (isLeftBehind(database)) account.poller.requestPoll(); // A status lists it as a restore point.
+  }
+
+  /** Writes the end marker, unless a resource depends on the database. Without it, the backups would never expire. */
+  async #endBackups(database: Database, how: MutationCall): Promise<void> {
+    const { backups } = this.#o.account;
+    if (backups.settings === undefined || isLeftBehind(database)) return;
+    await how.prepare?.();
+    how.precondition();
+    await backups.markEnded(database, how.context.signal);
   }
 
   /** Drops what a deleted database's moves have left behind. That goes first, because nothing leads to it afterward. */

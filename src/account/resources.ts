@@ -17,6 +17,10 @@ export interface AccountResources {
   expectedCount(): number;
   /** Returns whether all resources have been listed and delivered to their actors. */
   isSynced(): boolean;
+  /** Returns a resource with its actor's own writes, which the watch may not have delivered yet. */
+  latest(uid: string): ExternalDatabase | undefined;
+  /** Reconciles one resource again. */
+  wake(uid: string): void;
   isKnown(uid: string): boolean;
   isWatched(namespace: string): boolean;
   /** Delivers a complete list of the account's databases to its resources. */

@@ -22,12 +22,12 @@ export class ClassScope {
   ) {}
 
   /** Returns whether the database was this class's in a cluster that this one replaces. */
-  inherits({ tags }: Database): boolean {
+  inherits({ tags }: Pick<Database, "tags">): boolean {
     return tags[TAG.className] === this.className && isInherited(tags, this.clusterId(), this.recovery);
   }
 
   /** Returns whether the database is this class's, in a watched namespace of this or a previous cluster. */
-  includes(database: Database): boolean {
+  includes(database: Pick<Database, "tags">): boolean {
     const { tags } = database;
     if (tags[TAG.cluster] !== this.clusterId() && !this.inherits(database)) return false;
     return tags[TAG.className] === this.className && this.resources.isWatched(tags[TAG.namespace] ?? "");

@@ -3,10 +3,12 @@
  *
  * @module
  */
+import type { BackupKeeper } from "../account/backups/keeper.ts";
 import type { CallContext } from "../account/call_context.ts";
 import { NotSentError, type ProviderClient } from "../account/client.ts";
 import type { ClassSpec } from "../api/class_schema.ts";
 import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
+import { BucketError } from "../backups/bucket.ts";
 import type { CrdStateCache } from "../kube/crd_state_cache.ts";
 import type { Jobs } from "../kube/jobs_port.ts";
 import { type Cluster, type EventRecorder, KubeError } from "../kube/port.ts";
@@ -28,6 +30,7 @@ import type { ActorStores, OperationContext } from "./stores.ts";
 /** The dependencies that are specific to a provider account. */
 export interface AccountEnv {
   readonly client: ProviderClient;
+  readonly backups: Pick<BackupKeeper, "use" | "markEnded" | "requestSweep">;
   readonly view: (uid: string) => View;
   /**
    * Requests an early poll of all databases in the provider account. The result shows whether only one
@@ -151,6 +154,11 @@ export function toOperationError(cause: unknown): OperationError {
   if (cause instanceof ProviderError) {
     const { errorClass, code, retryAfterMs = errorClass === "throttled" ? 1_000 : undefined } = cause;
     return new OperationError(errorClass, cause.message, { code, retryAfterMs, cause });
+  }
+  if (cause instanceof BucketError) {
+    return new OperationError(cause.kind === "unavailable" ? "retryable" : "rejected", cause.message, {
+      cause,
+    });
   }
   if (cause instanceof KubeError) {
     const { kind: code, retryAfterMs } = cause;

@@ -31,6 +31,7 @@ import { OperationError } from "../resource/stores/backoff.ts";
 import type { SecretStore } from "../resource/stores/secret_store.ts";
 import type { PollNeed, View } from "../resource/view.ts";
 import { type Operation, READS, type TopState } from "../resource/vocabulary.ts";
+import { scheduledStepAt } from "../statechart/transfer/machine.ts";
 import { backoffMs } from "../util/backoff.ts";
 import { type Clock, MAX_TIMER_MS, NEVER, type TimerId } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
@@ -124,10 +125,9 @@ export class ActorRunner implements Host {
   #stateSince: number;
   #idleSince = NEVER;
   /**
-   * When a connection Secret next needs work, such as a password rotation. A hibernating actor wakes at this
-   * time.
+   * When a connection Secret or a backup next needs work. A hibernating actor wakes at this time.
    */
-  #secretAt = NEVER;
+  #choreAt = NEVER;
   #startedAt = 0;
   /**
    * When the conditions become Unknown if no poll has read the database by then, in monotonic milliseconds.
@@ -307,7 +307,7 @@ export class ActorRunner implements Host {
     const now = this.env.clock.monotonic();
     if (this.operation !== undefined || now - this.#idleSince < ms) return false;
     this.#stopActor();
-    this.#setTimer(this.#secretAt - now);
+    this.#setTimer(this.#choreAt - now);
     this.hibernating = true;
     return true;
   }
@@ -359,14 +359,13 @@ export class ActorRunner implements Host {
     } else if (waiting) this.#whileWaiting(snapshot, meta, report);
   }
 
-  /** Updates the Secret, then the status, and then sleeps until the next deadline. */
+  /** Updates the Secret, the status and the backups in that order, and then sleeps until the next deadline. */
   #whileWaiting(snapshot: DatabaseSnapshot, meta: StateMeta, report: StateReport): void {
     const ctx = activeOf(snapshot).context;
     const { now } = ctx.view;
     this.operation = undefined;
     let secretAt = secretOutdatedAt(ctx);
     if (secretAt < NEVER && !snapshot.can(SECRET_OUTDATED)) secretAt = NEVER;
-    this.#secretAt = secretAt;
     if (secretAt <= now) return this.#actor?.send(SECRET_OUTDATED);
 
     const statusAt = StatusWriter.isOutdated(ctx, report)
@@ -378,17 +377,22 @@ export class ActorRunner implements Host {
     }
     this.#statusWrite = undefined;
 
+    let backupAt = scheduledStepAt(ctx);
+    if (backupAt < NEVER && !snapshot.can(BACKUP_DUE)) backupAt = NEVER;
+    if (backupAt <= now) return this.#actor?.send(BACKUP_DUE);
+    this.#choreAt = Math.min(secretAt, backupAt);
+
     const idle = Math.min(statusAt, nextIdleReadAt(ctx)) === NEVER &&
       report.ready.status === "True" && report.synced.status === "True" &&
       matchesState("Available.inSync", snapshot.value);
     this.#idleSince = idle ? Math.min(this.#idleSince, now) : NEVER;
     const { operationAt, resyncAt } = deadlinesOf(activeOf(snapshot), meta);
     this.#unreadAt = resyncAt;
-    const wakeAt = Math.min(operationAt, resyncAt, secretAt, statusAt);
+    const wakeAt = Math.min(operationAt, resyncAt, this.#choreAt, statusAt);
     // Jitter keeps many resources from waking together. The Secret's deadline gets no jitter, so that the
     // previous password is disabled on time after a rotation.
     this.#setTimer(
-      Math.min((wakeAt - now) * (1 + this.env.random.next() / 10), secretAt - now),
+      Math.min((wakeAt - now) * (1 + this.env.random.next() / 10), this.#choreAt - now),
       wakeAt === operationAt ? "read.due" : "resync",
     );
     this.#releaseSlot();
@@ -459,6 +463,7 @@ export class ActorRunner implements Host {
 }
 
 const SECRET_OUTDATED = { type: "secret.outdated" } as const;
+const BACKUP_DUE = { type: "backup.due" } as const;
 
 /**
  * Returns whether a change needs a reconcile. Labels, unrelated annotations and the actor's own writes do

@@ -92,3 +92,9 @@ export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undef
 export function restoreCommand({ metadata }: ExternalDatabase, point: Pick<RestorePoint, "name">): string {
   return `kubectl edb restore ${metadata.name} --from=${point.name} -n ${metadata.namespace}`;
 }
+
+/** Returns the name of the point that a restore asks for. */
+export function pointNameOf(intent: Extract<TransferIntent, { kind: "Restore" }>): string {
+  if ("backup" in intent) return BACKUP_PREFIX + intent.backup;
+  return "copy" in intent ? intent.copy.name : intent.leftBehind;
+}

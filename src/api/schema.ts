@@ -174,7 +174,7 @@ export const specSchema = z.object({
 export const conditionSchema = z.object({
   type: z.string().min(1).max(316)
     .describe(
-      "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size). Reconciling: work is in progress. Stalled: user action is needed. The last two are present only while true.",
+      "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size). BackedUp: it has a recent backup (only if the class has backups). Reconciling: work is in progress. Stalled: user action is needed. The last two are present only while true.",
     ),
   status: z.enum(["True", "False", "Unknown"]).describe(
     "Status of the condition. Unknown if the operator cannot read the database.",

@@ -38,6 +38,11 @@ export function isBackup(kind: TransferKind | undefined): boolean {
   return kind === "Backup" || kind === "ScheduledBackup";
 }
 
+/** Returns whether a kind commits in the bucket, and leaves the database and its record as they are. */
+export function commitsInBucket(kind: TransferKind): boolean {
+  return isBackup(kind) || kind === "Trial";
+}
+
 /** Returns whether the annotation asks for this kind. */
 export function isRequested(kind: TransferKind): boolean {
   return kind !== "Copy" && !isScheduled(kind);
@@ -113,7 +118,7 @@ export interface AcceptedTransfer extends Described {
   readonly attempt: number;
   /** How many attempts have failed. */
   readonly failures: number;
-  /** The moment that the data is from, once the target is filled. */
+  /** The moment that the data is from, once that is known. */
   readonly dataTime?: string | undefined;
   /** The ID of the backup that the last attempt writes. */
   readonly backup?: string | undefined;

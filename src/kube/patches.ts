@@ -171,7 +171,9 @@ export function patchStatus(
   const writes = [...setFields("/status", status, fields), ...internalWrites];
   if (writes.length === 0) return undefined;
   const guarded = (["providerId", "incarnation"] as const).filter((field) => guard[field] !== false);
-  const changesTransfer = writes.some(({ path }) => path === "/status/transfer");
+  const transfers = ["transfer", "scheduledTransfer"].filter((field) =>
+    writes.some(({ path }) => path === `/status/${field}`)
+  );
   const changesOwnership = guarded.some((field) => field in change && change[field] !== status[field]);
   return [
     testUid(object.metadata.uid),
@@ -180,7 +182,7 @@ export function patchStatus(
       ? testOwnership(object)
       : testFields(object, "status", guarded.filter((field) => status[field] !== undefined))),
     // A delayed write must not reopen an earlier phase of a transfer, or replace one that has begun since.
-    ...(changesTransfer ? testFields(object, "status", ["transfer"]) : []),
+    ...testFields(object, "status", transfers),
     ...writes,
   ];
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { BackupSettings } from "../api/backups.ts";
 import type {
   AdoptionGrant,
   ClassBounds,
@@ -12,9 +13,11 @@ import type {
   HeldDatabase,
 } from "../api/class_schema.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import type { SeriesContents } from "../backups/catalog.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { ProviderFailure } from "./conditions/provider_failure.ts";
+import type { ActiveTransfer } from "./model/transfer.ts";
 
 /** The current settings of a resource's class. */
 export interface ClassView {
@@ -79,6 +82,15 @@ interface ProviderView extends Pick<ProviderInfo, "account" | "validate" | Capab
   readonly effectBoundMs: number;
   /** The provider name written to connection Secrets. */
   readonly name?: string | undefined;
+}
+
+/** What the statechart knows about its class's bucket. */
+export interface BackupsView {
+  readonly settings: BackupSettings;
+  /** Why no backup can be written now. */
+  readonly problem: string | undefined;
+  /** The series with the resource's name or database, of any tenant. Undefined until the bucket has been listed. */
+  readonly series: readonly SeriesContents[] | undefined;
 }
 
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
@@ -149,8 +161,10 @@ export interface View {
   readonly secrets?: readonly ObservedSecret[] | undefined;
   /** The Secret informer has synced, so a Secret that is not cached does not exist. */
   readonly secretsListed?: boolean | undefined;
-  /** The other resources whose transfers have a Job. Set only while this resource's transfer is queued. */
-  readonly activeTransfers?: readonly ExternalDatabase[] | undefined;
+  /** Returns the other resources' transfers that have a turn. It visits all resources, so call it only to take one. */
+  readonly activeTransfers?: (() => readonly ActiveTransfer[]) | undefined;
+  /** Set if the class has `spec.backups`. */
+  readonly backups?: BackupsView | undefined;
   /** When the last complete poll started, or LONG_AGO if there was none. */
   readonly polledAt: number;
   readonly class: ClassView;

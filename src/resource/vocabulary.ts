@@ -63,7 +63,14 @@ export type SecretOperation = (typeof SECRET_OPERATIONS)[number];
 export const READS: ReadonlySet<Operation> = new Set(["readNamespace", "lookup", "observe", "confirm"]);
 
 /** The types of the conditions that the operator owns. */
-export const CONDITION_TYPES = ["Ready", "Synced", "WithinQuota", "Reconciling", "Stalled"] as const;
+export const CONDITION_TYPES = [
+  "Ready",
+  "Synced",
+  "WithinQuota",
+  "BackedUp",
+  "Reconciling",
+  "Stalled",
+] as const;
 /** A condition type that the operator owns. */
 export type ConditionType = (typeof CONDITION_TYPES)[number];
 
@@ -80,7 +87,7 @@ export const REASONS = {
   Creating: ["Ready", "Synced"],
   Updating: ["Ready", "Synced"],
   Deleting: ["Ready", "Synced"],
-  Paused: ["Ready", "Synced"],
+  Paused: ["Ready", "Synced", "BackedUp"],
   ExternalMissing: ["Ready", "Synced"],
   MassAbsence: ["Ready", "Synced"],
   Throttled: ["Ready", "Synced"],
@@ -96,6 +103,7 @@ export const REASONS = {
   CopyFailed: ["Ready", "Synced"],
   Restoring: ["Ready", "Synced"],
   Moving: ["Ready", "Synced"],
+  BackingUp: ["Ready", "Synced"],
   DatabaseFailed: ["Ready", "Synced"],
   DatabaseStopped: ["Ready", "Synced"],
   StorageFull: ["Ready", "Synced"],
@@ -120,6 +128,14 @@ export const REASONS = {
   ActorFailed: ["Ready", "Synced"],
   WithinQuota: ["WithinQuota"],
   QuotaExceeded: ["WithinQuota"],
+  BackedUp: ["BackedUp"],
+  Unverified: ["BackedUp"],
+  BackupPending: ["BackedUp"],
+  BackupFailed: ["BackedUp"],
+  BackupOverdue: ["BackedUp"],
+  TrialFailed: ["BackedUp"],
+  BucketUnavailable: ["BackedUp"],
+  BackupsDisabled: ["BackedUp"],
 } as const satisfies Record<string, readonly ConditionType[]>;
 /** A condition reason. */
 export type Reason = keyof typeof REASONS;

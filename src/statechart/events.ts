@@ -60,6 +60,7 @@ export const EVENTS = {
   "database.drifted": "The database differs from the spec or from the parameters of its class.",
   "database.inSync": "The database is available and matches the spec.",
   "secret.outdated": "A connection Secret, its password or its database users must be updated.",
+  "backup.due": "The actor is waiting, and a scheduled backup or a trial can take its next step.",
 } as const;
 
 /** The name of an event. */

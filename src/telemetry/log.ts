@@ -11,6 +11,8 @@ export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogCode =
   | "AccessReviewFailed"
   | "ActorCrashed"
+  | "BackupRemoved"
+  | "BucketFailed"
   | "CertificateExpired"
   | "CertificateInvalid"
   | "CertificateReloaded"

@@ -4,6 +4,7 @@
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
+import { pointNameOf } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { parseTransferRequest } from "../../api/transfer_request.ts";
 import type { Database } from "../../providers/provider.ts";
@@ -88,7 +89,7 @@ function requestChanges(before: ExternalDatabase, after: ExternalDatabase): stri
   const request = parseTransferRequest(annotation);
   if (request === undefined) return ["invalid transfer request"];
   const what = request.kind === "Restore"
-    ? `restore from ${"copy" in request ? request.copy.name : request.leftBehind}`
+    ? `restore from ${pointNameOf(request)}`
     : request.kind.toLowerCase();
   return [request.generation === undefined ? `check of ${what} requested` : `${what} requested`];
 }

@@ -7,9 +7,10 @@ import type { ProviderClient } from "../../account/client.ts";
 import { TAG } from "../../api/constants.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
 import type { TransferSource } from "../../api/transfer.ts";
+import type { Backup } from "../../backups/manifest.ts";
 import type { Jobs } from "../../kube/jobs_port.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
-import { type Database, isSameDatabase, ProviderError } from "../../providers/provider.ts";
+import { type Database, isSameDatabase, ProviderError, type Snapshot } from "../../providers/provider.ts";
 import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
 import { mayCopy } from "../../resource/model/access.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
@@ -19,10 +20,13 @@ import { OperationError } from "../../resource/stores/backoff.ts";
 import { quote } from "../../util/text.ts";
 import { contextFor, type OperationRun } from "../env.ts";
 import { notAllowed } from "./authorize.ts";
+import { findBackup } from "./backup_source.ts";
 
 /** A database that the resource may copy. */
 export interface CopySource {
-  readonly database: Database;
+  readonly database: Snapshot & Pick<Database, "usedBytes">;
+  /** Its backup, if that is copied instead. */
+  readonly backup?: Backup;
   /** The client of the provider account that holds it. */
   readonly client: ProviderClient;
   /** What the status records about it. */
@@ -41,6 +45,12 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const { env, ctx: { object } } = run;
   if (env.client.hasTransfers) jobsOf(run); // Refuse before a database is created.
   const key = desiredSpec(object).restoreFrom!.database as ObjectKey;
+  const id = object.spec.restoreFrom?.backup;
+  if (id !== undefined) {
+    const found = await findBackup(run, namespace, id, key);
+    requireSameSource(object, found.record);
+    return { ...found, client: env.client, database: { ...found.backup.database, sizeGb: 0 } };
+  }
   const source = await findResource(run, key);
   const className = source?.status?.className ?? UNRESOLVED_CLASS;
   const account = source && await env.accountNamed(className);

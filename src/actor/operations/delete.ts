@@ -7,6 +7,7 @@ import { parseDuration } from "../../api/duration.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
 import type { Context } from "../../resource/context.ts";
 import { promisedSeconds } from "../../resource/model/replaced.ts";
+import { awaitsEndMarker } from "../../resource/queries/backups.ts";
 import {
   hasLeftovers,
   isProvisioningOrUpdating,
@@ -44,9 +45,13 @@ export function recordIntent(run: OperationRun): Promise<void> {
 }
 
 /** Deletes the database of a terminating resource. */
-export function deleteDatabase(run: OperationRun): Promise<void> {
+export async function deleteDatabase(run: OperationRun): Promise<void> {
   const { env, stores } = run;
-  return unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
+  // If this fails, the statechart locks the database instead, and the purger waits for the bucket.
+  if (everAvailable(run.ctx) && !awaitsEndMarker(run.ctx)) {
+    await env.backups.markEnded(databaseOf(run.ctx), run.signal);
+  }
+  await unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
     const ctx = stores.context();
     const { object } = ctx;
     if (

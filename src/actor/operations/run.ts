@@ -85,7 +85,7 @@ export async function runOperation(
   const { namespace, name, uid } = object.metadata;
   const startedAt = clock.monotonic();
   let error: SupersededError | OperationError | undefined;
-  backoff.start(startedAt);
+  backoff.start(operation, startedAt);
   const { recorder, end: record } = history?.begin(operation, run.ctx, signal) ?? {};
   const env = recorder ? { ...run.env, ...recordedClients(run.env, recorder) } : run.env;
   const call: CallContext = { signal, namespace, onCall: recorder && ((call) => recorder.cloud(call)) };

@@ -12,6 +12,7 @@ import type {
 } from "../../api/schema.ts";
 import { MAX_USERS } from "../../api/users.ts";
 import type { Database } from "../../providers/provider.ts";
+import { backedUp } from "../../resource/conditions/backups.ts";
 import { type ConditionValue, oneLine } from "../../resource/conditions/condition.ts";
 import { progressOf } from "../../resource/conditions/progress.ts";
 import { isSameMessage } from "../../resource/conditions/provider_messages.ts";
@@ -29,6 +30,7 @@ import { hasFinalizer } from "../../resource/model/resource.ts";
 import { grantedAccess } from "../../resource/model/users.ts";
 import { desiredSpec, requestedId, specOf, specProblem } from "../../resource/model/spec.ts";
 import { openAttempts } from "../../resource/model/update_attempts.ts";
+import { backupsStatus } from "../../resource/queries/backups.ts";
 import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
 import { leftBehindStatus } from "../../resource/queries/restore_points.ts";
@@ -107,6 +109,8 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
       if (quota !== undefined) conditions.push(condition("WithinQuota", quota, object));
     }
   }
+  const backups = backedUp(ctx);
+  if (backups !== undefined) conditions.push(condition("BackedUp", backups, object));
   const progress = report.state === "Finalized" ? undefined : progressOf(report);
   if (progress !== undefined) {
     conditions.push({ ...main[progress.cause], type: progress.type, status: "True" });
@@ -118,9 +122,7 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
 
   rememberChoices(status, ctx);
   setRelated(status, ctx);
-  const leftBehind = leftBehindStatus(ctx);
-  if (leftBehind !== undefined) status.leftBehind = leftBehind;
-  else drop(status, "leftBehind");
+  setRestorePoints(status, ctx);
   setBindings(status, ctx);
   acknowledgeRequests(status, ctx, report);
   return status;
@@ -203,6 +205,14 @@ function setRelated(status: Draft, { cache }: Context): void {
     const { related: _, ...observed } = status.observed;
     status.observed = observed;
   }
+}
+
+function setRestorePoints(status: Draft, ctx: Context): void {
+  const [leftBehind, backups] = [leftBehindStatus(ctx), backupsStatus(ctx)];
+  if (leftBehind !== undefined) status.leftBehind = leftBehind;
+  else drop(status, "leftBehind");
+  if (backups !== undefined) status.backups = backups;
+  else drop(status, "backups");
 }
 
 function setBindings(status: Draft, ctx: Context): void {

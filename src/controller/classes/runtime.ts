@@ -6,9 +6,10 @@
  *
  * @module
  */
+import { backupSettingsOf } from "../../api/backup_schema.ts";
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { checkClass, type ClassCheck } from "../../api/class_validate.ts";
-import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
 import type { OpenBucket } from "../../backups/bucket.ts";
 import { hadCreate } from "../../resource/model/policies_tag.ts";
 import type { Services } from "../../telemetry/services.ts";
@@ -18,10 +19,9 @@ import type { Metrics } from "../../telemetry/metrics.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
-import { Reflector } from "../../kube/reflector/reflector.ts";
-import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import type { ClassRequest } from "../../providers/definition.ts";
 import { type DatabaseProvider, noCredentials, ProviderError } from "../../providers/provider.ts";
+import { SecretWatch } from "./secret_watch.ts";
 import type { ClassState } from "./status.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
 import { PROVIDERS } from "../../providers/index.ts";
@@ -60,17 +60,6 @@ export interface ClassRuntimeOptions extends SharedClassOptions {
   readonly onChange: () => void;
 }
 
-/** The watch on a class's credentials Secret and its latest data. */
-interface SecretWatch {
-  readonly key: ObjectKey;
-  readonly reflector: Reflector<StoredSecret>;
-  readonly abort: AbortController;
-  loaded: boolean;
-  data: Readonly<Record<string, string>> | undefined;
-  /** The last data, even if the Secret has been deleted since. */
-  lastData?: Readonly<Record<string, string>> | undefined;
-}
-
 /** The provider client, credentials and provider account of one class. */
 export class ClassRuntime {
   readonly name: string;
@@ -84,6 +73,7 @@ export class ClassRuntime {
   /** The error message, if the provider could not be created. */
   #providerError: string | undefined;
   #secret: SecretWatch | undefined;
+  #bucketSecret: SecretWatch | undefined;
   #provider: DatabaseProvider | undefined;
   #running: { readonly abort: AbortController; readonly done: Promise<unknown> } | undefined;
   /** Aborts when the operator stops. Undefined until {@linkcode start}. */
@@ -135,7 +125,9 @@ export class ClassRuntime {
   /** Starts watching the credentials Secret and, once the class is usable, polling its provider account. */
   start(signal: AbortSignal): void {
     this.#signal = signal;
-    if (this.#secret !== undefined) this.#watch(this.#secret);
+    this.#secret?.start(signal);
+    this.#bucketSecret?.start(signal);
+    this.account.backups.start(signal);
     this.#update();
   }
 
@@ -156,7 +148,7 @@ export class ClassRuntime {
     if (
       before !== undefined && before.metadata.deletionTimestamp !== this.deletedAt && object !== undefined
     ) {
-      if (this.#secret?.loaded && this.#secret.data === undefined) this.#rotated(this.#secret);
+      if (this.#secret?.loaded && !this.#secret.exists) this.#rotated(this.#secret);
       this.#o.onChange();
     }
     // Other changes to the status or metadata do not affect the class's resources.
@@ -180,16 +172,13 @@ export class ClassRuntime {
     if (problem !== undefined) this.#logInvalid(problem);
     if (!equal(spec?.credentialsSecretRef, previous?.credentialsSecretRef)) {
       this.#referencedAt = this.changedAt;
-      this.#watchSecret(spec?.credentialsSecretRef);
+      this.#secret?.stop();
+      this.#secret = this.#watchSecret(spec?.credentialsSecretRef, (watch) => this.#rotated(watch));
     }
     this.account.setRecovery(spec?.recovery);
     if (object !== undefined) this.account.configure(this.#settings());
-    if (spec !== undefined) {
-      const needsProvider = recreated || this.#provider === undefined || previous === undefined ||
-        !equal(previous.parameters, spec.parameters) ||
-        (previous.credentialsSecretRef === undefined) !== (spec.credentialsSecretRef === undefined);
-      if (needsProvider) this.#replaceProvider(spec);
-    }
+    this.#applyBackups(spec?.backups, previous?.backups);
+    if (spec !== undefined && (recreated || this.#needsProvider(spec, previous))) this.#replaceProvider(spec);
     if (pollMs !== this.#check.pollMs) this.#stop(); // restarted below with the new interval
     this.#update();
     this.#o.onChange();
@@ -207,7 +196,7 @@ export class ClassRuntime {
       specError: this.#problem,
       terminating: this.deletedAt && this.name,
       clamped: this.#check.clamped,
-      credentials: this.#secretProblem(),
+      credentials: this.#secret?.problem,
       warnings: ignored ? [NO_RECOVERY, ...info.warnings ?? []] : info?.warnings,
       unchecked:
         this.account.identity.checkedAt < Math.max(this.account.identity.replacedAt, this.#referencedAt),
@@ -222,6 +211,12 @@ export class ClassRuntime {
       concurrency: spec?.rateLimit?.concurrency ?? settings.concurrency,
       ratePerSecond: spec?.rateLimit?.perSecond ?? settings.ratePerSecond,
     };
+  }
+
+  #needsProvider(spec: ClassSpec, previous: ClassSpec | undefined): boolean {
+    return this.#provider === undefined || previous === undefined ||
+      !equal(previous.parameters, spec.parameters) ||
+      (previous.credentialsSecretRef === undefined) !== (spec.credentialsSecretRef === undefined);
   }
 
   #replaceProvider(spec: ClassSpec): void {
@@ -287,58 +282,41 @@ export class ClassRuntime {
     this.#running = undefined;
   }
 
-  #watchSecret(ref: ExternalDatabaseClass["spec"]["credentialsSecretRef"]): void {
-    this.#secret?.abort.abort(new Error("The class refers to a different Secret"));
-    this.#secret = undefined;
-    if (ref === undefined) return;
-    const { classes: { port, ownNamespace }, clock, random, log, metrics, reflector } = this.#o;
-    const key = { namespace: ref.namespace ?? ownNamespace, name: ref.name };
-    const apply = (data: StoredSecret["data"] | undefined) => {
-      if (equal(watch.data, data)) return;
-      watch.data = data;
-      watch.lastData = data ?? watch.lastData;
-      if (watch.loaded) this.#rotated(watch);
-    };
-    const watch: SecretWatch = {
-      key,
-      abort: new AbortController(),
-      loaded: false,
-      data: undefined,
-      reflector: new Reflector<StoredSecret>({
-        ...reflector,
-        cluster: port.secret(key),
-        description: `the credentials Secret of class "${this.name}"`,
-        clock,
-        random,
-        log,
-        metrics,
-        handler: {
-          onUpsert: (secret) => apply(secret.data),
-          onGone: () => apply(undefined),
-          onSynced: () => {
-            watch.loaded = true;
-            this.#rotated(watch);
-          },
-        },
-      }),
-    };
-    this.#secret = watch;
-    if (this.#signal !== undefined) this.#watch(watch);
+  #watchSecret(
+    ref: ClassSpec["credentialsSecretRef"],
+    onChange: (watch: SecretWatch) => void,
+  ): SecretWatch | undefined {
+    const watch = ref &&
+      new SecretWatch(ref, { ...this.#o, onChange, isClassDeleted: () => this.deletedAt !== undefined });
+    if (this.#signal !== undefined) watch?.start(this.#signal);
+    return watch;
   }
 
-  #watch(watch: SecretWatch): void {
-    if (this.#signal === undefined) return;
-    void watch.reflector.run(AbortSignal.any([this.#signal, watch.abort.signal]));
+  #applyBackups(backups: ClassSpec["backups"], previous: ClassSpec["backups"]): void {
+    this.account.backups.settings = backups && backupSettingsOf(backups);
+    const hasOtherSecret = !equal(backups?.secretRef, previous?.secretRef);
+    if (hasOtherSecret) {
+      this.#bucketSecret?.stop();
+      this.#bucketSecret = this.#watchSecret(backups?.secretRef, () => this.#connectBucket());
+    }
+    if (hasOtherSecret || backups?.url !== previous?.url) this.#connectBucket();
+    else this.account.backups.requestSweep();
+  }
+
+  #connectBucket(): void {
+    const { backups } = this.account;
+    const [secret, url] = [this.#bucketSecret, backups.settings?.url];
+    if (url === undefined || !secret?.loaded) return backups.connect(undefined);
+    backups.connect(() => this.#o.classes.openBucket(url, secret.texts()));
   }
 
   /** Restarts polling the provider account after the credentials Secret is loaded or changed. */
   #rotated(watch: SecretWatch): void {
-    if (watch !== this.#secret) return;
     this.#o.log.log("info", "Loaded the class's credentials Secret", {
       code: "ClassCredentialsLoaded",
       databaseClass: this.name,
       secret: `${watch.key.namespace}/${watch.key.name}`,
-      exists: watch.data !== undefined,
+      exists: watch.exists,
     });
     this.credentialsAt = this.#o.clock.monotonic();
     this.#stop(); // restarting resets the backoff
@@ -351,40 +329,21 @@ export class ClassRuntime {
    * calls then fail, so the class's resources report the Secret's error instead of waiting.
    */
   tick(): void {
-    const watch = this.#secret;
-    if (watch === undefined || watch.loaded || watch.reflector.failure === undefined) return;
-    watch.loaded = true;
-    this.#update();
-  }
-
-  /** A class and its Secret are often deleted together, in any order. Their resources must still finish. */
-  get #secretData(): SecretWatch["data"] {
-    return this.deletedAt === undefined ? this.#secret?.data : this.#secret?.lastData;
-  }
-
-  #secretProblem(): string | undefined {
-    const watch = this.#secret;
-    if (watch === undefined || this.#secretData !== undefined) return undefined;
-    const name = `Secret ${watch.key.namespace}/${watch.key.name} of class "${this.name}"`;
-    if (watch.reflector.synced) return `${name} does not exist`;
-    const { failure } = watch.reflector;
-    return failure === undefined ? undefined : `${name} cannot be read: ${failure}`;
+    if (this.#secret?.giveUpIfFailing()) this.#update();
+    if (this.#bucketSecret?.giveUpIfFailing()) this.#connectBucket();
   }
 
   // deno-lint-ignore require-await -- errors must reject, not throw
   async #credentials(): Promise<Readonly<Record<string, string>>> {
-    const problem = this.#secretProblem();
-    const data = this.#secretData;
-    if (data === undefined) {
-      throw noCredentials(problem ?? "The class's credentials Secret has not been read yet");
-    }
-    return secretTexts(data);
+    if (this.#secret === undefined) throw noCredentials("The class no longer has a credentials Secret");
+    return this.#secret.texts();
   }
 }
 
 /** Returns what a class reports about its provider account, such as its servers and whether it is reachable. */
-export function accountState({ identity: { info, failure }, servers }: ProviderAccount): ClassState {
+export function accountState({ identity: { info, failure }, servers, backups }: ProviderAccount): ClassState {
   return {
+    bucket: backups.report,
     servers,
     insecureServers: info?.insecureServers,
     warnings: info?.warnings,

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { BucketReport } from "../../account/backups/keeper.ts";
 import type { ClassStatus, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import type { Condition } from "../../api/schema.ts";
 import { equal } from "../../util/equal.ts";
@@ -30,6 +31,7 @@ export interface ClassState {
   readonly account: { readonly name: string | undefined } | undefined;
   /** Whether the provider has yet to respond with the current parameters and Secret. */
   readonly unchecked?: boolean | undefined;
+  readonly bucket?: BucketReport | undefined;
   readonly servers?: readonly ServerView[] | undefined;
   /** The servers whose certificates are not verified. Undefined if the provider does not report them. */
   readonly insecureServers?: readonly string[] | undefined;
@@ -165,9 +167,55 @@ function configured({ warnings }: ClassState): ConditionFields[] {
     : [{ type, status: "False", reason: "Warning", message: warnings.map(normalize).join(" ") }];
 }
 
+/** How many paths in the bucket a message names. */
+const PATHS_SHOWN = 5;
+
+function somePaths(paths: readonly string[]): string {
+  const more = paths.length > PATHS_SHOWN ? ` and ${paths.length - PATHS_SHOWN} more` : "";
+  return paths.slice(0, PATHS_SHOWN).join(", ") + more;
+}
+
+function unclaimedNote({ url, unclaimed }: BucketReport): string {
+  if (unclaimed.length === 0) return "";
+  const path = `${url}/${unclaimed[0]}/`;
+  const command = url.startsWith("s3:")
+    ? `aws s3 rm --recursive ${path}`
+    : `rm -r '${path.slice("file://".length)}'`;
+  return ` The backups in ${
+    somePaths(unclaimed)
+  } never expire, because their database was not purged and is on no ` +
+    `listed server. They may be its last data. If nobody needs them, remove each folder, as in "${command}".`;
+}
+
+function backupsReady({ bucket }: ClassState): ConditionFields[] {
+  if (bucket === undefined) return [];
+  const { url, isListed, problem, expiryProblem, unreadable } = bucket;
+  const result = (status: Condition["status"], reason: string, message: string) => [
+    conditionOf("BackupsReady")(status, reason, message + unclaimedNote(bucket)),
+  ];
+  if (problem !== undefined) return result("False", "BucketUnavailable", normalize(problem));
+  if (!isListed) return result("Unknown", "Pending", "Waiting for the bucket to respond.");
+  if (unreadable.length > 0) {
+    return result(
+      "False",
+      "UnreadableBackups",
+      `The backups in ${
+        somePaths(unreadable)
+      } are damaged or have another key, so they are neither used nor expired. ` +
+        "Add their key to ageIdentity, after the current one. If nobody needs them, remove their folders.",
+    );
+  }
+  if (expiryProblem === undefined) return result("True", "Available", `Backups are stored in ${url}.`);
+  return result(
+    "False",
+    "ExpiryFailed",
+    `Backups go on, but none can be removed. ${normalize(expiryProblem)}`,
+  );
+}
+
 /** Returns the conditions that the state alone decides, starting with Accepted and Ready. */
 export function classConditions(state: ClassState): ConditionFields[] {
-  return [accepted(state), ready(state), ...verified(state), ...configured(state)];
+  return [accepted(state), ready(state), ...verified(state), ...configured(state), ...backupsReady(state)];
 }
 
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
@@ -208,7 +256,7 @@ export function classStatusOf(
     conditions: [
       ...own,
       ...before.filter(({ type }) =>
-        type !== "Reconciling" && type !== "Stalled" && !own.some((c) => c.type === type)
+        !["Reconciling", "Stalled", "BackupsReady"].includes(type) && !own.some((c) => c.type === type)
       ),
       ...own.filter(({ type }) => type === "Ready").flatMap(progress),
     ],

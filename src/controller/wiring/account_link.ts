@@ -52,6 +52,14 @@ export class AccountLink implements AccountHost, AccountResources {
     return isSynced(this.parts);
   }
 
+  latest(uid: string): ExternalDatabase | undefined {
+    return this.parts.supervisor.latest(uid);
+  }
+
+  wake(uid: string): void {
+    this.parts.supervisor.runner(uid)?.resync();
+  }
+
   isKnown(uid: string): boolean {
     return this.parts.supervisor.runner(uid) !== undefined || this.parts.reflector.get(uid) !== undefined;
   }

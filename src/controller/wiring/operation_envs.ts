@@ -69,6 +69,7 @@ export class OperationEnvs {
     const { deps, supervisor } = this.parts;
     return {
       client: account.client,
+      backups: account.backups,
       view: (uid) => this.views.of(uid, supervisor.latest(uid), account),
       requestPoll: () => account.poller.requestPoll(),
       requestAccountCheck: () => account.identity.requestRefresh(),

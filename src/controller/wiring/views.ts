@@ -9,7 +9,7 @@ import { parseDuration } from "../../api/duration.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { expectsDataOf } from "../../resource/model/predecessors.ts";
-import { hasJob, openTransfer } from "../../resource/model/transfer.ts";
+import { type ActiveTransfer, activeTransferOf } from "../../resource/model/transfer.ts";
 import { enginesOf } from "../../resource/queries/engine.ts";
 import { soleMatch } from "../../resource/queries/recovery.ts";
 import { type ClassView, DEFAULT_MISSING_GRACE, type View } from "../../resource/view.ts";
@@ -47,9 +47,8 @@ export class Views {
       secretsListed: secretInformer.listed,
       class: object === undefined ? { name: account.name } : classes.view(object),
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
-      activeTransfers: object && openTransfer(object)?.phase === "Queued"
-        ? this.#activeTransfers(uid)
-        : undefined,
+      activeTransfers: () => this.#activeTransfers(uid),
+      backups: object && account.backups.view(object),
     };
   }
 
@@ -96,11 +95,10 @@ export class Views {
     return accounts.some(({ name }) => name === className) ? className : undefined;
   }
 
-  /** An attempt counts before its status is written. */
-  #activeTransfers(except: string): ExternalDatabase[] {
+  #activeTransfers(except: string): ActiveTransfer[] {
     const now = this.parts.deps.clock.now();
-    return [...this.parts.supervisor.runners].filter(({ object, operation }) =>
-      object.metadata.uid !== except && (operation === "prepareTransfer" || hasJob(object, now))
-    ).map(({ object }) => object);
+    return [...this.parts.supervisor.runners].flatMap(({ object, operation }) =>
+      object.metadata.uid === except ? [] : activeTransferOf(object, operation, now) ?? []
+    );
   }
 }

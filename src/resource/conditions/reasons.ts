@@ -188,6 +188,12 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Fix the cause. After the last attempt, edit the spec or set the `db.my.domain/reconcile` annotation.",
     commands: [RECONCILE],
   },
+  BackingUp: {
+    actionBy: "operator",
+    means: "`kubectl edb backup` is taking a backup, or a scheduled one is giving way to other work.",
+    operator: "Dumps the database to the class's bucket. Applications keep running.",
+    user: "Wait.",
+  },
   DatabaseFailed: {
     actionBy: "user",
     means: "A database that may hold data has failed.",
@@ -381,5 +387,55 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator: "Sets this condition and emits one Event.",
     user: "Increase `spec.sizeGb` or remove data.",
     commands: [`${PATCH} '{"spec":{"sizeGb":40}}'`],
+  },
+  BackedUp: {
+    actionBy: "nobody",
+    means: "The database has a recent backup in its class's bucket.",
+    operator: "Takes the next one after the class's interval, and tries one after each `verifyInterval`.",
+    user: "Nothing.",
+  },
+  Unverified: {
+    actionBy: "nobody",
+    means: "The database has a recent backup, but is larger than the class's `verifyMaxSizeGb`.",
+    operator: "Takes backups, and tries none.",
+    user: "To test a backup yourself, make a copy from it.",
+  },
+  BackupPending: {
+    actionBy: "operator",
+    means: "The database has no backup yet.",
+    operator: "Takes one when the database is available and its server has a free turn.",
+    user: "Wait.",
+  },
+  BackupFailed: {
+    actionBy: "user",
+    means: "The last scheduled backup failed. The message has the cause.",
+    operator:
+      "Tries again with a backoff of up to an hour, and keeps the newest backup and the newest verified one.",
+    user: "Correct the cause.",
+  },
+  BackupOverdue: {
+    actionBy: "user",
+    means: "The last backup is older than two intervals, although none has failed.",
+    operator: "Takes one when the database is available and its server has a free turn.",
+    user:
+      "Check `Ready`. If it is True, ask an administrator whether the server has more to back up than fits in an interval.",
+  },
+  TrialFailed: {
+    actionBy: "user",
+    means: "A backup could not be loaded into a staging database. The message has the cause.",
+    operator: "Keeps the newest verified backup, and tries each new backup until one loads.",
+    user: "Correct the cause in the live database, and take another backup.",
+  },
+  BucketUnavailable: {
+    actionBy: "user",
+    means: "The class's bucket cannot be reached, or refuses the operator. The database keeps working.",
+    operator: "Tests the bucket again with a backoff, and then takes the backups that are due.",
+    user: "Ask an administrator to check the class's `BackupsReady` condition.",
+  },
+  BackupsDisabled: {
+    actionBy: "nobody",
+    means: "The resource is `ObserveOnly`, or its `backupPolicy` is `None`, which is the default for a copy.",
+    operator: "Takes no backups. With `None`, all earlier ones expire.",
+    user: "If the data matters, set `spec.backupPolicy` to `Scheduled`.",
   },
 };

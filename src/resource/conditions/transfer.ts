@@ -3,8 +3,9 @@
  *
  * @module
  */
+import { BACKUP_PREFIX } from "../../api/backups.ts";
 import { formatQuantity } from "../../api/quantity.ts";
-import type { AcceptedTransfer, OpenTransfer, TransferKind } from "../../api/transfer.ts";
+import { type AcceptedTransfer, isBackup, type OpenTransfer, type TransferKind } from "../../api/transfer.ts";
 import type { Context } from "../context.ts";
 import { isUnanswered, MAX_ATTEMPTS, openTransfer, requestOf } from "../model/transfer.ts";
 import { endpointOf } from "../queries/servers.ts";
@@ -20,13 +21,24 @@ export const TRANSFER_WORDS = {
   Restore: { action: "Restore", progress: "Restoring", done: "Restored" },
   Undo: { action: "Restore", progress: "Restoring", done: "Restored" },
   Move: { action: "Move", progress: "Moving", done: "Moved" },
+  Backup: { action: "Backup", progress: "BackingUp", done: "BackedUp" },
+  ScheduledBackup: { action: "Backup", progress: "BackingUp", done: "BackedUp" },
+  Trial: { action: "Trial", progress: "BackingUp", done: "Tried" },
 } as const satisfies Record<TransferKind, { action: string; progress: Reason; done: string }>;
+
+/** Returns a sentence that says what a transfer is doing. */
+export function headline(view: View, transfer: Pick<AcceptedTransfer, "kind" | "source" | "target">): string {
+  const { kind } = transfer;
+  if (isBackup(kind)) return "Backing up the database.";
+  return `${kind === "Trial" ? "Trying" : TRANSFER_WORDS[kind].progress} ${subjectOf(view, transfer)}.`;
+}
 
 /** Returns the kind of the transfer or request that the actor is working on. */
 export function kindOf(ctx: Context): TransferKind {
   const transfer = openTransfer(ctx.object) ?? strayTransfer(ctx);
   if (transfer !== undefined) return transfer.kind;
-  return isUnanswered(ctx.object) ? requestOf(ctx.object)?.kind ?? "Restore" : "Copy";
+  if (isUnanswered(ctx.object)) return requestOf(ctx.object)?.kind ?? "Restore";
+  return ctx.object.status?.endpoint === undefined ? "Copy" : "ScheduledBackup";
 }
 
 /** Returns what a transfer is about, as the object of "Copying", "Restored" and so on. */
@@ -36,6 +48,7 @@ export function subjectOf(
 ): string {
   if (kind === "Move") return `the database to ${endpointOf(view, target)}`;
   if (kind === "Undo") return `the replaced data ${source.replaced}`;
+  if (source.backup !== undefined) return BACKUP_PREFIX + source.backup;
   return source.replaced ?? source.name;
 }
 
@@ -43,7 +56,7 @@ export function subjectOf(
 export function progress(ctx: Context, step: string): ConditionValue {
   const reason = TRANSFER_WORDS[kindOf(ctx)].progress;
   const transfer = openTransfer(ctx.object);
-  return no(reason, transfer === undefined ? step : `${reason} ${subjectOf(ctx.view, transfer)}. ${step}`);
+  return no(reason, transfer === undefined ? step : `${headline(ctx.view, transfer)} ${step}`);
 }
 
 /** Returns the condition of a transfer that waits for its turn. */

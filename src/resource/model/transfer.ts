@@ -4,16 +4,19 @@
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
+import { GIB } from "../../api/quantity.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import {
   type AcceptedTransfer,
   isOpen,
+  isScheduled,
   type OpenTransfer,
   requestIdOf,
   type TransferKind,
 } from "../../api/transfer.ts";
 import { parseTransferRequest, type TransferRequest } from "../../api/transfer_request.ts";
 import { serverOf } from "../../providers/provider.ts";
+import type { Operation } from "../vocabulary.ts";
 
 /** How long a request can wait to be accepted, and a filled target to be committed, in milliseconds. */
 export const REQUEST_EXPIRY_MS = 300_000;
@@ -23,6 +26,15 @@ export const JOB_START_MS = 300_000;
 
 /** How long an attempt may take, in milliseconds. Its Job is then ended and its passwords expire. */
 export const JOB_DEADLINE_MS = 12 * 3_600_000;
+
+/** How long a trial may take for each GiB, in milliseconds. It runs a tenant's code in the server's only turn for trials. */
+const TRIAL_MS_PER_GIB = 3_600_000;
+
+/** Returns how long a transfer's Job may take, in milliseconds. */
+export function jobDeadlineMs(kind: TransferKind, sourceBytes: number): number {
+  const trialMs = TRIAL_MS_PER_GIB * Math.max(1, Math.ceil(sourceBytes / GIB));
+  return kind === "Trial" ? Math.min(trialMs, JOB_DEADLINE_MS) : JOB_DEADLINE_MS;
+}
 
 /**
  * How long a commit waits for a session or a prepared transaction, in milliseconds. While the writers are stopped,
@@ -42,8 +54,8 @@ export const MAX_ATTEMPTS = 5;
 /** The delay before the second attempt, in milliseconds. It triples with each failure. */
 export const RETRY_MS = 10_000;
 
-/** How many Jobs can read or fill one server at once. One namespace cannot take all of them. */
-export const JOBS_PER_SERVER = { total: 3, perNamespace: 2 } as const;
+/** How many Jobs can read or fill one server at once. Neither one namespace nor scheduled work can take all. */
+export const JOBS_PER_SERVER = { total: 3, perNamespace: 2, scheduled: 2 } as const;
 
 /**
  * Why an attempt ended early.
@@ -57,9 +69,10 @@ export type AttemptFailure = "refused" | "failed" | "interrupted";
 /**
  * The one rule for retries. A person who ran a command is told of a failure at once, whereas a copy is desired state
  * that nobody may be watching. The provider ends a move whose writers were stopped, whatever this returns.
+ * Scheduled work never waits in a queue: it ends, and becomes due again after a backoff.
  */
 export function mayRetry({ kind, failures }: AcceptedTransfer, failure: AttemptFailure): boolean {
-  if (failures + 1 >= MAX_ATTEMPTS) return false;
+  if (isScheduled(kind) || failures + 1 >= MAX_ATTEMPTS) return false;
   return failure === "interrupted" || (failure === "failed" && kind === "Copy");
 }
 
@@ -88,9 +101,11 @@ export function isUnanswered(object: ExternalDatabase): boolean {
   return id !== undefined && id !== transfer?.request && endpoint !== undefined && providerId !== undefined;
 }
 
-/** Returns the transfer that was accepted and has not ended, if there is one. */
+/** Returns the transfer that was accepted and has not ended. A scheduled one ends before a request is accepted. */
 export function openTransfer({ status }: ExternalDatabase): OpenTransfer | undefined {
-  return isOpen(status?.transfer) ? status.transfer : undefined;
+  if (isOpen(status?.transfer)) return status.transfer;
+  const scheduled = status?.scheduledTransfer;
+  return isOpen(scheduled) && isScheduled(scheduled.kind) ? scheduled : undefined;
 }
 
 /** Returns when the phase began, in milliseconds since the epoch, or 0. */
@@ -98,17 +113,38 @@ export function phaseTime({ time }: Pick<OpenTransfer, "time">): number {
   return Date.parse(time) || 0;
 }
 
-/** Returns whether the resource's transfer uses one of the turns of its servers. */
-export function hasJob(object: ExternalDatabase, wallNow: number): boolean {
-  const transfer = openTransfer(object);
-  if (transfer === undefined || wallNow - phaseTime(transfer) > JOB_DEADLINE_MS) return false;
-  return ["Preparing", "Starting", "Stopping", "Filling"].includes(transfer.phase);
+/** A transfer that uses one of the turns of its servers. */
+export interface ActiveTransfer {
+  readonly kind: TransferKind;
+  readonly namespace: string;
+  readonly servers: readonly string[];
 }
 
-/** Returns the identities of the servers that a resource's open transfer reads and fills. */
-export function serversOf(object: ExternalDatabase): string[] {
+/** Returns a resource's transfer if it has a turn. It takes that with its running `operation`, before any status says so. */
+export function activeTransferOf(
+  object: ExternalDatabase,
+  operation: Operation | undefined,
+  wallNow: number,
+): ActiveTransfer | undefined {
+  const { metadata: { namespace }, status: { providerId = "", endpoint } = {} } = object;
   const transfer = openTransfer(object);
-  return transfer === undefined ? [] : [serverOf(transfer.source.providerId), serverOf(transfer.target)];
+  if (transfer === undefined) {
+    // The kind is not known yet, and a trial excludes the most.
+    const isScheduling = operation === "acceptTransfer" && endpoint !== undefined && !isUnanswered(object);
+    return isScheduling ? { kind: "Trial", namespace, servers: [serverOf(providerId)] } : undefined;
+  }
+  const { kind, phase } = transfer;
+  const phaseMs = wallNow - phaseTime(transfer);
+  const hasJob = ["Preparing", "Starting", "Stopping", "Filling"].includes(phase) &&
+    phaseMs <= JOB_DEADLINE_MS;
+  const hasTurn = hasJob || operation === "prepareTransfer" ||
+    (isScheduled(kind) && phaseMs <= REQUEST_EXPIRY_MS);
+  return hasTurn ? { kind, namespace, servers: serversOf(transfer) } : undefined;
+}
+
+/** Returns the identities of the servers that a transfer reads and fills. */
+export function serversOf({ source, target }: OpenTransfer): string[] {
+  return (source.backup === undefined ? [source.providerId, target] : [target]).map(serverOf);
 }
 
 /** Returns whether a move may have stopped the logins, so that they must be neither repaired nor rotated. */

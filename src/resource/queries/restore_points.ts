@@ -12,6 +12,7 @@ import type { Context } from "../context.ts";
 import { predatesRecreation, replacedWindowSeconds } from "../model/replaced.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { supportsRecovery } from "../view.ts";
+import { backupsStatus } from "./backups.ts";
 import { presentDatabase } from "./observation.ts";
 
 type LeftBehind = NonNullable<ExternalDatabaseStatus["leftBehind"]>;
@@ -63,7 +64,10 @@ export function restoresInPlace({ object, view }: Pick<Context, "object" | "view
 export function restoreAdvice(ctx: Context): string | undefined {
   const { object, view } = ctx;
   if (!restoresInPlace(ctx)) return undefined;
-  const current = { ...object, status: { ...object.status, leftBehind: leftBehindStatus(ctx) } };
+  const current = {
+    ...object,
+    status: { ...object.status, leftBehind: leftBehindStatus(ctx), backups: backupsStatus(ctx) },
+  };
   const point = bestPoint(restorePointsOf(current, view.neighbors?.() ?? []));
   return point && `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".`;
 }

@@ -7,7 +7,10 @@ import { ANNOTATION } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
 import { type ExternalDatabase, keyText } from "../../api/schema.ts";
 import {
+  commitsInBucket,
   isCommitted,
+  isRequested,
+  isScheduled,
   type OpenTransfer,
   type TransferKind,
   type TransferSource,
@@ -38,6 +41,7 @@ import {
   stopsWriters,
 } from "../model/transfer.ts";
 import { isOtherAccount } from "./account.ts";
+import { whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { destinationOutage, moveObstacle } from "./move.ts";
 import { presentDatabase } from "./observation.ts";
@@ -57,11 +61,15 @@ export function transferOf({ object }: Pick<Context, "object">): OpenTransfer {
   throw new Error("Bug in the statechart: the current state needs an open transfer, but the status has none");
 }
 
-/** Returns whether a request or a transfer has work that can be done now. */
+/**
+ * Returns whether a request or a transfer has work that comes before all else. A scheduled transfer has that only if
+ * it must end. Otherwise, it takes its steps while the actor waits.
+ */
 export function needsTransferStep(ctx: Context): boolean {
   const transfer = openTransfer(ctx.object) ?? strayTransfer(ctx);
-  if (transfer !== undefined) return canCallProvider(ctx) || mustRecordAbort(ctx, transfer);
-  return isUnanswered(ctx.object) && !suspensionOf(ctx)?.transient;
+  if (transfer === undefined) return isUnanswered(ctx.object) && !suspensionOf(ctx)?.transient;
+  if (isScheduled(transfer.kind) && cancellationOf(ctx, transfer) === undefined) return false;
+  return canCallProvider(ctx) || mustRecordAbort(ctx, transfer);
 }
 
 /** The decision to abort needs no provider. Without it, the transfer would go on when the suspension ends. */
@@ -161,6 +169,9 @@ export function interruptionOf(ctx: Context, transfer: OpenTransfer): Interrupti
 
 function cancellationOf(ctx: Context, { kind, request, source, target }: OpenTransfer): string | undefined {
   if (isTerminating(ctx.object)) return "The resource was deleted.";
+  if (isScheduled(kind)) {
+    return isUnanswered(ctx.object) ? "A request comes first." : obstacleTo(ctx, kind, target);
+  }
   const isWithdrawn = kind === "Copy" ? !wantsCopy(ctx.object) : currentRequestId(ctx.object) !== request;
   if (isWithdrawn) return "The request was withdrawn.";
   return obstacleTo(ctx, kind, kind === "Move" ? source.providerId : target);
@@ -184,12 +195,13 @@ function obstacleTo(ctx: Context, kind: TransferKind, providerId: string): strin
   if (suspension !== undefined && ctx.view.now >= outageWaitEndsAt(ctx)) return suspension.message;
   if (isObserveOnly(object)) return "The resource is ObserveOnly. Set spec.managementPolicy to Full.";
   if (providerId !== object.status?.providerId) return "The resource now has another database.";
+  if (commitsInBucket(kind)) return whyNoBackups(ctx);
   return kind === "Move" ? moveObstacle(ctx) : undefined;
 }
 
 function exceededLimit({ object, view, backoff }: Context, transfer: OpenTransfer): string | undefined {
   const { kind, phase, message } = transfer;
-  if (kind !== "Copy" && view.wallNow - Date.parse(requestOf(object)?.time ?? "") >= JOB_DEADLINE_MS) {
+  if (isRequested(kind) && view.wallNow - Date.parse(requestOf(object)?.time ?? "") >= JOB_DEADLINE_MS) {
     return `The transfer took longer than ${formatDuration(JOB_DEADLINE_MS)}.`;
   }
   if (phase !== "Committing") return undefined;
@@ -225,11 +237,16 @@ export function nextAttemptAt(ctx: Context): number {
 }
 
 /** Returns whether one of the transfer's servers has reached its limit of Jobs, in total or for this namespace. */
-export function mustWaitForTurn({ object, view: { activeTransfers = [] } }: Context): boolean {
-  if (openTransfer(object)?.kind === "Undo") return false; // It has no Job.
-  return serversOf(object).some((server) => {
-    const others = activeTransfers.filter((other) => serversOf(other).includes(server));
-    const own = others.filter(({ metadata }) => metadata.namespace === object.metadata.namespace);
+export function mustWaitForTurn({ object, view }: Context): boolean {
+  const transfer = transferOf({ object });
+  // An undo has no Job, and a scheduled transfer is accepted only in its turn.
+  if (transfer.kind === "Undo" || isScheduled(transfer.kind)) return false;
+  const active = view.activeTransfers?.() ?? [];
+  return serversOf(transfer).some((server) => {
+    const others = active.filter(({ servers }) => servers.includes(server));
+    const own = others.filter(({ kind, namespace }) =>
+      namespace === object.metadata.namespace && !isScheduled(kind)
+    );
     return others.length >= JOBS_PER_SERVER.total || own.length >= JOBS_PER_SERVER.perNamespace;
   });
 }

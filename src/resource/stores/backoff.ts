@@ -65,8 +65,8 @@ export class Backoff {
   acceptedUpdates = 0;
   /** Number of deletes of this database that the provider accepted since a user last changed the resource. */
   acceptedDeletes = 0;
-  /** When the last operation started. */
-  startedAt = LONG_AGO;
+  /** When the last of the {@linkcode PACING_STEPS} started. */
+  transferStepAt = LONG_AGO;
   #resetSinceStart = false;
   #secondStartedAt = LONG_AGO;
   #started = 0;
@@ -83,13 +83,13 @@ export class Backoff {
     );
   }
 
-  start(now: number): void {
+  start(operation: Operation, now: number): void {
     if (now >= this.#secondStartedAt + SECOND) {
       this.#secondStartedAt = now;
       this.#started = 0;
     }
     this.#started++;
-    this.startedAt = now;
+    if (PACING_STEPS.has(operation)) this.transferStepAt = now;
     this.#resetSinceStart = false;
   }
 
@@ -171,6 +171,14 @@ function isThrottling({ errorClass, code }: Failure): boolean {
 }
 
 const SECOND = 1_000;
+
+/** The steps from which a transfer counts the time to its next poll. Other work between them must not postpone that. */
+const PACING_STEPS: ReadonlySet<Operation> = new Set([
+  "prepareTransfer",
+  "watchJob",
+  "stopWriters",
+  "commitTransfer",
+]);
 
 /** Backoff for reads, deletes and any other operation without its own policy. */
 const READ: BackoffPolicy = { baseMs: SECOND, capMs: 30 * SECOND };

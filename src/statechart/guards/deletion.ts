@@ -6,6 +6,7 @@
 import { ANNOTATION } from "../../api/constants.ts";
 import { parseDuration } from "../../api/duration.ts";
 import { promisedSeconds } from "../../resource/model/replaced.ts";
+import { awaitsEndMarker } from "../../resource/queries/backups.ts";
 import { exponentialMs } from "../../util/backoff.ts";
 import type { Context } from "../../resource/context.ts";
 import { forbiddenDeletion } from "../../resource/model/class.ts";
@@ -212,12 +213,13 @@ function isDeletable(ctx: Context): boolean {
 
 /**
  * A database that never held data has no recovery window, and neither has one that is partly dropped. One that the
- * operator must not drop is locked even if its window is 0s.
+ * operator must not drop, or whose end marker cannot be written yet, is locked even if its window is 0s.
  */
 function hasRecoveryWindow(ctx: Context): boolean {
   const database = databaseOf(ctx);
   if (database.dropStatement !== undefined || promisedSeconds(database, ctx.view.leftBehind) > 0) return true;
-  return supportsRecovery(ctx.view) && parseDuration(recoveryWindowOf(ctx.object)) > 0 &&
+  const mustWait = parseDuration(recoveryWindowOf(ctx.object)) > 0 || awaitsEndMarker(ctx);
+  return supportsRecovery(ctx.view) && mustWait &&
     everAvailable(ctx) &&
     !leftUnrecordedCreate(ctx) && !(isDeleteRequested(ctx) && databaseOf(ctx).state === "Failed");
 }

@@ -43,6 +43,7 @@ export const Available: StateConfig = {
     "cache.empty": [{ guard: "canAwaitPoll", target: ".awaitingPoll" }, { target: ".refreshing" }],
     "cache.stale": ".refreshing",
     "secret.outdated": ".syncingSecret",
+    "backup.due": ".transferring",
   },
   states: {
     checking: classifying(),

@@ -237,6 +237,7 @@ export const Drifted: StateConfig = {
     "database.unknownState": ".unhealthy",
     "cache.*": ".refreshing",
     "secret.outdated": [{ guard: "isRepointing" }, { target: ".syncingSecret" }],
+    "backup.due": ".transferring",
   },
   states: {
     checking: classifying(),

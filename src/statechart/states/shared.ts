@@ -142,7 +142,8 @@ export const syncingSecret: StateConfig = {
 /** Returns the state that runs the transfer machine, and then goes to its parent's `initial` state. */
 export function runningTransfer(initial: string): StateConfig {
   return {
-    description: "Runs the transfer machine, which answers a request and copies, restores or moves the data.",
+    description:
+      "Runs the transfer machine, which answers a request and copies, restores, moves or backs up the data.",
     invoke: {
       id: "transfer",
       src: "transfer",

@@ -3,16 +3,18 @@
  *
  * @module
  */
-import type { OpenTransfer } from "../../api/transfer.ts";
+import { isScheduled, type OpenTransfer } from "../../api/transfer.ts";
 import type { Context } from "../../resource/context.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { openTransfer, requestOf } from "../../resource/model/transfer.ts";
+import { nextScheduled } from "../../resource/queries/schedule.ts";
 import {
   interruptionOf,
   mustWaitForTurn,
   refusalOf,
   strayTransfer,
 } from "../../resource/queries/transfer.ts";
+import { NEVER } from "../../util/clock.ts";
 import { classifyDatabase, classifyResource } from "../events.ts";
 import { mayStartCopy, mustEndTransfer } from "../guards/transfer.ts";
 
@@ -20,7 +22,8 @@ import { mayStartCopy, mustEndTransfer } from "../guards/transfer.ts";
 export const TRANSFER_EVENTS = {
   "request.refused": "The request is invalid or has expired, or the resource is suspended or ObserveOnly.",
   "request.check": "The request only asks whether the transfer would work.",
-  "request.new": "A request was confirmed, or the spec asks for a copy that has not been made.",
+  "request.new":
+    "A request was confirmed, the spec asks for a copy that has not been made, or a backup or trial is due.",
   "transfer.queued": "One of the transfer's servers has reached its limit of Jobs.",
   "transfer.due": "The transfer has its turn.",
   "job.created": "The Job exists, and has not logged in to both servers yet.",
@@ -40,11 +43,7 @@ export type TransferEventType = keyof typeof TRANSFER_EVENTS;
 /** Returns the event that describes the resource's request or transfer. */
 export function classifyTransfer(ctx: Context): TransferEventType {
   const event = classifyResource(ctx);
-  if (event === undefined) {
-    return classifyDatabase(ctx) === "database.awaitingCopy" && mayStartCopy(ctx)
-      ? "request.new"
-      : "transfer.none";
-  }
+  if (event === undefined) return classifyUnrequested(ctx);
   const isActive = isTerminating(ctx.object)
     ? event === "resource.deleting" && mustEndTransfer(ctx)
     : event === "resource.transferring";
@@ -53,7 +52,17 @@ export function classifyTransfer(ctx: Context): TransferEventType {
   if (transfer !== undefined) return classifyOpen(ctx, transfer);
   if (strayTransfer(ctx) !== undefined) return "transfer.interrupted";
   if (refusalOf(ctx) !== undefined) return "request.refused";
-  return requestOf(ctx.object)?.generation === undefined ? "request.check" : "request.new";
+  const request = requestOf(ctx.object);
+  return request?.generation === undefined && request?.kind !== "Backup" ? "request.check" : "request.new";
+}
+
+function classifyUnrequested(ctx: Context): TransferEventType {
+  const transfer = openTransfer(ctx.object);
+  if (transfer !== undefined && isScheduled(transfer.kind)) return classifyOpen(ctx, transfer);
+  const isDue = classifyDatabase(ctx) === "database.awaitingCopy"
+    ? mayStartCopy(ctx)
+    : (nextScheduled(ctx)?.at ?? NEVER) <= ctx.view.now;
+  return isDue ? "request.new" : "transfer.none";
 }
 
 function classifyOpen(ctx: Context, transfer: OpenTransfer): TransferEventType {

@@ -1,13 +1,14 @@
 /**
- * The child machine that runs every copy, restore, undo and move.
+ * The child machine that runs every copy, restore, undo, move, backup and trial.
  *
  * Each step records its result in `status.transfer`, and the event that describes the new phase leads to the next
  * step. The machine keeps nothing itself, so its parent can stop it whenever it waits, and start it again later.
+ * For scheduled work, it ends instead of waiting, so that the parent keeps its own conditions and deadlines.
  *
  * @module
  */
 import { raise } from "xstate";
-import { isCommitted } from "../../api/transfer.ts";
+import { isCommitted, isScheduled } from "../../api/transfer.ts";
 import { type ConditionValue, no } from "../../resource/conditions/condition.ts";
 import { polledReadiness } from "../../resource/conditions/readiness.ts";
 import {
@@ -35,13 +36,23 @@ import {
 } from "../../resource/model/transfer.ts";
 import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../../resource/queries/deadlines.ts";
 import { awaitsDestination } from "../../resource/queries/move.ts";
+import { nextScheduled } from "../../resource/queries/schedule.ts";
 import { suspensionOf } from "../../resource/queries/suspension.ts";
 import { nextAttemptAt, outageWaitEndsAt, transferOf } from "../../resource/queries/transfer.ts";
 import type { Operation } from "../../resource/vocabulary.ts";
-import { NOW } from "../../util/clock.ts";
+import { NEVER, NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
+import { classifyResource } from "../events.ts";
 import { TRANSFER } from "../path.ts";
-import { chart, classifying, operation, type StateConfig, type StateOptions, waiting } from "../setup.ts";
+import {
+  chart,
+  classifying,
+  operation,
+  type StateConfig,
+  type StateMeta,
+  type StateOptions,
+  waiting,
+} from "../setup.ts";
 import { classifyTransfer, type TransferEventType } from "./events.ts";
 
 /** How often a transfer that waits for its turn or for a server checks again, in milliseconds. It makes no request. */
@@ -109,7 +120,7 @@ function forwardStep(name: Operation, { dueAt = () => NOW, synced, ...options }:
 export const transferMachine = chart.createMachine({
   id: TRANSFER,
   description:
-    "Copies, restores or moves data from a source to a target. Until the commit, the live data is unchanged and the transfer can be aborted. The transferring states run this child machine.",
+    "Copies, restores, moves or backs up data from a source to a target. Until the commit, the live data is unchanged and the transfer can be aborted. The transferring states run this child machine.",
   context: ({ input }) => input.context(),
   initial: "resuming",
   // A step is repeated, or someone else has changed the status.
@@ -188,10 +199,11 @@ export const transferMachine = chart.createMachine({
     }),
     [POINT_OF_NO_RETURN]: forwardStep("commitTransfer", {
       description:
-        "One transaction makes the target live: it marks a copy complete, swaps two names, or switches servers.",
+        "One transaction makes the target live: it marks a copy complete, swaps two names, or switches servers. A backup writes its manifest instead, and a trial its result.",
       timing: `Waits ${formatDuration(COMMIT_PATIENCE_MS.writersRunning)} for a session that is in the way ` +
         `(${formatDuration(COMMIT_PATIENCE_MS.writersStopped)} in a move).`,
-      dueAt: (ctx) => transferOf(ctx).message === undefined ? NOW : ctx.backoff.startedAt + COMMIT_RETRY_MS,
+      dueAt: (ctx) =>
+        transferOf(ctx).message === undefined ? NOW : ctx.backoff.transferStepAt + COMMIT_RETRY_MS,
       synced: (ctx) => progress(ctx, transferOf(ctx).message ?? "Making the target live."),
       on: followedBy("transfer.committed", "transfer.interrupted"),
     }),
@@ -222,18 +234,39 @@ export const transferMachine = chart.createMachine({
     done: { description: "The parent evaluates the resource again.", type: "final" },
   },
   options: { maxIterations: 100 },
-}).provide({ actions: { classify: raise(({ context }) => ({ type: classifyTransfer(context) })) } });
+}).provide({ actions: { classify: raise(({ context }) => ({ type: nextEvent(context) })) } });
+
+function nextEvent(ctx: Context): TransferEventType {
+  return isOnSchedule(ctx) && scheduledStepAt(ctx) > ctx.view.now ? "transfer.none" : classifyTransfer(ctx);
+}
+
+/** Returns whether the machine has nothing but scheduled work, which need not end. */
+function isOnSchedule(ctx: Context): boolean {
+  return ctx.view.backups !== undefined && classifyResource(ctx) === undefined && isScheduled(kindOf(ctx));
+}
+
+/** Returns when to raise `backup.due`, in monotonic milliseconds: when the next step of scheduled work would run. */
+export function scheduledStepAt(ctx: Context): number {
+  if (!isOnSchedule(ctx)) return NEVER;
+  const event = classifyTransfer(ctx);
+  if (event === "transfer.none") return nextScheduled(ctx)?.at ?? NEVER;
+  const { dueAt, operation } = transferMachine.states[STATE_OF[event]]?.meta as StateMeta;
+  return Math.max(
+    dueAt?.(ctx) ?? NOW,
+    operation === undefined ? NOW : ctx.backoff.retryAt(operation, ctx.view),
+  );
+}
 
 function serversKnownAt(ctx: Context): number {
-  return awaitsDestination(ctx) ? ctx.view.now + QUEUE_CHECK_MS : NOW;
+  return kindOf(ctx) === "Move" && awaitsDestination(ctx) ? ctx.view.now + QUEUE_CHECK_MS : NOW;
 }
 
 function nextJobCheckAt(ctx: Context): number {
   const transfer = transferOf(ctx);
   const isDown = stopsWriters(transfer.kind) && transfer.phase === "Filling";
   const { min, max } = JOB_CHECK_MS[isDown ? "writersStopped" : "writersRunning"];
-  const { startedAt } = ctx.backoff;
-  return startedAt + clamp((startedAt - fromWallTime(ctx, phaseTime(transfer))) / 30, min, max);
+  const { transferStepAt } = ctx.backoff;
+  return transferStepAt + clamp((transferStepAt - fromWallTime(ctx, phaseTime(transfer))) / 30, min, max);
 }
 
 /** A move that cannot reopen either database is an outage, and must not pass for a planned one. */

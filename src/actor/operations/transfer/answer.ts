@@ -5,13 +5,16 @@
  */
 import { type OpenTransfer, requestIdOf } from "../../../api/transfer.ts";
 import type { TransferRequest } from "../../../api/transfer_request.ts";
+import { BucketError } from "../../../backups/bucket.ts";
 import { ProviderError } from "../../../providers/provider.ts";
 import { MAX_LINE, oneLine } from "../../../resource/conditions/condition.ts";
-import { kindOf, subjectOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
+import { headline, kindOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
 import { currentRequestId, isUnanswered, requestOf } from "../../../resource/model/transfer.ts";
+import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
 import { databaseOf } from "../../../resource/queries/observation.ts";
+import { nextScheduled } from "../../../resource/queries/schedule.ts";
 import { serverView } from "../../../resource/queries/servers.ts";
-import { refusalOf } from "../../../resource/queries/transfer.ts";
+import { asSource, refusalOf } from "../../../resource/queries/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { classifyTransfer } from "../../../statechart/transfer/events.ts";
 import { sentence } from "../../../util/text.ts";
@@ -42,7 +45,7 @@ export function checkTransfer(run: OperationRun): Promise<void> {
     });
     const { bytes, details } = await onSource(
       run,
-      ends.client,
+      ends,
       attemptTo(ends.targets[0]),
       (source, options) => source.describe(options),
     ).catch(refuseUnreadableCopy(run, intent));
@@ -80,7 +83,10 @@ export function checkTransfer(run: OperationRun): Promise<void> {
 /** Returns an error handler that refuses an unreadable copy, which would otherwise pass for an outage of the live database. */
 function refuseUnreadableCopy({ ctx }: OperationRun, intent: TransferRequest): (error: unknown) => never {
   return (error) => {
-    if (intent.kind !== "Restore" || !(error instanceof ProviderError) || error.errorClass === "rejected") {
+    if (
+      intent.kind !== "Restore" || "backup" in intent || !(error instanceof ProviderError) ||
+      error.errorClass === "rejected"
+    ) {
       throw error;
     }
     const name = "copy" in intent
@@ -95,7 +101,9 @@ function refuseUnreadableCopy({ ctx }: OperationRun, intent: TransferRequest): (
 
 /** Opens a transfer. If the database's record already has the request, follows what became of it. */
 export function acceptTransfer(run: OperationRun): Promise<void> {
-  if (!isUnanswered(run.ctx.object)) return acceptCopy(run);
+  if (!isUnanswered(run.ctx.object)) {
+    return kindOf(run.ctx) === "Copy" ? acceptCopy(run) : acceptScheduled(run);
+  }
   return answer(run, async (intent, request) => {
     const { source, targets: [target] } = await findEnds(run, intent);
     const first = { kind: intent.kind, request, attempt: 0, source, target };
@@ -106,12 +114,46 @@ export function acceptTransfer(run: OperationRun): Promise<void> {
       (on) => on.decider((target, options) => target.accept(intent.generation ?? 0, options)),
     );
     const accepted = { ...first, attempt, failures: 0, time: timestamp(run.env.clock) };
+    const taken = intent.kind === "Backup"
+      ? await run.env.backups.use(() =>
+        backupsOf(run.stores.context())?.find((each) => each.request === request)
+      )
+      : undefined;
+    if (taken !== undefined) {
+      return await writeTransfer(run, {
+        ...accepted,
+        phase: "Finishing",
+        backup: taken.id,
+        dataTime: taken.dataTime,
+      });
+    }
     if (outcome !== "open") {
       const message = "The server has already ended this request.";
       return await writeTransfer(run, { ...accepted, phase: "Aborting", next: "Failed", message });
     }
     await writeTransfer(run, { ...accepted, phase: "Queued" });
     emitStarted(run, accepted);
+  });
+}
+
+/** Takes the turn. Whatever is in the way then fails the attempt, so that `BackedUp` reports it. */
+async function acceptScheduled(run: OperationRun): Promise<void> {
+  const { env, ctx } = run;
+  const next = nextScheduled(ctx);
+  precondition("sameTransfer", next !== undefined && next.at <= ctx.view.now);
+  const target = databaseOf(ctx).id;
+  const tried = next.kind === "Trial" ? backupFacts(ctx)?.newest : undefined;
+  await writeTransfer(run, {
+    phase: "Queued",
+    kind: next.kind,
+    request: requestIdOf(
+      `${ctx.object.metadata.uid} ${ctx.object.metadata.resourceVersion} ${env.clock.now()}`,
+    ),
+    time: timestamp(env.clock),
+    source: { ...asSource(ctx.object, tried?.database.id ?? target), ...(tried && { backup: tried.id }) },
+    target,
+    attempt: 0,
+    failures: 0,
   });
 }
 
@@ -147,7 +189,10 @@ async function answer(
     await work(intent, id);
   } catch (error) {
     const { failure, message } = failureOf(run, error);
-    if (failure !== "refused") throw error;
+    // Waiting for a bucket that is down would hold up the resource's other work.
+    const isBucketDown = error instanceof BucketError &&
+      run.stores.context().view.backups?.problem !== undefined;
+    if (failure !== "refused" && !isBucketDown) throw error;
     await refuse(run, message);
   }
 }
@@ -165,7 +210,7 @@ async function refuse(run: OperationRun, message: string): Promise<void> {
 }
 
 function emitStarted({ env, ctx }: OperationRun, transfer: Attempt): void {
-  const { action, progress } = TRANSFER_WORDS[transfer.kind];
-  const note = `${progress} ${subjectOf(ctx.view, transfer)}.`;
+  const { action } = TRANSFER_WORDS[transfer.kind];
+  const note = headline(ctx.view, transfer);
   emit(env, ctx.object, { type: "Normal", reason: `${action}Started`, action, note });
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import type { MutationCall, ProviderClient } from "../../../account/client.ts";
-import type { AcceptedTransfer } from "../../../api/transfer.ts";
+import { type AcceptedTransfer, isRequested } from "../../../api/transfer.ts";
 import {
   type CallOptions,
   deciderOf,
@@ -19,6 +19,7 @@ import { OperationError } from "../../../resource/stores/backoff.ts";
 import { contextFor, type OperationRun } from "../../env.ts";
 import { guardedMutation, type Mutation } from "../../guarded_mutation.ts";
 import { priorityOf, readRecorded } from "../../requests.ts";
+import type { Ends } from "./ends.ts";
 
 /** The fields that identify an attempt. */
 export type Attempt = Pick<AcceptedTransfer, "kind" | "request" | "attempt" | "source" | "target">;
@@ -58,13 +59,18 @@ export function ending(run: OperationRun, client: ProviderClient = run.env.clien
  */
 export function onSource<T>(
   run: OperationRun,
-  client: ProviderClient,
+  { client, backup }: Pick<Ends, "client" | "backup">,
   attempt: Attempt,
   send: (source: Source, options: CallOptions) => Promise<T>,
   how: MutationCall = { priority: priorityOf(run), context: contextFor(run, client), precondition: () => {} },
 ): Promise<T> {
   const ref = refOf(run, attempt);
-  return client.transfer(ref.source.id, (transfers, options) => send(transfers.source(ref), options), how);
+  return client.transfer(
+    ref.source.id,
+    (transfers, options) =>
+      send(backup ? transfers.backupSource(backup.description) : transfers.source(ref), options),
+    how,
+  );
 }
 
 /** Calls the target without the checks of {@linkcode guarded}, to read it or to end the transfer. */
@@ -105,9 +111,9 @@ export function guarded<T>(
 ): Promise<T> {
   const ref = refOf(run, attempt);
   const isSameRequest = ({ object }: Context) =>
-    attempt.kind === "Copy" || currentRequestId(object) === attempt.request;
+    !isRequested(attempt.kind) || currentRequestId(object) === attempt.request;
   const options = {
-    priority: attempt.kind === "Copy" ? "create" : "urgent",
+    priority: isRequested(attempt.kind) ? "urgent" : "create",
     isWanted: (ctx: Context) => isSameRequest(ctx) && isWanted(ctx),
   } as const;
   return guardedMutation(run, options, async (mutation) => {

@@ -4,13 +4,22 @@
  *
  * @module
  */
-import { type EndedTransfer, type OpenTransfer } from "../../../api/transfer.ts";
+import { BACKUP_PREFIX } from "../../../api/backups.ts";
+import {
+  commitsInBucket,
+  type EndedTransfer,
+  isScheduled,
+  type OpenTransfer,
+  type ScheduledKind,
+} from "../../../api/transfer.ts";
 import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
 import { deciderOf, ProviderError } from "../../../providers/provider.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { subjectOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
 import { CLEANUP_MS, openTransfer, phaseTime } from "../../../resource/model/transfer.ts";
+import { backupsOf, backupsStatus } from "../../../resource/queries/backups.ts";
 import { leftBehindStatus } from "../../../resource/queries/restore_points.ts";
+import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import {
   canCallProvider,
   interruptionOf,
@@ -23,6 +32,7 @@ import { type OperationRun, timestamp } from "../../env.ts";
 import { precondition } from "../../preconditions.ts";
 import { readById, readRecorded } from "../../requests.ts";
 import { emit } from "../../status/events.ts";
+import { StatusWriter } from "../../status/status_writer.ts";
 import { ending, jobName, onSource, onTarget, refOf } from "./calls.ts";
 import { advance, bounded, failAttempt, lasting, writeTransfer } from "./status.ts";
 
@@ -33,6 +43,15 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
   precondition("sameTransfer", transfer.phase === "Aborting");
   if (!canCallProvider(stores.context()) && !isAbandoned(ctx)) return;
   const { next, message } = transfer;
+  if (commitsInBucket(transfer.kind)) {
+    // Only the operator writes a manifest, and one that arrives late still describes a complete backup.
+    const isListed = backupsOf(stores.context())?.some(({ id }) => id === transfer.backup);
+    return void await advance(
+      run,
+      transfer,
+      isListed ? { phase: "Finishing" } : { phase: "CleaningUp", next, message },
+    );
+  }
   const decider = deciderOf(refOf(run, transfer));
   const outcome = await onTarget(run, transfer, (target, o) => target.abort(next === "Queued", o), decider)
     .catch((error: unknown) => isAbsent(error) ? "aborted" : Promise.reject(error))
@@ -79,12 +98,30 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
     time: timestamp(env.clock),
     message: next === "Complete" ? completion(run, transfer) : message,
   });
+  if (isScheduled(ended.kind)) return await endScheduled(run, ended.kind, ended);
   const earlier = object.status?.transferHistory?.filter(({ request }) => request !== ended.request) ?? [];
   await writeTransfer(run, ended, {
     transferHistory: [ended, ...earlier].slice(0, TRANSFER_LIMITS.history),
     leftBehind: leftBehindStatus(run.stores.context()),
+    backups: backupsStatus(run.stores.context()),
+    ...(ended.kind === "Backup" && next === "Complete" && { internal: { backupFailure: undefined } }),
   });
   emitResult(run, ended);
+}
+
+/** The bucket records a success. The status keeps only the cause and the count of failures, for the backoff. */
+async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: EndedTransfer): Promise<void> {
+  const { object } = run.stores.resource;
+  const earlier = object.status?.internal?.[FAILURE_FIELD[kind]];
+  const time = new Date(run.env.clock.now()).toISOString();
+  const failure = {
+    Complete: undefined,
+    Canceled: earlier,
+    Failed: { count: (earlier?.count ?? 0) + 1, time, message: oneLine(ended.message ?? "") },
+  }[ended.phase];
+  const change = { scheduledTransfer: undefined, internal: { [FAILURE_FIELD[kind]]: failure } };
+  precondition("resourceExists", await new StatusWriter(run).patch(object, change));
+  if (ended.phase === "Failed") emitResult(run, ended);
 }
 
 async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promise<void> {
@@ -93,12 +130,13 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
   const steps = {
     // First, so that the dump stops holding locks in the source.
     [`login to database ${quote(source.providerId)}`]: async () => {
+      if (source.backup !== undefined) return;
       const isOwn = source.className === env.client.databaseClass;
       const client = isOwn ? env.client : (await env.accountNamed(source.className))?.client;
       if (client === undefined) {
         return warn(run, transfer, "login to its source", "Its class no longer exists");
       }
-      await onSource(run, client, transfer, (end, options) => end.close(options), ending(run, client));
+      await onSource(run, { client }, transfer, (end, options) => end.close(options), ending(run, client));
       // This tells the account's inventory that the old database of a move is out of use.
       if (transfer.kind === "Move") await readById(run, source.providerId);
     },
@@ -122,6 +160,7 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
 
 function completion({ ctx }: OperationRun, transfer: OpenTransfer): string {
   const { kind, source, dataTime } = transfer;
+  if (kind === "Backup") return `Stored the data of ${dataTime} as ${BACKUP_PREFIX}${transfer.backup}.`;
   const what = `${TRANSFER_WORDS[kind].done} ${subjectOf(ctx.view, transfer)}`;
   if (kind === "Move") {
     return `${what}. The old one, ${source.providerId}, stays closed on its server, as a restore point.`;

@@ -8,6 +8,7 @@ import type { ProviderClient } from "../../../account/client.ts";
 import { TAG } from "../../../api/constants.ts";
 import type { TransferSource } from "../../../api/transfer.ts";
 import type { TransferIntent } from "../../../api/transfer_request.ts";
+import type { NamespaceInfo } from "../../../kube/port.ts";
 import { isTerminating } from "../../../resource/model/resource.ts";
 import { isObserveOnly } from "../../../resource/model/spec.ts";
 import {
@@ -23,8 +24,10 @@ import type { OperationRun } from "../../env.ts";
 import { precondition } from "../../preconditions.ts";
 import { readRecorded } from "../../requests.ts";
 import { authorizeNamespace } from "../authorize.ts";
+import { findBackup } from "../backup_source.ts";
 import { findResource, jobsOf, readSourceDatabase, recordOf } from "../copy_source.ts";
 import { checkCopy } from "../origin.ts";
+import { openBackup, type OpenedBackup } from "./bucket.ts";
 
 /** What a transfer can join. */
 export interface Ends {
@@ -33,12 +36,17 @@ export interface Ends {
   readonly client: ProviderClient;
   /** Returns whether the source's class still allows the transfer. */
   readonly isAuthorized: () => boolean;
+  /** Set if the source is a backup. */
+  readonly backup?: OpenedBackup | undefined;
   /** The IDs of the possible targets, best first. Only a move has a choice. */
   readonly targets: readonly [string, ...string[]];
 }
 
 /** What a transfer is to do. */
-export type Intent = TransferIntent | { readonly kind: "Copy" };
+export type Intent = TransferIntent | { readonly kind: "Copy" | "ScheduledBackup" } | {
+  readonly kind: "Trial";
+  readonly backup: string;
+};
 
 /**
  * Returns the ends of a transfer.
@@ -65,10 +73,21 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
   if (intent.kind !== "Undo") jobsOf(run); // Refuse before anything is created.
   switch (intent.kind) {
     case "Copy": {
-      const { record, client, isAuthorized } = await checkCopy(run, namespace);
-      return { ...own, source: record, client, isAuthorized };
+      const { record, client, isAuthorized, backup } = await checkCopy(run, namespace);
+      return {
+        ...own,
+        source: record,
+        client,
+        isAuthorized,
+        backup: backup && await openBackup(run, backup),
+      };
     }
+    case "Backup":
+    case "ScheduledBackup":
+      return own;
+    case "Trial":
     case "Restore":
+      if ("backup" in intent) return { ...own, ...await fromBackup(run, namespace, intent.backup) };
       if ("copy" in intent) return { ...own, ...await findCopy(run, intent.copy) };
       return { ...own, source: { ...own.source, ...findLeftBehind(run, intent.leftBehind) } };
     case "Undo":
@@ -76,6 +95,11 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
     case "Move":
       return { ...own, targets: await findDestinations(run, intent) };
   }
+}
+
+async function fromBackup(run: OperationRun, namespace: NamespaceInfo, id: string) {
+  const { record, backup, isAuthorized } = await findBackup(run, namespace, id);
+  return { source: record, isAuthorized, backup: await openBackup(run, backup) };
 }
 
 /** Reads the copy that a request names. Throws `rejected` unless it is that very resource, and is available. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { OpenTransfer } from "../../../api/transfer.ts";
+import { isScheduled, type OpenTransfer } from "../../../api/transfer.ts";
 import { ProviderError } from "../../../providers/provider.ts";
 import { formatDuration } from "../../../util/format_duration.ts";
 import { JOB_START_MS, phaseTime, stopsWriters } from "../../../resource/model/transfer.ts";
@@ -35,6 +35,10 @@ export async function watchJob(run: OperationRun): Promise<void> {
         "The Job was deleted, or was lost in a restart",
       );
     case "Failed":
+      // A dump that cannot be loaded is the very result that a trial looks for.
+      if (transfer.kind === "Trial" && job.isBadData) {
+        return void await advance(run, transfer, { phase: "Committing" });
+      }
       return void await failAttempt(
         run,
         transfer,
@@ -44,7 +48,7 @@ export async function watchJob(run: OperationRun): Promise<void> {
     case "Succeeded":
       return void await advance(run, transfer, {
         phase: "Committing",
-        dataTime: snapshotTime(run, transfer, job.message),
+        dataTime: transfer.dataTime ?? snapshotTime(run, transfer, job.message),
       });
     case "Pending":
       return isStarting ? await awaitStart(run, transfer, job.message) : await reportProgress(run, transfer);
@@ -74,6 +78,7 @@ async function awaitStart(
 
 async function reportProgress(run: OperationRun, transfer: OpenTransfer): Promise<void> {
   const { cache, view } = run.ctx;
+  if (isScheduled(transfer.kind)) return;
   if (transfer.phase !== "Filling" || (view.now - cache.readAt < PROGRESS_MS && !cache.invalid)) return;
   const { copiedBytes = 0, sourceBytes = 0 } = transfer;
   let bytes;

@@ -3,10 +3,11 @@
  *
  * @module
  */
-import type { OpenTransfer } from "../../../api/transfer.ts";
+import { isBackup, type OpenTransfer } from "../../../api/transfer.ts";
+import { newBackupId } from "../../../backups/layout.ts";
 import { ProviderError, type TemporaryLogin } from "../../../providers/provider.ts";
 import { incarnationOf } from "../../../resource/model/resource.ts";
-import { JOB_DEADLINE_MS, requestOf } from "../../../resource/model/transfer.ts";
+import { JOB_DEADLINE_MS, jobDeadlineMs, requestOf } from "../../../resource/model/transfer.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { interruptionOf, transferOf } from "../../../resource/queries/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
@@ -15,6 +16,7 @@ import { contextFor, keyOf, type OperationRun } from "../../env.ts";
 import { requireUnchanged } from "../../guarded_mutation.ts";
 import { precondition } from "../../preconditions.ts";
 import { jobsOf } from "../copy_source.ts";
+import { beginBackup } from "./bucket.ts";
 import { guarded, jobName, onSource } from "./calls.ts";
 import { type Ends, findEnds, type Intent } from "./ends.ts";
 import { advance, failAttempt, failureOf } from "./status.ts";
@@ -27,17 +29,23 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
   try {
     const ends = await findSameEnds(run, transfer);
     requireUnchanged(run);
+    const attempt = nextAttempt(run, transfer);
     transfer = await advance(run, transfer, {
       phase: "Preparing",
-      attempt: nextAttempt(run, transfer),
+      attempt,
       source: ends.source,
+      dataTime: ends.backup?.dataTime,
+      backup: isBackup(transfer.kind)
+        ? newBackupId(env.clock.now(), `${transfer.request} ${attempt}`)
+        : undefined,
     });
     prepared = await openEnds(run, ends, transfer);
     if (prepared.program !== undefined) {
       const job = {
         name: jobName(transfer),
         resource: keyOf(ctx.object),
-        deadlineSeconds: JOB_DEADLINE_MS / 1_000,
+        deadlineSeconds: jobDeadlineMs(transfer.kind, prepared.sourceBytes) / 1_000,
+        streamerEnv: prepared.streamerEnv,
       };
       await jobsOf(run).start({ ...prepared.program, ...job }, { signal });
     }
@@ -67,9 +75,15 @@ function nextAttempt({ stores }: OperationRun, { attempt, request }: OpenTransfe
   return Math.max(attempt, recorded ?? 0) + 1;
 }
 
+function intentOf({ ctx }: OperationRun, { kind, source }: OpenTransfer): Intent | undefined {
+  if (kind === "Trial") return { kind, backup: source.backup ?? "" };
+  return kind === "Copy" || kind === "ScheduledBackup" ? { kind } : requestOf(ctx.object);
+}
+
 /** Returns the ends that were accepted. Throws `rejected` if they can no longer be used. */
-async function findSameEnds(run: OperationRun, { kind, source, target }: OpenTransfer): Promise<Ends> {
-  const request: Intent | undefined = kind === "Copy" ? { kind } : requestOf(run.ctx.object);
+async function findSameEnds(run: OperationRun, transfer: OpenTransfer): Promise<Ends> {
+  const { kind, source, target } = transfer;
+  const request = intentOf(run, transfer);
   if (request?.kind !== kind) throw new OperationError("rejected", "Someone edited status.transfer.");
   const ends = await findEnds(run, request.kind === "Move" ? { ...request, target } : request);
   // A copy has its own check, which lets its source move between attempts.
@@ -77,7 +91,8 @@ async function findSameEnds(run: OperationRun, { kind, source, target }: OpenTra
   throw new OperationError("rejected", `${source.name} now has another database.`);
 }
 
-async function openEnds(run: OperationRun, { client, isAuthorized }: Ends, transfer: OpenTransfer) {
+async function openEnds(run: OperationRun, ends: Ends, transfer: OpenTransfer) {
+  const { client, isAuthorized } = ends;
   const newLogin = (): TemporaryLogin => ({
     password: newPassword(run.env.entropy),
     seconds: JOB_DEADLINE_MS / 1_000,
@@ -93,7 +108,7 @@ async function openEnds(run: OperationRun, { client, isAuthorized }: Ends, trans
   } as const;
   const { bytes, details } = await onSource(
     run,
-    client,
+    ends,
     transfer,
     (source, o) => source.open(newLogin(), o),
     how,
@@ -104,5 +119,8 @@ async function openEnds(run: OperationRun, { client, isAuthorized }: Ends, trans
     isWanted,
     (on) => on.target((target, o) => target.prepare(details, newLogin(), o)),
   );
-  return { ...prepared, sourceBytes: bytes };
+  const streamerEnv = isBackup(transfer.kind)
+    ? await beginBackup(run, transfer, prepared.description, bytes)
+    : ends.backup?.streamerEnv;
+  return { ...prepared, streamerEnv, sourceBytes: bytes };
 }

@@ -8,7 +8,13 @@
  * @module
  */
 import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
-import type { AcceptedTransfer, OpenPhase, OpenTransfer, TransferStatus } from "../../../api/transfer.ts";
+import {
+  type AcceptedTransfer,
+  isScheduled,
+  type OpenPhase,
+  type OpenTransfer,
+  type TransferStatus,
+} from "../../../api/transfer.ts";
 import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
 import { ProviderError } from "../../../providers/provider.ts";
 import { KubeError } from "../../../kube/port.ts";
@@ -31,27 +37,29 @@ export function bounded<T extends TransferStatus>(transfer: T): T {
   ) as unknown as T;
 }
 
-/** Replaces `status.transfer`, in one write with the fields in `also`. */
+/** Replaces `status.transfer` or `status.scheduledTransfer`, in one write with the fields in `also`. */
 export async function writeTransfer(
   run: OperationRun,
   transfer: TransferStatus,
   also: ExternalDatabaseStatus = {},
 ): Promise<void> {
   const { object } = run.stores.resource;
-  const written = await new StatusWriter(run).patch(object, { ...also, transfer: bounded(transfer) });
+  const field = isScheduled(transfer.kind) ? "scheduledTransfer" : "transfer";
+  const written = await new StatusWriter(run).patch(object, { ...also, [field]: bounded(transfer) });
   precondition("resourceExists", written);
 }
 
 /** Returns the fields that outlast a phase. Cancels the operation if the status has left the transfer's phase. */
 export function lasting({ stores }: OperationRun, transfer: OpenTransfer): AcceptedTransfer {
   const current = openTransfer(stores.resource.object);
-  const { kind, request, source, target, attempt, failures, sourceBytes, notices, dataTime } = transfer;
+  const { kind, request, source, target, attempt, failures, sourceBytes, notices, dataTime, backup } =
+    transfer;
   precondition(
     "sameTransfer",
     current?.request === request && current.attempt === attempt && current.phase === transfer.phase,
   );
   const { time } = current;
-  return { kind, request, time, source, target, attempt, failures, sourceBytes, notices, dataTime };
+  return { kind, request, time, source, target, attempt, failures, sourceBytes, notices, dataTime, backup };
 }
 
 /** Writes the next phase, or news of the same one, and returns it. The message is dropped unless `change` has one. */

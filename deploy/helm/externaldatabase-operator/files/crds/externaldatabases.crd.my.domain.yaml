@@ -202,6 +202,14 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^(?:(?:\\d\\d[2468][048]|\\d\\d[13579][26]|\\d\\d0[48]|[02468][048]00|[13579][26]00)-02-29|\\d{4}-(?:(?:0[13578]|1[02])-(?:0[1-9]|[12]\\d|3[01])|(?:0[469]|11)-(?:0[1-9]|[12]\\d|30)|(?:02)-(?:0[1-9]|1\\d|2[0-8])))T(?:(?:[01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(?:\\.\\d+)?(?:Z|([+-](?:[01]\\d|2[0-3]):[0-5]\\d)))$"))
                           message: must be a date and time with a time zone, such as 2026-03-01T09:30:00Z
                           optionalOldSelf: true
+                    backup:
+                      description: Copies this backup of the database instead of its live data, on PostgreSQL only. The source must have this resource's namespace, and its backups must be in the bucket of this resource's class.
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$"))
+                          message: must be an ID in the source's status.backups, such as 20260301T093000Z-1a2b3c
+                          optionalOldSelf: true
                     snapshot:
                       description: Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.
                       type: string
@@ -210,6 +218,12 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[A-Za-z][A-Za-z0-9:-]*$"))
                           message: must start with a letter and have only letters, digits, hyphens and colons, such as orders-final
                           optionalOldSelf: true
+                backupPolicy:
+                  description: "Whether the database is backed up, if its class has spec.backups. Scheduled: at the class's interval, and on request. None: never, and all its backups expire. Default: None if restoreFrom is set, else Scheduled."
+                  type: string
+                  enum:
+                    - Scheduled
+                    - None
                 deletionPolicy:
                   description: "What happens to the database when this resource is deleted. Delete: delete it. The postgres and mysql providers lock it first, and drop it after recoveryWindow. Retain: keep it. Snapshot: take a final snapshot (see status.finalSnapshot), then delete it. Default: Retain for an adopted database. For a created database, the class default applies. If the class has none, the default is Snapshot on RDS and Delete elsewhere."
                   type: string
@@ -589,6 +603,9 @@ spec:
                         - Restore
                         - Undo
                         - Move
+                        - Backup
+                        - ScheduledBackup
+                        - Trial
                     request:
                       type: string
                       maxLength: 32
@@ -618,6 +635,10 @@ spec:
                           type: string
                           maxLength: 253
                           description: Class of that resource.
+                        backup:
+                          description: ID of the backup that is read instead of the database.
+                          type: string
+                          maxLength: 32
                         replaced:
                           description: Name of the replaced or left-behind data that is read instead of the database in service.
                           type: string
@@ -654,6 +675,10 @@ spec:
                       type: string
                       format: date-time
                       maxLength: 64
+                    backup:
+                      description: ID of the backup that the last attempt writes.
+                      type: string
+                      maxLength: 32
                     notices:
                       description: What is lost or differs afterward, besides the data.
                       maxItems: 16
@@ -713,6 +738,9 @@ spec:
                           - Restore
                           - Undo
                           - Move
+                          - Backup
+                          - ScheduledBackup
+                          - Trial
                       request:
                         type: string
                         maxLength: 32
@@ -742,6 +770,10 @@ spec:
                             type: string
                             maxLength: 253
                             description: Class of that resource.
+                          backup:
+                            description: ID of the backup that is read instead of the database.
+                            type: string
+                            maxLength: 32
                           replaced:
                             description: Name of the replaced or left-behind data that is read instead of the database in service.
                             type: string
@@ -778,6 +810,10 @@ spec:
                         type: string
                         format: date-time
                         maxLength: 64
+                      backup:
+                        description: ID of the backup that the last attempt writes.
+                        type: string
+                        maxLength: 32
                       notices:
                         description: What is lost or differs afterward, besides the data.
                         maxItems: 16
@@ -853,6 +889,172 @@ spec:
                       - providerId
                       - dataTime
                   x-kubernetes-list-type: atomic
+                backups:
+                  description: The latest backups in the class's bucket, oldest first.
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      id:
+                        type: string
+                        maxLength: 32
+                        description: ID of the backup. As a restore point, its name is backup/ID.
+                      providerId:
+                        type: string
+                        maxLength: 253
+                        description: ID of the database that was backed up. It can be that of an earlier resource with this name.
+                      dataTime:
+                        type: string
+                        format: date-time
+                        description: The moment that the data is from.
+                        maxLength: 64
+                      bytes:
+                        type: integer
+                        minimum: 0
+                        description: Size of the compressed dump.
+                      purgeAt:
+                        description: When it expires. Unset while it is kept however old it is.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      verifiedAt:
+                        description: When a trial last loaded it.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      trialFailedAt:
+                        description: When its last trial found that it cannot be loaded.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                    required:
+                      - id
+                      - providerId
+                      - dataTime
+                      - bytes
+                  x-kubernetes-list-type: atomic
+                scheduledTransfer:
+                  description: The scheduled backup or trial that is running. Its result appears in the BackedUp condition.
+                  type: object
+                  properties:
+                    phase:
+                      type: string
+                      enum:
+                        - Queued
+                        - Preparing
+                        - Starting
+                        - Stopping
+                        - Filling
+                        - Committing
+                        - Finishing
+                        - Aborting
+                        - CleaningUp
+                      description: Progress of the transfer.
+                    kind:
+                      description: What the transfer does. Unset if the request is invalid.
+                      type: string
+                      enum:
+                        - Copy
+                        - Restore
+                        - Undo
+                        - Move
+                        - Backup
+                        - ScheduledBackup
+                        - Trial
+                    request:
+                      type: string
+                      maxLength: 32
+                      description: "ID of the request: a checksum of the annotation that this answers."
+                    time:
+                      type: string
+                      format: date-time
+                      description: When the phase began.
+                      maxLength: 64
+                    source:
+                      description: The database that is read.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 317
+                          description: The source's resource, as namespace/name.
+                        uid:
+                          type: string
+                          maxLength: 253
+                          description: UID of that resource.
+                        providerId:
+                          type: string
+                          maxLength: 253
+                          description: ID of its database.
+                        className:
+                          type: string
+                          maxLength: 253
+                          description: Class of that resource.
+                        backup:
+                          description: ID of the backup that is read instead of the database.
+                          type: string
+                          maxLength: 32
+                        replaced:
+                          description: Name of the replaced or left-behind data that is read instead of the database in service.
+                          type: string
+                          maxLength: 63
+                      required:
+                        - name
+                        - uid
+                        - providerId
+                        - className
+                    target:
+                      description: ID of the database that gets the data. For a move, its ID on the new server.
+                      type: string
+                      maxLength: 253
+                    attempt:
+                      description: Number of the last attempt.
+                      type: integer
+                      minimum: 0
+                      format: int32
+                    failures:
+                      description: Number of attempts that failed. The operator stops at five.
+                      type: integer
+                      minimum: 0
+                      format: int32
+                    message:
+                      description: What the transfer waits for, or its result.
+                      type: string
+                      maxLength: 4096
+                    sourceBytes:
+                      description: Size of the source.
+                      type: integer
+                      minimum: 0
+                    dataTime:
+                      description: The moment that the data is from, which is the dump's snapshot.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    backup:
+                      description: ID of the backup that the last attempt writes.
+                      type: string
+                      maxLength: 32
+                    notices:
+                      description: What is lost or differs afterward, besides the data.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 4096
+                      x-kubernetes-list-type: atomic
+                    next:
+                      description: In the phases Aborting and CleaningUp, the phase that follows the cleanup.
+                      type: string
+                      enum:
+                        - Queued
+                        - Complete
+                        - Failed
+                        - Canceled
+                  required:
+                    - phase
+                    - request
+                    - time
                 copiedFrom:
                   description: The origin of the copy in spec.restoreFrom.database.
                   type: object
@@ -877,6 +1079,10 @@ spec:
                           type: string
                           maxLength: 253
                           description: Class of that resource.
+                        backup:
+                          description: ID of the backup that is read instead of the database.
+                          type: string
+                          maxLength: 32
                       required:
                         - name
                         - uid
@@ -1066,7 +1272,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 316
-                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size). Reconciling: work is in progress. Stalled: user action is needed. The last two are present only while true."
+                        description: "Type of the condition. Ready: the database can be used. Synced: the database matches the spec. WithinQuota: its data fits in sizeGb (only for providers that do not enforce the size). BackedUp: it has a recent backup (only if the class has backups). Reconciling: work is in progress. Stalled: user action is needed. The last two are present only while true."
                       status:
                         type: string
                         enum:
@@ -1156,6 +1362,50 @@ spec:
                       type: integer
                       minimum: 0
                       format: int32
+                    backupFailure:
+                      description: The scheduled backups that have failed in a row.
+                      type: object
+                      properties:
+                        count:
+                          type: integer
+                          minimum: 1
+                          format: int32
+                          description: Number of attempts. A higher count delays the next.
+                        time:
+                          type: string
+                          format: date-time
+                          description: When the last one failed.
+                          maxLength: 64
+                        message:
+                          type: string
+                          maxLength: 1024
+                          description: Why the last one failed.
+                      required:
+                        - count
+                        - time
+                        - message
+                    trialFailure:
+                      description: The trials in a row that ended without a result.
+                      type: object
+                      properties:
+                        count:
+                          type: integer
+                          minimum: 1
+                          format: int32
+                          description: Number of attempts. A higher count delays the next.
+                        time:
+                          type: string
+                          format: date-time
+                          description: When the last one failed.
+                          maxLength: 64
+                        message:
+                          type: string
+                          maxLength: 1024
+                          description: Why the last one failed.
+                      required:
+                        - count
+                        - time
+                        - message
                     recreateCount:
                       description: Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.
                       type: integer
@@ -1275,6 +1525,15 @@ spec:
                 !has(self.spec.restoreFrom.time) ||
                 has(self.spec.restoreFrom.database)
               message: spec.restoreFrom.time requires spec.restoreFrom.database
+              fieldPath: .spec.restoreFrom
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.restoreFrom) ||
+                !has(self.spec.restoreFrom.backup) ||
+                has(self.spec.restoreFrom.database)
+              message: spec.restoreFrom.backup requires spec.restoreFrom.database
               fieldPath: .spec.restoreFrom
               optionalOldSelf: true
             - rule: |-

@@ -1,0 +1,90 @@
+/**
+ * Decides what to remove of one database's backups. This module does no I/O.
+ *
+ * @module
+ */
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { isOpen } from "../../api/transfer.ts";
+import type { SeriesContents } from "../../backups/catalog.ts";
+import type { Folder, Series } from "../../backups/layout.ts";
+import type { Backup } from "../../backups/manifest.ts";
+import type { Database } from "../../providers/provider.ts";
+import { backupPolicyOf, expiryTimes, isBackupOf, tenantIn } from "../../resource/model/backups.ts";
+import { isTerminating } from "../../resource/model/resource.ts";
+import { specOf } from "../../resource/model/spec.ts";
+import { phaseTime, REQUEST_EXPIRY_MS } from "../../resource/model/transfer.ts";
+import type { ClassScope } from "../scope.ts";
+
+/** What is known about one database that has objects in the bucket. Times are in milliseconds. */
+export interface BackedUpDatabase {
+  /** One for each name that its resources have had. */
+  readonly series: readonly SeriesContents[];
+  /** The database, if a server was seen to have its data. It can be locked or retained. */
+  readonly database: Database | undefined;
+  /** The resource in the database's owner tag, if that exists. */
+  readonly resource: ExternalDatabase | undefined;
+  readonly scope: Pick<ClassScope, "includes" | "recovery">;
+  readonly keepMs: number;
+  readonly now: number;
+}
+
+/** What to remove from the bucket, unless it {@linkcode isInUse}. */
+export interface Expiry {
+  readonly backups: readonly Backup[];
+  /** What failed attempts and interrupted removals have left. */
+  readonly leftovers: readonly Folder[];
+  /** The series whose end marker is wrong, or has outlasted their backups. */
+  readonly markers: readonly Series[];
+  /** The series that never expire, because they have neither a database nor an end marker. */
+  readonly unclaimed: readonly Series[];
+}
+
+/** Returns what has expired. A class removes only what it has written, in this cluster or one that this replaces. */
+export function expiryOf({ series, database, resource, scope, keepMs, now }: BackedUpDatabase): Expiry {
+  const ownIn = (each: SeriesContents) => each.backups.filter((backup) => scope.includes(backup.database));
+  const expired = (backups: Backup[], keepsLast: boolean) =>
+    [...expiryTimes(backups, { now, keepMs, keepsLast })].filter(([, at]) => at <= now).map(([backup]) =>
+      backup
+    );
+  const ended = series.filter((each) => each.ended !== undefined && scope.includes(each.ended));
+  if (database === undefined) {
+    return {
+      backups: expired(ended.flatMap(ownIn), false),
+      leftovers: ended.flatMap(({ incomplete }) => incomplete),
+      markers: ended.filter((each) =>
+        each.backups.length + each.unreadable.length + each.incomplete.length === 0
+      ),
+      unclaimed: series.filter((each) => !ended.includes(each) && ownIn(each).length > 0),
+    };
+  }
+  const own = series.flatMap(ownIn);
+  const current = own.filter((backup) => isBackupOf(tenantIn(database), backup, scope.recovery));
+  const isWanted = resource === undefined || backupPolicyOf(resource) === "Scheduled";
+  const isBack = resource !== undefined && !isTerminating(resource) && database.state === "Available";
+  return {
+    backups: [
+      ...expired(current, isWanted),
+      ...expired(own.filter((each) => !current.includes(each)), false),
+    ],
+    leftovers: scope.includes(database) ? series.flatMap(({ incomplete }) => incomplete) : [],
+    markers: isBack ? ended : [],
+    unclaimed: [],
+  };
+}
+
+/** Returns whether a resource is writing or reading a backup, or is about to read it. */
+export function isInUse({ id, namespace }: Folder, object: ExternalDatabase, now: number): boolean {
+  if (object.metadata.namespace !== namespace) return false;
+  const { transfer, scheduledTransfer, endpoint } = object.status ?? {};
+  const isRecent = (time = "") => now - phaseTime({ time }) < REQUEST_EXPIRY_MS;
+  if (
+    specOf(object).restoreFrom?.backup === id && endpoint === undefined &&
+    isRecent(object.metadata.creationTimestamp)
+  ) {
+    return true;
+  }
+  return [transfer, scheduledTransfer].some((each) => {
+    if (each?.phase === "Checked") return each.source?.backup === id && isRecent(each.time);
+    return isOpen(each) && (each.backup === id || each.source.backup === id);
+  });
+}

@@ -1,0 +1,62 @@
+/**
+ * Finds a backup in the class's bucket, and checks that the resource's tenant may read it.
+ *
+ * @module
+ */
+import { BACKUP_PREFIX } from "../../api/backups.ts";
+import { TAG } from "../../api/constants.ts";
+import { keyText, type ObjectKey } from "../../api/schema.ts";
+import type { TransferSource } from "../../api/transfer.ts";
+import type { Backup } from "../../backups/manifest.ts";
+import type { NamespaceInfo } from "../../kube/port.ts";
+import { isBackupOf } from "../../resource/model/backups.ts";
+import type { OperationRun } from "../env.ts";
+import { notAllowed } from "./authorize.ts";
+
+/** A backup that the resource may read. */
+export interface BackupSource {
+  readonly backup: Backup;
+  /** What the status records about it. */
+  readonly record: TransferSource;
+  /** Returns whether the class still counts it as the tenant's. */
+  readonly isAuthorized: () => boolean;
+}
+
+/**
+ * Finds the backup with this ID among those of the resource's namespace. `of` is the resource that the user named.
+ *
+ * @throws {OperationError} `NotAllowed` if it is missing, damaged or another tenant's.
+ * @throws {BucketError} If the bucket has not been listed.
+ */
+export async function findBackup(
+  { env, ctx: { object, view } }: OperationRun,
+  { uid: namespaceUid }: NamespaceInfo,
+  id: string,
+  of: ObjectKey = object.metadata,
+): Promise<BackupSource> {
+  const { namespace, uid } = object.metadata;
+  const tenant = { clusterId: env.clusterId(), namespace, namespaceUid };
+  const mayRead = (backup: Backup) => isBackupOf(tenant, backup, env.view(uid).class.recovery);
+  const series = view.backups === undefined ? [] : await env.backups.use((catalog) => catalog.all);
+  const backup = series.filter((each) => each.namespace === of.namespace).flatMap(({ backups }) => backups)
+    .find((each) => each.id === id && mayRead(each));
+  if (backup === undefined) {
+    // The same text for every cause, so that it reveals nothing about another tenant.
+    throw notAllowed(
+      `The class's bucket has no intact ${BACKUP_PREFIX}${id} that belongs to this namespace. ` +
+        `To choose another, run "kubectl edb status ${of.name} -n ${of.namespace}".`,
+    );
+  }
+  const { id: providerId, tags } = backup.database;
+  return {
+    backup,
+    record: {
+      name: keyText(backup),
+      uid: tags[TAG.uid] ?? "",
+      providerId,
+      className: view.class.name,
+      backup: id,
+    },
+    isAuthorized: () => mayRead(backup),
+  };
+}

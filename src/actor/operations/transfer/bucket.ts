@@ -1,0 +1,141 @@
+/**
+ * The bucket's part in a transfer: the source of a backup's data, the target of a backup, and the record of a trial.
+ *
+ * @module
+ */
+import { TAG } from "../../../api/constants.ts";
+import type { OpenTransfer } from "../../../api/transfer.ts";
+import { type Catalog, hasFiles } from "../../../backups/catalog.ts";
+import { FILES, seriesOf } from "../../../backups/layout.ts";
+import {
+  type Backup,
+  type BackupDescription,
+  descriptionSchema,
+  digestsSchema,
+  type Manifest,
+  type Trial,
+} from "../../../backups/manifest.ts";
+import type { JobRequest, JobState } from "../../../kube/jobs_port.ts";
+import { oneLine } from "../../../resource/conditions/condition.ts";
+import { backupsOf } from "../../../resource/queries/backups.ts";
+import { presentDatabase } from "../../../resource/queries/observation.ts";
+import { OperationError } from "../../../resource/stores/backoff.ts";
+import { tryParseJson } from "../../../util/json.ts";
+import { sentence, withoutUnsafe } from "../../../util/text.ts";
+import type { OperationRun } from "../../env.ts";
+
+type StreamerEnv = NonNullable<JobRequest["streamerEnv"]>;
+
+function folderOf({ ctx }: OperationRun, { target, backup }: OpenTransfer): string {
+  return `${seriesOf(ctx.object.metadata, target)}/${backup}`;
+}
+
+async function readDescription(
+  { bucket }: Catalog,
+  folder: string,
+  signal: AbortSignal,
+): Promise<BackupDescription> {
+  const { data } = descriptionSchema.safeParse(await bucket.read(`${folder}/${FILES.description}`, signal));
+  if (data !== undefined) return data;
+  throw new OperationError("rejected", "The backup's description is invalid. Choose another restore point.");
+}
+
+/** A backup that a Job can read. */
+export interface OpenedBackup {
+  /** For `Transfers.backupSource`. */
+  readonly description: unknown;
+  readonly streamerEnv: StreamerEnv;
+  readonly dataTime: string;
+}
+
+/** Reads what is beside a backup's dump. It reads the manifest again too, because the last list can be minutes old. */
+export function openBackup(
+  { env, signal }: OperationRun,
+  { folder, digests, dataTime }: Backup,
+): Promise<OpenedBackup> {
+  return env.backups.use(async (catalog) => {
+    await catalog.bucket.read(`${folder}/${FILES.manifest}`, signal);
+    const { details } = await readDescription(catalog, folder, signal);
+    const streamerEnv = catalog.bucket.streamerEnv({ direction: "download", folder, digests });
+    return { description: details, streamerEnv, dataTime };
+  });
+}
+
+/** Writes a new backup's description, and returns the environment of the streamer that adds its dump. */
+export function beginBackup(
+  run: OperationRun,
+  transfer: OpenTransfer,
+  details: unknown,
+  usedBytes: number,
+): Promise<StreamerEnv> {
+  const database = presentDatabase(run.stores.context());
+  if (database?.id !== transfer.target || database.tags[TAG.uid] !== run.ctx.object.metadata.uid) {
+    throw new OperationError("rejected", "The database is missing. See the resource's conditions.");
+  }
+  const { id, engine, version, tags, transfers: { generation = 0 } = {} } = database;
+  const description: BackupDescription = {
+    database: { id, engine, version, tags, usedBytes, generation },
+    details,
+  };
+  const folder = folderOf(run, transfer);
+  return run.env.backups.use(async (catalog) => {
+    await catalog.write(`${folder}/${FILES.description}`, description, run.signal);
+    return catalog.bucket.streamerEnv({ direction: "upload", folder, sourceBytes: usedBytes });
+  });
+}
+
+/** Writes the manifest, if the Job has succeeded and the bucket has all that it uploaded. Throws `rejected` otherwise. */
+export async function commitBackup(
+  run: OperationRun,
+  transfer: OpenTransfer,
+  job: JobState | undefined,
+): Promise<void> {
+  const { env, signal } = run;
+  const { kind, request, time, dataTime = time } = transfer;
+  const folder = folderOf(run, transfer);
+  await env.backups.use(async (catalog) => {
+    if (backupsOf(run.stores.context())?.some((each) => each.folder === folder)) return;
+    const digests = digestsSchema.safeParse(tryParseJson(job?.streamerResult ?? "")).data;
+    if (job?.phase !== "Succeeded" || digests === undefined) throw lostResult();
+    const objects = await catalog.bucket.list(`${folder}/`, signal);
+    if (!hasFiles({ digests }, (name) => objects.find(({ key }) => key === `${folder}/${FILES[name]}`))) {
+      throw new OperationError("rejected", "The bucket lacks a part of what the Job uploaded.");
+    }
+    const { database } = await readDescription(catalog, folder, signal);
+    const manifest: Manifest = {
+      format: 1,
+      database,
+      dataTime,
+      digests,
+      ...(kind === "Backup" && { request }),
+    };
+    await catalog.write(`${folder}/${FILES.manifest}`, manifest, signal, objects);
+  });
+  if (kind === "Backup") env.backups.requestSweep(); // There may now be too many requested backups.
+}
+
+/** Writes what a trial's Job has found beside the backup. */
+export async function commitTrial(
+  run: OperationRun,
+  { source }: OpenTransfer,
+  job: JobState | undefined,
+): Promise<void> {
+  const { env, stores, signal } = run;
+  if (job?.phase !== "Succeeded" && !job?.isBadData) throw lostResult();
+  const trial: Trial = {
+    time: new Date(env.clock.now()).toISOString(),
+    ...(job.phase === "Failed" &&
+      { error: oneLine(sentence(withoutUnsafe(job.message ?? "The load failed"))) }),
+  };
+  await env.backups.use(async (catalog) => {
+    const backup = backupsOf(stores.context())?.find(({ id }) => id === source.backup);
+    if (backup === undefined) {
+      throw new OperationError("rejected", "The backup was removed or damaged meanwhile.");
+    }
+    await catalog.write(`${backup.folder}/${FILES.trial}`, trial, signal);
+  });
+}
+
+function lostResult(): OperationError {
+  return new OperationError("rejected", "The Job was removed before the operator had recorded its result.");
+}

@@ -1,0 +1,69 @@
+/**
+ * Decides whose a backup is, and how long it is kept.
+ *
+ * @module
+ */
+import { MAX_REQUESTED_BACKUPS } from "../../api/backups.ts";
+import type { ClassRecovery } from "../../api/class_schema.ts";
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { type Backup, isVerified, newestFirst } from "../../backups/manifest.ts";
+import type { Database } from "../../providers/provider.ts";
+import { LONG_AGO, NEVER } from "../../util/clock.ts";
+import { specOf } from "./spec.ts";
+import { tenancyOf, type Tenant } from "./tenancy.ts";
+
+/** A time this far ahead, in milliseconds, comes from a clock that was wrong. */
+const CLOCK_SKEW_MS = 300_000;
+
+/** Returns `spec.backupPolicy`, or its default. */
+export function backupPolicyOf(object: ExternalDatabase): "Scheduled" | "None" {
+  const { backupPolicy, restoreFrom } = specOf(object);
+  return backupPolicy ?? (restoreFrom === undefined ? "Scheduled" : "None");
+}
+
+/** Returns whether a backup is the tenant's. Like a snapshot, it is never in use. */
+export function isBackupOf(
+  tenant: Tenant & { readonly namespaceUid: string },
+  { database: { tags } }: Backup,
+  recovery: ClassRecovery | undefined,
+): boolean {
+  return tenancyOf(tags, true, tenant, recovery) !== undefined;
+}
+
+/** Returns the tenant that a database's tags name. */
+export function tenantIn({ tags }: Pick<Database, "tags">): Tenant & { readonly namespaceUid: string } {
+  const { [TAG.cluster]: clusterId = "", [TAG.namespace]: namespace = "" } = tags;
+  return { clusterId, namespace, namespaceUid: tags[TAG.namespaceUid] ?? "" };
+}
+
+/** Returns whether a time in RFC 3339 format has come. `now` is in milliseconds since the epoch. */
+export function hasPassed(time: string, now: number): boolean {
+  return Date.parse(time) <= now + CLOCK_SKEW_MS;
+}
+
+/** What decides when backups expire. Times are in milliseconds. */
+export interface Retention {
+  readonly now: number;
+  readonly keepMs: number;
+  /** Whether the tenant still has the database, and wants it backed up. */
+  readonly keepsLast: boolean;
+}
+
+/** Returns when each of one tenant's backups of one database expires, in milliseconds since the epoch. */
+export function expiryTimes(
+  backups: readonly Backup[],
+  { now, keepMs, keepsLast }: Retention,
+): Map<Backup, number> {
+  const sorted = backups.toSorted(newestFirst);
+  // A backup that is dated in the future may be older than the others.
+  const past = sorted.filter(({ dataTime }) => hasPassed(dataTime, now));
+  const last = keepsLast ? [sorted, past].flatMap((each) => [each[0], each.find(isVerified)]) : [];
+  const requested = sorted.filter(({ request }) => request !== undefined);
+  const room = MAX_REQUESTED_BACKUPS - requested.filter((each) => last.includes(each)).length;
+  const surplus = requested.filter((each) => !last.includes(each)).slice(room);
+  return new Map(sorted.map((backup) => {
+    if (last.includes(backup)) return [backup, NEVER];
+    return [backup, surplus.includes(backup) ? LONG_AGO : Date.parse(backup.dataTime) + keepMs];
+  }));
+}

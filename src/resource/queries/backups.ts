@@ -1,0 +1,119 @@
+/**
+ * Finds a resource's backups in what is known of its class's bucket.
+ *
+ * @module
+ */
+import { MAX_LISTED_BACKUPS } from "../../api/backups.ts";
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabaseStatus } from "../../api/schema.ts";
+import { databaseKeyOf } from "../../backups/layout.ts";
+import { type Backup, isVerified, newestFirst, type Trial } from "../../backups/manifest.ts";
+import { isSameDatabase } from "../../providers/provider.ts";
+import { NEVER, rfc3339 } from "../../util/clock.ts";
+import type { Context } from "../context.ts";
+import { backupPolicyOf, expiryTimes, hasPassed, isBackupOf } from "../model/backups.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import { presentDatabase } from "./observation.ts";
+
+/** Returns the cause and the fix if the class or the resource's policies rule out backups. */
+export function whyNoBackups({ object, view }: Pick<Context, "object" | "view">): string | undefined {
+  if (view.backups === undefined) {
+    return "The class has no backups. For PostgreSQL, ask an administrator to set its spec.backups.";
+  }
+  if (isObserveOnly(object)) {
+    return "An ObserveOnly resource gets no backups. Set spec.managementPolicy to Full.";
+  }
+  if (backupPolicyOf(object) === "Scheduled") return undefined;
+  return "The backup policy is None, which is also the default for a copy. For backups, set spec.backupPolicy to Scheduled.";
+}
+
+/**
+ * Returns the tenant's backups of the resource's database and of its namesakes, newest first. Returns `undefined`
+ * until both the bucket and the tenant are known.
+ */
+export function backupsOf(ctx: Context): Backup[] | undefined {
+  const { object: { metadata: { namespace, uid } }, resource, view } = ctx;
+  const all = view.backups?.series?.flatMap(({ backups }) => backups);
+  if (all === undefined || all.length === 0) return all;
+  // After a restart, the tags save a read of the namespace.
+  const namespaceUid = resource.namespaceUid ?? [presentDatabase(ctx), ...all.map(({ database }) => database)]
+    .find((each) => each?.tags[TAG.uid] === uid)?.tags[TAG.namespaceUid];
+  if (namespaceUid === undefined) return undefined;
+  const tenant = { clusterId: view.clusterId, namespace, namespaceUid };
+  return all.filter((backup) => isBackupOf(tenant, backup, view.class.recovery)).sort(newestFirst);
+}
+
+/** The state of the backups of a resource's current database. */
+export interface BackupFacts {
+  readonly newest: Backup | undefined;
+  readonly newestVerified: Backup | undefined;
+  /** The newest backup that has had a trial. */
+  readonly lastTried: (Backup & { readonly trial: Trial }) | undefined;
+  /** Whether the class has trials, and the newest backup is small enough for one. */
+  readonly getsTrials: boolean;
+}
+
+/** Returns `undefined` like {@linkcode backupsOf}. It ignores a backup that a wrong clock has dated in the future. */
+export function backupFacts(ctx: Context): BackupFacts | undefined {
+  const { object, view: { backups, wallNow } } = ctx;
+  const own = backupsOf(ctx)?.filter(({ database, dataTime }) =>
+    isSameDatabase(database.id, object.status?.providerId) && hasPassed(dataTime, wallNow)
+  );
+  if (own === undefined || backups === undefined) return undefined;
+  const { verifyIntervalMs, verifyMaxBytes } = backups.settings;
+  return {
+    newest: own[0],
+    newestVerified: own.find(isVerified),
+    lastTried: own.find((each): each is Backup & { trial: Trial } => each.trial !== undefined),
+    getsTrials: verifyIntervalMs > 0 && (own[0]?.database.usedBytes ?? 0) <= verifyMaxBytes,
+  };
+}
+
+/** Returns whether the class is unknown for now, so that the status must keep what it says about backups. */
+export function isClassUnknown({ view }: Context): boolean {
+  return view.class.loading === true || view.class.missing !== undefined;
+}
+
+/** Returns `status.backups`. Until the bucket has been listed, that stays as it is. */
+export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
+  const { object, view } = ctx;
+  if (isObserveOnly(object) || (view.backups === undefined && !isClassUnknown(ctx))) return undefined;
+  const backups = backupsOf(ctx);
+  if (backups === undefined) return object.status?.backups;
+  const verified = backups.find(isVerified);
+  const listed = backups.filter((each, n) => n < MAX_LISTED_BACKUPS - 1 || each === verified).reverse();
+  const expiries = expiriesOf(ctx, backups);
+  return listed.length === 0 ? undefined : listed.map((backup) => {
+    const { id, database, dataTime, digests, trial } = backup;
+    const purgeAt = Math.max(expiries.get(backup) ?? NEVER, Date.parse(dataTime));
+    return {
+      id,
+      providerId: database.id,
+      dataTime: rfc3339(Date.parse(dataTime)),
+      bytes: digests.dump.bytes,
+      ...(purgeAt !== NEVER && { purgeAt: rfc3339(purgeAt) }),
+      ...(trial &&
+        { [isVerified(backup) ? "verifiedAt" : "trialFailedAt"]: rfc3339(Date.parse(trial.time)) }),
+    };
+  });
+}
+
+/** Returns the earliest time at which each backup can expire. */
+function expiriesOf({ object, view }: Context, backups: readonly Backup[]): Map<Backup, number> {
+  const { series = [], settings } = view.backups ?? {};
+  const ownKey = databaseKeyOf(object.status?.providerId ?? "");
+  return new Map([...Map.groupBy(backups, ({ databaseKey }) => databaseKey)].flatMap(([key, group]) => {
+    const keepsLast = key === ownKey
+      ? backupPolicyOf(object) === "Scheduled"
+      : !series.some(({ databaseKey, ended }) => databaseKey === key && ended !== undefined);
+    return [...expiryTimes(group, { now: view.wallNow, keepMs: settings?.keepMs ?? NEVER, keepsLast })];
+  }));
+}
+
+/** Returns whether dropping the database must wait for the bucket, which may need an end marker. */
+export function awaitsEndMarker({ object, view: { backups } }: Context): boolean {
+  if (backups === undefined) return false;
+  if (backups.series === undefined) return true;
+  const ownKey = databaseKeyOf(object.status?.providerId ?? "");
+  return backups.problem !== undefined && backups.series.some(({ databaseKey }) => databaseKey === ownKey);
+}
