@@ -13,6 +13,9 @@ const labelMap = z.record(z.string(), z.string());
 export const podSettingsSchema = z.strictObject({
   /** The image of a Job that names none. `{major}` stands for {@linkcode JobRequest.major}. */
   image: z.string().min(1),
+  /** The operator's own image, which runs the streamer. Backups need it. */
+  streamerImage: z.string().min(1),
+  streamerPullPolicy: z.enum(["Always", "IfNotPresent", "Never"]),
   /** Names of Secrets in the Jobs' namespace. */
   pullSecrets: z.array(z.string()),
   podLabels: labelMap,
@@ -31,6 +34,9 @@ export type PodSettings = z.infer<typeof podSettingsSchema>;
 
 /** The exit code of a program whose input is damaged or cannot be loaded: `EX_DATAERR` of sysexits.h. */
 export const EXIT_BAD_DATA = 65;
+
+/** The exit code of a program that failed only because the Job's other program did: `EX_TEMPFAIL`. */
+export const EXIT_PEER_FAILED = 75;
 
 /** How long a finished Job is kept if nobody deletes it. */
 export const FINISHED_JOB_SECONDS = 3_600;
@@ -77,10 +83,10 @@ export interface JobState {
 
 /** Requests reject like those of a `Cluster`. */
 export interface Jobs {
-  /** Creates the Job and then its Secret. Rejects with `conflict` if the Job exists. */
+  /** Creates the Job and then a Secret for each program. Rejects with `conflict` if the Job exists. */
   start(request: JobRequest, options: RequestOptions): Promise<void>;
   /** Returns `undefined` if the Job does not exist. A local Job does not survive a restart of the operator. */
   get(name: string, options: RequestOptions): Promise<JobState | undefined>;
-  /** Deletes the Job, its pod and its Secret, without waiting for the pod. Succeeds if they are already gone. */
+  /** Deletes the Job, its pod and its Secrets, without waiting for the pod. Succeeds if they are already gone. */
   delete(name: string, options: RequestOptions): Promise<void>;
 }

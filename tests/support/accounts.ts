@@ -4,6 +4,7 @@
  * @module
  */
 import type { ClassSpec } from "../../src/api/class_schema.ts";
+import { noBuckets } from "../../src/backups/open_bucket.ts";
 import { seededRandom } from "../../src/util/random.ts";
 import { ClassError, type ClassRequest } from "../../src/providers/definition.ts";
 import {
@@ -62,6 +63,7 @@ export class Accounts {
       classes: {
         port: this.classes,
         ownNamespace: OWN_NAMESPACE,
+        openBucket: noBuckets,
         createProvider: (request) => this.#provide(request),
       },
     });

@@ -8,6 +8,7 @@ import type { InspectionEvent } from "xstate";
 import type { ExternalDatabaseClass } from "../../src/api/class_schema.ts";
 import { API_VERSION, CLASS_PLURAL, PLURAL, TAG } from "../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
+import { noBuckets } from "../../src/backups/open_bucket.ts";
 import { hostOperator } from "../../src/cli/runtime/host.ts";
 import { type ServedApi, serveEmbeddedApi } from "../../src/demo/kube_api/serve.ts";
 import { createClasses, installCrds } from "../../src/demo/samples.ts";
@@ -78,7 +79,7 @@ export class Stage implements AsyncDisposable {
     const listening = Promise.withResolvers<ListenAddress>();
     const running = hostOperator({
       config: await configOf(this.server),
-      classes: { ownNamespace: "default", createProvider: () => this.#provider() },
+      classes: { ownNamespace: "default", openBucket: noBuckets, createProvider: () => this.#provider() },
       identity: "tour",
       listen: this.#dashboard,
       pollIntervalMs: POLL_SECONDS * 1_000,

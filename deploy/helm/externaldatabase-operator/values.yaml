@@ -30,12 +30,12 @@ awsRds:
   # Adds the EKS Pod Identity agent to allowNet, if that is set.
   podIdentity: false
 
-# Optional hardening: the host:port of every server that a class uses, such as ["db.example.com:5432"].
+# Optional hardening: the host:port of every server and bucket that a class uses, such as ["db.example.com:5432"].
 # If it is set, the operator can connect only to these hosts, the Kubernetes API and http.url.
 allowNet: []
 # Additional paths that the operator can read, such as those in extraVolumeMounts.
 allowRead: []
-# The Secrets that classes reference: NAME in the release namespace, or NAMESPACE/NAME in another that exists.
+# The Secrets that classes reference, including for backups: NAME in the release namespace, or NAMESPACE/NAME in another that exists.
 # Required if namespaces or connectionSecrets restricts Secret access.
 classSecrets: []
 
@@ -47,7 +47,7 @@ connectionSecrets:
   scope: all
   namespaces: []
 
-# The Jobs that copy PostgreSQL databases run in a dedicated namespace, which the chart creates.
+# The Jobs that copy and back up PostgreSQL databases run in a dedicated namespace, which the chart creates.
 copies:
   enabled: true
   # Defaults to externaldatabase-operator-copies or, if namespaces is set, to the Deployment's name with -copies.
@@ -56,6 +56,7 @@ copies:
   # Defaults to docker.io/library/postgres:{major}. A class's parameter copyImage takes precedence.
   image: ""
   # Names of Secrets that hold registry credentials. Create them in the Jobs' namespace.
+  # The Jobs of backups also pull the operator's image.
   pullSecrets: []
   # The Jobs' pods do not inherit the operator's settings of the same names.
   priorityClassName: ""
@@ -64,7 +65,7 @@ copies:
   affinity: {}
   podLabels: {}
   podAnnotations: {}
-  # Replaces the default: requests of 100m CPU and 128Mi of memory, and a memory limit of 1Gi.
+  # Replaces each container's default: requests of 100m CPU and 128Mi of memory, and a memory limit of 1Gi.
   # Under a ResourceQuota, set everything that it counts, such as limits.cpu.
   resources: {}
 
@@ -166,7 +167,7 @@ networkPolicy:
       podSelector:
         matchLabels:
           k8s-app: kube-dns
-  # Egress to the API server and to HTTPS providers. Restrict this to their addresses if you know them.
+  # Egress to the API server and to HTTPS providers and buckets. Restrict this to their addresses if you know them.
   apiServer:
     cidrs: ["0.0.0.0/0", "::/0"]
     ports: [443, 6443]

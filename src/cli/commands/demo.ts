@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { noBuckets } from "../../backups/open_bucket.ts";
 import { hostOf } from "../../util/address.ts";
 import { createProvider } from "../../providers/index.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -101,6 +102,7 @@ async function serveDemo(
     config: await loadClusterConfig({ clock, kubeconfig, env: () => undefined }),
     classes: {
       ownNamespace: "default",
+      openBucket: noBuckets,
       // Simulated classes share the cloud that `demo console` changes.
       createProvider: (request) =>
         request.provider === "simulated" ? simulated : createProvider(request, providerOptions),

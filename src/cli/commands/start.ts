@@ -5,6 +5,7 @@
  */
 import { tmpdir } from "node:os";
 import { OPERATOR_NAME } from "../../api/constants.ts";
+import { bucketOpener } from "../../backups/open_bucket.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { type ClusterConfig, loadClusterConfig } from "../../kube/config/load.ts";
 import { LocalJobs } from "../../kube/local_jobs/jobs.ts";
@@ -33,7 +34,11 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
     config,
     identity,
     provider: await createShorthandProvider(options.shorthand, providerOptions),
-    classes: { ownNamespace, createProvider: (request) => createProvider(request, providerOptions) },
+    classes: {
+      ownNamespace,
+      openBucket: bucketOpener(options, clock),
+      createProvider: (request) => createProvider(request, providerOptions),
+    },
     lease: options.leaderElect
       ? { namespace: options.leaseNamespace ?? ownNamespace, name: options.leaseName }
       : undefined,

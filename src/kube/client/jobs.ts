@@ -6,6 +6,7 @@
 import {
   BatchV1Api,
   CoreV1Api,
+  type V1Container,
   type V1ContainerStateTerminated,
   type V1ContainerStatus,
   V1Job,
@@ -16,6 +17,7 @@ import {
 } from "@kubernetes/client-node";
 import { MANAGED_BY, OPERATOR_NAME } from "../../api/constants.ts";
 import { describeExit, LOGGING_IN } from "../job_messages.ts";
+import { outcomeOf, successOf } from "../job_outcome.ts";
 import {
   FINISHED_JOB_SECONDS,
   type JobRequest,
@@ -24,6 +26,7 @@ import {
   type PodSettings,
 } from "../jobs_port.ts";
 import { ignoreNotFound, KubeError, type RequestOptions } from "../port.ts";
+import { streamerFlags } from "../streamer_flags.ts";
 import type { Transport } from "../transport/transport.ts";
 import { apiConfiguration, send, type Via } from "./request.ts";
 
@@ -35,6 +38,12 @@ const NOBODY = 65532;
 const OFFICIAL_IMAGE = "docker.io/library/postgres:{major}";
 const READY_FILE = "/tmp/ready";
 const RESULT_FILE = "/dev/termination-log";
+const STREAM_DIR = "/stream";
+/** Deno opens a file in /dev only with all permissions. */
+const STREAMER_RESULT_FILE = "/termination-log";
+/** The names of the containers. */
+const PROGRAM = "copy";
+const STREAMER = "streamer";
 const RESOURCES = { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "1Gi" } };
 
 /** Creates a client for the Jobs in `namespace`. */
@@ -52,8 +61,10 @@ export function createJobs(transport: Transport, namespace: string, pod: PodSett
       const target = { namespace, fieldManager: OPERATOR_NAME };
       const job = { ...target, body: jobFor(request, pod) };
       const created = await call("create", "Creating", (via) => batch.createNamespacedJob(job, via));
-      const secret = { ...target, body: secretFor(request, uidOf(created)) };
-      await call("create", "Creating the Secret of", (via) => core.createNamespacedSecret(secret, via));
+      for (const body of secretsFor(request, uidOf(created))) {
+        const secret = { ...target, body };
+        await call("create", "Creating the Secret of", (via) => core.createNamespacedSecret(secret, via));
+      }
     },
     async get(name, options) {
       const call = sender(name, options);
@@ -93,9 +104,11 @@ function uidOf({ metadata }: V1Job): string {
 }
 
 function jobFor(request: JobRequest, pod: PodSettings): V1Job {
-  const { name, resource, major, command, deadlineSeconds } = request;
+  const { name, resource, streamerEnv, deadlineSeconds } = request;
   const {
     image = OFFICIAL_IMAGE,
+    streamerImage,
+    streamerPullPolicy,
     pullSecrets,
     podLabels,
     podAnnotations,
@@ -103,6 +116,11 @@ function jobFor(request: JobRequest, pod: PodSettings): V1Job {
     runAsUser = NOBODY,
     ...placement
   } = pod;
+  const program = programFor(request, image);
+  const containers = streamerEnv
+    ? [program, streamerFor(name, streamerImage, streamerPullPolicy)].map(withSharedFolder)
+    : [program];
+  const volumes = streamerEnv ? ["tmp", "stream"] : ["tmp"];
   const labels = { ...podLabels, "app.kubernetes.io/name": APPLICATION, [MANAGED_BY]: OPERATOR_NAME };
   const annotations = { "db.my.domain/copy-for": `${resource.namespace}/${resource.name}` };
   return {
@@ -132,56 +150,96 @@ function jobFor(request: JobRequest, pod: PodSettings): V1Job {
             ...(runAsUser !== null && { runAsUser, runAsGroup: runAsUser }),
             seccompProfile: { type: "RuntimeDefault" },
           },
-          volumes: [{ name: "tmp", emptyDir: { sizeLimit: "256Mi" } }],
-          containers: [{
-            name: "copy",
-            image: (request.image ?? image).replaceAll("{major}", String(major)),
-            // The kubelet expands $(NAME), and turns $$ into $. It does not expand the values of `envFrom`.
-            command: command.map((argument) => argument.split("$").join("$$")),
-            env: [{ name: "READY_FILE", value: READY_FILE }, { name: "RESULT_FILE", value: RESULT_FILE }],
-            envFrom: [{ secretRef: { name } }],
-            // Unlike a readiness probe, this stops after its first success, so a busy pod never looks pending again.
-            startupProbe: {
-              exec: { command: ["bash", "-c", `test -e ${READY_FILE}`] },
-              periodSeconds: 1,
-              timeoutSeconds: 5,
-              failureThreshold: deadlineSeconds,
-            },
-            volumeMounts: [{ name: "tmp", mountPath: "/tmp" }],
+          volumes: volumes.map((name) => ({ name, emptyDir: { sizeLimit: "256Mi" } })),
+          containers: containers.map((container) => ({
+            ...container,
             resources,
             securityContext: {
               allowPrivilegeEscalation: false,
               readOnlyRootFilesystem: true,
               capabilities: { drop: ["ALL"] },
             },
-          }],
+          })),
         },
       },
     },
   };
 }
 
-/** The Secret has no {@linkcode MANAGED_BY} label, because that label selects connection Secrets. */
-function secretFor({ name, env }: JobRequest, uid: string): V1Secret {
+function programFor(request: JobRequest, defaultImage: string): V1Container {
+  const { name, image = defaultImage, major, command, deadlineSeconds } = request;
   return {
-    metadata: { name, ownerReferences: [{ apiVersion: "batch/v1", kind: "Job", name, uid }] },
-    type: SECRET_TYPE,
-    immutable: true,
-    stringData: { ...env },
+    name: PROGRAM,
+    image: image.replaceAll("{major}", String(major)),
+    // The kubelet expands $(NAME), and turns $$ into $. It does not expand the values of `envFrom`.
+    command: command.map((argument) => argument.split("$").join("$$")),
+    env: [{ name: "READY_FILE", value: READY_FILE }, { name: "RESULT_FILE", value: RESULT_FILE }],
+    envFrom: [{ secretRef: { name } }],
+    // Unlike a readiness probe, this stops after its first success, so a busy pod never looks pending again.
+    startupProbe: {
+      exec: { command: ["bash", "-c", `test -e ${READY_FILE}`] },
+      periodSeconds: 1,
+      timeoutSeconds: 5,
+      failureThreshold: deadlineSeconds,
+    },
+    volumeMounts: [{ name: "tmp", mountPath: "/tmp" }],
   };
 }
 
+/** The API server refuses the Job if there is no image. */
+function streamerFor(job: string, image = "", imagePullPolicy?: string): V1Container {
+  const flags = [...streamerFlags([STREAM_DIR, STREAMER_RESULT_FILE]), `--allow-read=${STREAM_DIR}`];
+  return {
+    name: STREAMER,
+    image,
+    ...(imagePullPolicy && { imagePullPolicy }),
+    command: ["deno", "run", "--cached-only", ...flags, "main.ts", "stream"],
+    env: [{ name: "RESULT_FILE", value: STREAMER_RESULT_FILE }],
+    envFrom: [{ secretRef: { name: `${job}.${STREAMER}` } }],
+    terminationMessagePath: STREAMER_RESULT_FILE,
+  };
+}
+
+function withSharedFolder({ env = [], volumeMounts = [], ...container }: V1Container): V1Container {
+  return {
+    ...container,
+    env: [...env, { name: "STREAM_DIR", value: STREAM_DIR }],
+    volumeMounts: [...volumeMounts, { name: "stream", mountPath: STREAM_DIR }],
+  };
+}
+
+/** The Secrets have no {@linkcode MANAGED_BY} label, because that label selects connection Secrets. */
+function secretsFor({ name, env, streamerEnv }: JobRequest, uid: string): V1Secret[] {
+  const ownerReferences = [{ apiVersion: "batch/v1", kind: "Job", name, uid }];
+  const secrets = { [name]: env, ...(streamerEnv && { [`${name}.${STREAMER}`]: streamerEnv }) };
+  return Object.entries(secrets).map(([name, stringData]) => ({
+    metadata: { name, ownerReferences },
+    type: SECRET_TYPE,
+    immutable: true,
+    stringData,
+  }));
+}
+
 /** Returns `undefined` if the Job has not had a pod yet. The pod must have been read after the Job. */
-function stateOf({ status: job = {} }: V1Job, pod: V1Pod | undefined): JobState | undefined {
-  const program = programOf(pod);
-  const { terminated, running, waiting } = program?.state ?? {};
-  if (terminated?.exitCode === 0 || job.succeeded) {
-    return { phase: "Succeeded", ...(terminated?.message && { message: terminated.message }) };
-  }
-  const failure = failureOf(job, pod);
+function stateOf({ spec, status: job = {} }: V1Job, pod: V1Pod | undefined): JobState | undefined {
+  const hasStreamer = spec?.template.spec?.containers.some(({ name }) => name === STREAMER);
+  const names = hasStreamer ? [PROGRAM, STREAMER] : [PROGRAM];
+  const exits = names.map((name) => containerOf(pod, name)?.state?.terminated);
+  const outcome = outcomeOf(exits, describeTermination);
+  if (outcome?.phase === "Succeeded" || job.succeeded) return successOf(exits);
+  const failure = failureOf(job, pod, outcome);
   if (failure !== undefined) return { phase: "Failed", ...failure };
-  if (running) return program?.started ? { phase: "Running" } : { phase: "Pending", message: LOGGING_IN };
-  return pod && { phase: "Pending", message: describe(waiting) ?? whyNotOnNode(pod) };
+  return pod && progressOf(pod);
+}
+
+function progressOf(pod: V1Pod): JobState {
+  const { state: { running, terminated, waiting } = {}, started } = containerOf(pod, PROGRAM) ?? {};
+  if (!running && !terminated) return { phase: "Pending", message: describe(waiting) ?? whyNotOnNode(pod) };
+  const obstacle = describe(containerOf(pod, STREAMER)?.state?.waiting);
+  if (obstacle) {
+    return { phase: "Pending", message: `The container ${STREAMER} has not started: ${obstacle}` };
+  }
+  return started || terminated ? { phase: "Running" } : { phase: "Pending", message: LOGGING_IN };
 }
 
 function whyNotOnNode(pod: V1Pod): string {
@@ -191,12 +249,16 @@ function whyNotOnNode(pod: V1Pod): string {
   return describe(unscheduled) ?? "No node has started the pod yet";
 }
 
-function programOf(pod: V1Pod | undefined): V1ContainerStatus | undefined {
-  return pod?.status?.containerStatuses?.find(({ name }) => name === "copy");
+function containerOf(pod: V1Pod | undefined, container: string): V1ContainerStatus | undefined {
+  return pod?.status?.containerStatuses?.find(({ name }) => name === container);
 }
 
 /** Returns the best explanation of a Job that has failed, or `undefined` if it has not. */
-function failureOf(job: V1JobStatus, pod: V1Pod | undefined): { message: string | undefined } | undefined {
+function failureOf(
+  job: V1JobStatus,
+  pod: V1Pod | undefined,
+  outcome: JobState | undefined,
+): Omit<JobState, "phase"> | undefined {
   const status = pod?.status ?? {};
   const failure = job.conditions?.find(({ type, status }) =>
     (type === "Failed" || type === "FailureTarget") && status === "True"
@@ -206,8 +268,7 @@ function failureOf(job: V1JobStatus, pod: V1Pod | undefined): { message: string 
   if (status.phase === "Failed" && status.reason) return { message: describe(status) };
   const hadPod = job.active || job.failed || job.terminating;
   if (pod ? pod.metadata?.deletionTimestamp : hadPod) return { message: "The pod was deleted" };
-  const terminated = programOf(pod)?.state?.terminated;
-  if (terminated) return { message: describeTermination(terminated) };
+  if (outcome !== undefined) return outcome;
   return failure || status.phase === "Failed" ? { message: describe(failure) } : undefined;
 }
 

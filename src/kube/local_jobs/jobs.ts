@@ -7,10 +7,12 @@ import { resolve } from "node:path";
 import type { Clock, TimerId } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
 import { LOGGING_IN } from "../job_messages.ts";
+import { outcomeOf, type ProgramExit } from "../job_outcome.ts";
 import { FINISHED_JOB_SECONDS, type JobRequest, type Jobs, type JobState } from "../jobs_port.ts";
 import { KubeError } from "../port.ts";
 import { pathWithClients } from "./client_programs.ts";
 import { isReady, runProgram } from "./process.ts";
+import { createSharedFolder, streamerProgram } from "./streamer.ts";
 
 /** What {@linkcode LocalJobs} needs. */
 export interface LocalJobsOptions {
@@ -37,14 +39,13 @@ export class LocalJobs implements Jobs, Disposable {
 
   start(request: JobRequest): Promise<void> {
     const { name, deadlineSeconds } = request;
-    const { clock, temporaryFolder } = this.options;
+    const { clock } = this.options;
     if (this.#jobs.has(name)) {
       return Promise.reject(new KubeError("conflict", `The Job ${name} already exists`));
     }
     const message = `DeadlineExceeded: The Job did not finish within ${deadlineSeconds} seconds`;
     const job: LocalJob = {
-      // Other users can write to the temporary folder, so they must not be able to guess the name.
-      folder: resolve(temporaryFolder, `externaldatabase-job-${crypto.randomUUID()}`),
+      folder: this.#newFolder("job"),
       stop: new AbortController(),
       state: { phase: "Pending", message: "The operator is looking for PostgreSQL's client programs" },
       timer: clock.setTimeout(
@@ -53,9 +54,8 @@ export class LocalJobs implements Jobs, Disposable {
       ),
     };
     this.#jobs.set(name, job);
-    this.#run(request, job).then(
-      (state) => this.#finish(name, job, state),
-      (error) => this.#finish(name, job, { phase: "Failed", message: messageOf(error) }),
+    this.#run(request, job).catch((error) =>
+      this.#finish(name, job, { phase: "Failed", message: messageOf(error) })
     );
     return Promise.resolve();
   }
@@ -78,12 +78,32 @@ export class LocalJobs implements Jobs, Disposable {
     for (const name of this.#jobs.keys()) this.#remove(name);
   }
 
-  async #run({ major, command, env }: JobRequest, job: LocalJob): Promise<JobState> {
+  async #run({ name, major, command, env, streamerEnv }: JobRequest, job: LocalJob): Promise<void> {
     const { signal } = job.stop;
     const PATH = await pathWithClients(major, this.options.searchPath, signal);
     signal.throwIfAborted();
     job.state = { phase: "Pending", message: LOGGING_IN };
-    return await runProgram({ command, env: { ...env, PATH } }, job.folder, signal);
+    const programs = [{ command, env, folder: job.folder }];
+    const common: Record<string, string> = { PATH };
+    if (streamerEnv !== undefined) {
+      const [shared, folder] = [this.#newFolder("stream"), this.#newFolder("streamer")];
+      await createSharedFolder(shared, signal);
+      common.STREAM_DIR = shared;
+      programs.push({ ...streamerProgram(streamerEnv, [shared, folder]), folder });
+    }
+    const exits = programs.map((): ProgramExit | undefined => undefined);
+    await Promise.all(programs.map(async ({ command, env, folder }, index) => {
+      exits[index] = await runProgram({ command, env: { ...env, ...common } }, folder, signal);
+      // READY_FILE is removed when its program ends, but an upload goes on.
+      if (exits[0]?.exitCode === 0 && !signal.aborted) job.state = { phase: "Running" };
+      const outcome = outcomeOf(exits);
+      if (outcome !== undefined) this.#finish(name, job, outcome);
+    }));
+  }
+
+  /** Other users can write to the temporary folder, so they must not be able to guess the name. */
+  #newFolder(purpose: string): string {
+    return resolve(this.options.temporaryFolder, `externaldatabase-${purpose}-${crypto.randomUUID()}`);
   }
 
   /** Records the final state, unless the Job has already finished or was deleted. */

@@ -4,8 +4,8 @@
  * @module
  */
 import { join } from "node:path";
-import { describeExit } from "../job_messages.ts";
-import type { JobRequest, JobState } from "../jobs_port.ts";
+import type { ProgramExit } from "../job_outcome.ts";
+import type { JobRequest } from "../jobs_port.ts";
 
 /**
  * Creates the folder `TMPDIR`, runs its arguments and exits with their status. When its input ends, it kills the
@@ -31,14 +31,14 @@ export async function isReady(folder: string): Promise<boolean> {
 }
 
 /**
- * Runs a program with no other variables than `env` and those that name its files, and returns its final state.
+ * Runs a program with no other variables than `env` and those that name its files, and returns how it ended.
  * `folder` must not exist, and is removed afterward. Aborting `signal` kills the program.
  */
 export async function runProgram(
   { command, env }: Pick<JobRequest, "command" | "env">,
   folder: string,
   signal: AbortSignal,
-): Promise<JobState> {
+): Promise<ProgramExit> {
   signal.throwIfAborted();
   const files = { TMPDIR: folder, READY_FILE: join(folder, "ready"), RESULT_FILE: join(folder, "result") };
   const supervisor = new Deno.Command("bash", {
@@ -57,8 +57,7 @@ export async function runProgram(
   try {
     const { code, stderr } = await supervisor.output();
     const result = (await readIfPresent(files.RESULT_FILE))?.slice(0, RESULT_LIMIT);
-    if (code === 0) return { phase: "Succeeded", ...(result && { message: result }) };
-    return { phase: "Failed", message: describeExit(code, result ?? new TextDecoder().decode(stderr)) };
+    return { exitCode: code, message: result ?? (code === 0 ? "" : new TextDecoder().decode(stderr)) };
   } finally {
     signal.removeEventListener("abort", stop);
     await stop();

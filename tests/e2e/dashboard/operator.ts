@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { hostOperator } from "../../../src/cli/runtime/host.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
 import { systemRandom as random } from "../../../src/util/random.ts";
@@ -38,6 +39,7 @@ export async function startOperator(jobs?: Jobs) {
     provider: createSimulatedProvider(cloud, { clock, timeoutMs: 10_000 }),
     classes: {
       ownNamespace: "default",
+      openBucket: noBuckets,
       createProvider: (request) =>
         createProvider(request, { clock, random, timeoutMs: 10_000, caller: "page-test" }),
     },

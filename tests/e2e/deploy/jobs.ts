@@ -65,6 +65,21 @@ const PODS: [status: Manifest, phase: JobState["phase"], cause?: string][] = [
   ],
 ];
 
+const exited = (exitCode: number, message: string) => ({ terminated: { exitCode, message } });
+const RUNNING = { running: {} };
+
+/** The states of a program and its streamer, and what they mean. The message is a part of the actual one. */
+const PAIRS: [program: Manifest, streamer: Manifest, expected: JobState][] = [
+  [RUNNING, { waiting: { reason: "ErrImagePull" } }, { phase: "Pending", message: "ErrImagePull" }],
+  [exited(0, "1.5"), RUNNING, { phase: "Running" }],
+  [exited(0, "1.5"), exited(0, "{}"), { phase: "Succeeded", message: "1.5", streamerResult: "{}" }],
+  [exited(0, "1.5"), exited(1, "denied"), { phase: "Failed", message: "denied" }],
+  [exited(75, "peer"), RUNNING, { phase: "Running" }],
+  [RUNNING, exited(137, ""), { phase: "Failed", message: "SIGKILL" }],
+  [exited(65, "syntax"), exited(75, "peer"), { phase: "Failed", message: "syntax", isBadData: true }],
+  [exited(65, "cut"), exited(1, "outage"), { phase: "Failed", message: "outage" }],
+];
+
 /** Adds the steps to a test in whose cluster the chart is installed and its admission policies are active. */
 export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<void> {
   using operator = await connect(await accountKubeconfig(kube, SYSTEM, NAME));
@@ -192,6 +207,43 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
       await startWithPod(`case-${index}`);
       await setStatus(`${CORE}/pods/case-${index}`, status);
       await assertState(`case-${index}`, phase, cause);
+    }
+  });
+
+  const streaming = createJobs(operator.transport, COPIES, { streamerImage: "operator" });
+  const streamerEnv = { KEY: "bucket" };
+
+  await t.step(
+    "a streamer runs the operator's image, and shares only a folder with the program",
+    async () => {
+      const ofChart = await jobsOfChart(
+        "--set=image.repository=own,image.tag=v1,image.digest=,image.pullPolicy=Never",
+      );
+      await ofChart.start({ ...request("backup"), streamerEnv }, options);
+      const { containers: [program, streamer], shareProcessNamespace } = (await podFor("backup")).spec;
+      assertEquals([streamer.image, streamer.imagePullPolicy, shareProcessNamespace], [
+        "own:v1",
+        "Never",
+        undefined,
+      ]);
+      const keysOf = async ({ envFrom: [{ secretRef }] }: Manifest) =>
+        Object.keys((await send(`${CORE}/secrets/${secretRef.name}`)).data);
+      assertEquals([await keysOf(program), await keysOf(streamer)], [["PASSWORD"], ["KEY"]]);
+      assertEquals(streamer.volumeMounts, program.volumeMounts.slice(1));
+    },
+  );
+
+  await t.step("a Job with a streamer needs both programs, and reports the root cause", async () => {
+    for (const [index, [program, streamer, { message: part = "", ...expected }]] of PAIRS.entries()) {
+      const name = `pair-${index}`;
+      await streaming.start({ ...request(name), streamerEnv }, options);
+      await post(kube, `${CORE}/pods`, await podFor(name));
+      const [first] = container(program).containerStatuses;
+      const containerStatuses = [first, { ...first, name: "streamer", state: streamer }];
+      await setStatus(`${CORE}/pods/${name}`, { containerStatuses });
+      const { message = "", ...state } = (await jobs.get(name, options))!;
+      assertEquals(state, expected, name);
+      assertStringIncludes(message, part);
     }
   });
 

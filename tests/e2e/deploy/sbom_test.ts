@@ -45,6 +45,8 @@ Deno.test("the SBOM is valid and reproducible, and lists runtime packages with d
       "pg-protocol",
       "lru-cache",
       "@aws-sdk/client-rds",
+      "@aws-sdk/client-s3",
+      "age-encryption",
       "@preact/signals",
     ]
   ) {

@@ -22,7 +22,7 @@ export const GATE = `CREATE FUNCTION gate() RETURNS boolean LANGUAGE plpgsql AS 
   RETURN true; END $$;
 CREATE TABLE gated (n int CHECK (gate())); INSERT INTO gated VALUES (1)`;
 
-type Program = Pick<JobRequest, "major" | "command" | "env">;
+type Program = Pick<JobRequest, "major" | "command" | "env" | "streamerEnv">;
 
 /** Starts a program as a local Job, without an operator. Disposing the result deletes the Job. */
 export async function startJob(program: Program) {

@@ -6,6 +6,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { NotSentError } from "../../../src/account/client.ts";
 import { ANNOTATION, PINNED_CLASS } from "../../../src/api/constants.ts";
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
@@ -214,6 +215,7 @@ Deno.test("deleting an unused class closes its provider", () =>
       classes: {
         port: classes,
         ownNamespace: OWN_NAMESPACE,
+        openBucket: noBuckets,
         createProvider: () => {
           opened++;
           const inner = createSimulatedProvider(accounts.cloud("gold"), { clock: world.clock });

@@ -6,6 +6,7 @@
 import { assert } from "@std/assert";
 import type { ExternalDatabaseSpec, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import type { AcceptedTransfer } from "../../../src/api/transfer.ts";
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import type { OperatorDeps } from "../../../src/controller/deps.ts";
 import type { ClassRequest } from "../../../src/providers/definition.ts";
 import type { CallOptions, Database, DatabaseProvider } from "../../../src/providers/provider.ts";
@@ -54,7 +55,9 @@ export async function setUp(world: World) {
     });
     return { ...inner, name: String(name), info };
   };
-  const deps = { classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider } };
+  const deps = {
+    classes: { port: classes, ownNamespace: OWN_NAMESPACE, openBucket: noBuckets, createProvider },
+  };
   const start = (crashPoint?: CrashPoint, runner: Pick<OperatorDeps, "jobs"> = { jobs }) =>
     world.start({ ...deps, ...runner }, crashPoint);
   const process = start();

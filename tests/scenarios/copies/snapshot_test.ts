@@ -5,6 +5,7 @@
  */
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import type { DatabaseProvider, Snapshot } from "../../../src/providers/provider.ts";
 import { GOLD, OWN_NAMESPACE } from "../../support/accounts.ts";
 import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
@@ -27,7 +28,14 @@ async function start(world: World) {
   };
   const classes = new FakeClasses(world.clock);
   classes.apply("gold", { ...GOLD, allowed: { sizeGb: { max: 20 } } }, { isDefault: true });
-  world.start({ classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider: () => provider } });
+  world.start({
+    classes: {
+      port: classes,
+      ownNamespace: OWN_NAMESPACE,
+      openBucket: noBuckets,
+      createProvider: () => provider,
+    },
+  });
   await provision(world, "source");
   const { engine, version, sizeGb, tags } = databaseOf(world, "source");
   /** Creates a resource that restores the snapshot of the same name. Without `change`, there is no snapshot. */

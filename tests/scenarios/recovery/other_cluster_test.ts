@@ -8,6 +8,7 @@ import { assertEquals } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { SECRET_ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import {
   type DatabaseProvider,
   type EnabledLogin,
@@ -63,6 +64,7 @@ class Clusters {
     const classes = {
       port: this.classes,
       ownNamespace: OWN_NAMESPACE,
+      openBucket: noBuckets,
       createProvider: () => this.#provider(),
     };
     this.#process = world.start({ clusterId, classes, provider: undefined });

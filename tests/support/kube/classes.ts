@@ -7,6 +7,7 @@
 import type { ClassSpec, ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
 import { IS_DEFAULT_CLASS } from "../../../src/api/constants.ts";
 import { keyText, type ObjectKey } from "../../../src/api/schema.ts";
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { type Clock, rfc3339 } from "../../../src/util/clock.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import type { ClassesPort } from "../../../src/kube/class_port.ts";
@@ -35,6 +36,7 @@ export const NO_CLASS_CRD: ClassesDeps = {
   },
   createProvider: notInstalled,
   ownNamespace: "operator",
+  openBucket: noBuckets,
 };
 
 /** The classes of one cluster. */

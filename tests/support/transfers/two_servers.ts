@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { GOLD, OWN_NAMESPACE } from "../accounts.ts";
 import { FakeClasses } from "../kube/classes.ts";
@@ -21,6 +22,9 @@ export function twoServers(world: World): { transfers: SimulatedTransfers; deps:
   const createProvider = () => transfers.wrap(world.provider());
   return {
     transfers,
-    deps: { jobs: transfers.jobs, classes: { port, ownNamespace: OWN_NAMESPACE, createProvider } },
+    deps: {
+      jobs: transfers.jobs,
+      classes: { port, ownNamespace: OWN_NAMESPACE, openBucket: noBuckets, createProvider },
+    },
   };
 }

@@ -6,6 +6,7 @@ import {
   assertRejects,
   assertStringIncludes,
 } from "@std/assert";
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { runStart } from "../../../src/cli/commands/start.ts";
 import { describeFailure } from "../../../src/cli/failure.ts";
 import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
@@ -239,7 +240,7 @@ Deno.test("If the Lease expires just before a create, the create is not sent and
     ...await startOptions("--call-timeout 5s"),
     config: await loadClusterConfig({ clock, kubeconfig: fixture.kubeconfig }),
     provider,
-    classes: { ownNamespace: "default", createProvider: () => provider },
+    classes: { ownNamespace: "default", openBucket: noBuckets, createProvider: () => provider },
     identity: "pod-a",
     lease: { namespace: "default", name: "operator" },
   };

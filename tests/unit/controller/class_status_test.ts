@@ -1,4 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
+import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
@@ -37,6 +38,7 @@ async function startTwo(accounts: Accounts, credentialsSecretRef: { name: string
     classes: {
       port: classes,
       ownNamespace: "team-b",
+      openBucket: noBuckets,
       createProvider: ({ credentials }) => {
         const inner = createSimulatedProvider(accounts.cloud("gold"), { clock: world.clock });
         return {

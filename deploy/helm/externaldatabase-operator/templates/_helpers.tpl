@@ -20,7 +20,8 @@
 
 {{/* The JSON for --copy-pod. Empty values are omitted, so that the operator's defaults apply. */}}
 {{- define "edb.copyPod" -}}
-{{- $pod := dict "runAsUser" .Values.runAsUser -}}
+{{- $pod := dict "runAsUser" .Values.runAsUser "streamerImage" (include "edb.image" .) -}}
+{{- with .Values.image.pullPolicy }}{{ $_ := set $pod "streamerPullPolicy" . }}{{ end -}}
 {{- range $key, $value := omit .Values.copies "enabled" "namespace" -}}
 {{- if $value }}{{ $_ := set $pod $key $value }}{{ end -}}
 {{- end -}}

@@ -1,0 +1,45 @@
+/**
+ * Opens the buckets that an operator's Jobs can reach.
+ *
+ * @module
+ */
+import type { PodSettings } from "../kube/jobs_port.ts";
+import type { Clock } from "../util/clock.ts";
+import type { OpenBucket } from "./bucket.ts";
+
+/** The flags that say how the operator runs Jobs. */
+export interface JobFlags {
+  readonly localJobs?: boolean | undefined;
+  readonly copyNamespace?: string | undefined;
+  readonly copyPod?: PodSettings | undefined;
+}
+
+/** The {@linkcode OpenBucket} of an operator that runs no Jobs. */
+export const noBuckets: OpenBucket = () =>
+  refuse(
+    "Backups need Jobs, which this operator does not run. " +
+      "Set the Helm value copies.enabled, or start the operator with --copy-namespace or --local-jobs.",
+  );
+
+/** Returns an {@linkcode OpenBucket} that loads its libraries on first use. */
+export function bucketOpener({ localJobs, copyNamespace, copyPod }: JobFlags, clock: Clock): OpenBucket {
+  const open: OpenBucket = async (url, secret) => {
+    const { openEncryptedBucket } = await import("./encryption/bucket.ts");
+    return await openEncryptedBucket(url, secret, clock);
+  };
+  if (localJobs) return open;
+  if (copyNamespace === undefined) return noBuckets;
+  return (url, secret) => {
+    if (!url.startsWith("s3:")) {
+      return refuse("A file:// URL works only with --local-jobs. Set spec.backups.url to an s3:// URL.");
+    }
+    if (copyPod?.streamerImage === undefined) {
+      return refuse("The Jobs of backups need the operator's image. Set streamerImage in --copy-pod.");
+    }
+    return open(url, secret);
+  };
+}
+
+function refuse(message: string): Promise<never> {
+  return Promise.reject(new Error(message));
+}

@@ -1,0 +1,121 @@
+/**
+ * Implements {@linkcode Store} with S3.
+ *
+ * @module
+ */
+import { unescape } from "node:querystring";
+import {
+  AbortMultipartUploadCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListMultipartUploadsCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  type S3Client,
+} from "@aws-sdk/client-s3";
+import { Upload } from "@aws-sdk/lib-storage";
+import type { Clock } from "../../util/clock.ts";
+import type { ListedObject } from "../bucket.ts";
+import { FILES } from "../layout.ts";
+import type { S3Location } from "./location.ts";
+import { createS3Client } from "./s3_client.ts";
+import { explainS3Error } from "./s3_errors.ts";
+import { absent, guardReads, type Store, type StoredObject } from "./store.ts";
+
+/** The limits of S3. */
+const MAX_PARTS = 10_000;
+const MIN_PART_BYTES = 5 * 2 ** 20;
+
+/** The objects below a prefix. */
+export class S3Store implements Store {
+  readonly #client: S3Client;
+
+  constructor(private readonly location: S3Location, clock: Clock, maxAttempts: number) {
+    this.#client = createS3Client(location, clock, maxAttempts);
+  }
+
+  async *list(folder: string, abortSignal: AbortSignal): AsyncIterable<ListedObject> {
+    const { Bucket, Key: Prefix } = this.#object(folder);
+    let ContinuationToken: string | undefined;
+    do {
+      // Without an encoding, one key with a control character would make the whole page invalid XML.
+      const command = new ListObjectsV2Command({ Bucket, Prefix, ContinuationToken, EncodingType: "url" });
+      const page = await this.#request("s3:ListBucket", async () => {
+        const page = await this.#client.send(command, { abortSignal });
+        // The SDK reads the response of any web server as an empty list.
+        if (page.IsTruncated === false || page.NextContinuationToken) return page;
+        throw new Error("the response is not a complete list");
+      });
+      for (const { Key = "", Size = 0, ETag = "" } of page.Contents ?? []) {
+        const path = page.EncodingType === "url" ? unescape(Key.replaceAll("+", " ")) : Key;
+        yield { key: path.slice(this.location.prefix.length), bytes: Size, version: ETag };
+      }
+      ContinuationToken = page.NextContinuationToken;
+    } while (ContinuationToken);
+  }
+
+  async get(key: string, abortSignal = new AbortController().signal): Promise<StoredObject> {
+    const request = <T>(work: () => Promise<T>) => this.#request("s3:GetObject", work);
+    const command = new GetObjectCommand(this.#object(key));
+    const found = await request(() => this.#client.send(command, { abortSignal }).catch(ignore("NoSuchKey")));
+    if (found === undefined) throw absent(key);
+    return { bytes: found.ContentLength, body: guardReads(found.Body as ReadableStream, request) };
+  }
+
+  async put(key: string, Body: Uint8Array, abortSignal: AbortSignal): Promise<void> {
+    const command = new PutObjectCommand({ ...this.#object(key), Body });
+    await this.#request("s3:PutObject", () => this.#client.send(command, { abortSignal }));
+  }
+
+  async upload(key: string, Body: ReadableStream<Uint8Array>, maxBytes: number): Promise<void> {
+    const upload = new Upload({
+      client: this.#client,
+      params: { ...this.#object(key), Body },
+      partSize: Math.max(MIN_PART_BYTES, Math.ceil(maxBytes / MAX_PARTS)),
+      // One part is filled while another is sent.
+      queueSize: 2,
+      // The operator discards them. A failure to do so here would hide the first error.
+      leavePartsOnError: true,
+    });
+    await this.#request("s3:PutObject", () => upload.done());
+  }
+
+  async delete(key: string, abortSignal: AbortSignal): Promise<void> {
+    const command = new DeleteObjectCommand(this.#object(key));
+    const send = () => this.#client.send(command, { abortSignal }).catch(ignore("NoSuchKey"));
+    await this.#request("s3:DeleteObject", send);
+  }
+
+  async abortUploads(folder: string, abortSignal: AbortSignal): Promise<void> {
+    // MinIO lists uploads only by their whole key.
+    for (const file of [FILES.dump, FILES.privileges]) {
+      const { Bucket, Key: Prefix } = this.#object(`${folder}/${file}`);
+      const list = () =>
+        this.#client.send(new ListMultipartUploadsCommand({ Bucket, Prefix }), { abortSignal });
+      const { Uploads = [] } = await this.#request("s3:ListBucketMultipartUploads", list);
+      for (const { Key, UploadId } of Uploads) {
+        const command = new AbortMultipartUploadCommand({ Bucket, Key, UploadId });
+        const send = () => this.#client.send(command, { abortSignal }).catch(ignore("NoSuchUpload"));
+        await this.#request("s3:AbortMultipartUpload", send);
+      }
+    }
+  }
+
+  close(): void {
+    this.#client.destroy();
+  }
+
+  #object(key: string) {
+    return { Bucket: this.location.bucket, Key: this.location.prefix + key };
+  }
+
+  #request<T>(action: string, work: () => Promise<T>): Promise<T> {
+    return work().catch((error) => Promise.reject(explainS3Error(error, this.location.bucket, action)));
+  }
+}
+
+function ignore(code: string): (error: Error) => undefined {
+  return (error) => {
+    if (error.name !== code) throw error;
+  };
+}

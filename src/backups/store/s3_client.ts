@@ -1,0 +1,106 @@
+/**
+ * Creates an S3 client that uses only the settings in a class's Secret.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import { S3Client } from "@aws-sdk/client-s3";
+import { OPERATOR_NAME } from "../../api/constants.ts";
+import type { Clock } from "../../util/clock.ts";
+import { withDeadline } from "../../util/wait.ts";
+import type { S3Location } from "./location.ts";
+import { guardReads } from "./store.ts";
+
+/** How long the server can be silent. */
+const STALL_MS = 60_000;
+/** `fetch` does not report the progress of a request's body, so the deadline assumes this speed. */
+const SLOWEST_BYTES_PER_MS = 100;
+
+interface SdkRequest {
+  readonly method: string;
+  readonly protocol: string;
+  readonly path: string;
+  readonly query: Readonly<Record<string, string>>;
+  readonly headers: Record<string, string>;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
+}
+
+/** A request got no complete response. */
+export class ConnectionError extends Error {
+  /** Lets the SDK use its remaining attempts. */
+  readonly $retryable = {};
+}
+
+/** Creates a client, without a request. */
+export function createS3Client(location: S3Location, clock: Clock, maxAttempts: number): S3Client {
+  const { endpoint, region, credentials, ca } = location;
+  const client = new S3Client({
+    ...(endpoint !== undefined && { endpoint, forcePathStyle: true }),
+    region,
+    credentials: { ...credentials },
+    maxAttempts,
+    requestHandler: createHandler(ca, clock) as never,
+    expectContinueHeader: false,
+    // Many other servers lack the newer checksums of AWS.
+    requestChecksumCalculation: "WHEN_REQUIRED",
+    responseChecksumValidation: "WHEN_REQUIRED",
+    // The SDK would otherwise read these from the environment, config files and system information.
+    retryMode: "standard",
+    defaultsMode: "standard",
+    useDualstackEndpoint: false,
+    useFipsEndpoint: false,
+    useArnRegion: false,
+    disableS3ExpressSessionAuth: true,
+    disableClockSkewCorrection: false,
+    authSchemePreference: [],
+    sigv4aSigningRegionSet: [region],
+    ignoreConfiguredEndpointUrls: true,
+    defaultUserAgentProvider: () => Promise.resolve([[OPERATOR_NAME, "1"]]),
+    userAgentAppId: OPERATOR_NAME,
+  });
+  // A bucket with Object Lock refuses an upload without a checksum, and every server knows this one.
+  client.middlewareStack.add((next) => (args) => {
+    const { method, headers, body = "" } = args.request as SdkRequest;
+    if (method === "PUT") headers["content-md5"] = createHash("md5").update(body).digest("base64");
+    return next(args);
+  }, { step: "build" });
+  return client;
+}
+
+/** The timeout of the SDK's own handler would also end a download that only waits for a busy database. */
+function createHandler(ca: string | undefined, clock: Clock) {
+  const client = Deno.createHttpClient({ caCerts: ca === undefined ? [] : [ca], http2: false });
+  return {
+    async handle(request: SdkRequest, { abortSignal }: { abortSignal?: AbortSignal } = {}) {
+      const { method, protocol, path, body, headers: { host, "content-length": _, ...headers } } = request;
+      const query = Object.entries(request.query).map((pair) => pair.map(encodeURIComponent).join("="));
+      const stop = new AbortController();
+      const within = <T>(ms: number, work: () => Promise<T>) =>
+        withDeadline({ clock, ms, action: "The request", signal: abortSignal }, work).catch((cause) => {
+          stop.abort();
+          throw new ConnectionError("The connection failed", { cause });
+        });
+      const init = {
+        client,
+        method,
+        // A writer can give an object a Content-Encoding, and failing to decode it would look like an outage.
+        headers: { ...headers, "accept-encoding": "identity" },
+        body: body ?? null,
+        redirect: "manual" as const, // Following a redirect would leak the signed request.
+        signal: stop.signal,
+      };
+      const send = () => fetch(`${protocol}//${host}${path}?${query.join("&")}`, init);
+      const response = await within(STALL_MS + (body?.length ?? 0) / SLOWEST_BYTES_PER_MS, send);
+      return {
+        response: {
+          statusCode: response.status,
+          headers: Object.fromEntries(response.headers),
+          body: guardReads(response.body ?? new Blob().stream(), (read) => within(STALL_MS, read)),
+        },
+      };
+    },
+    updateHttpClientConfig() {},
+    httpHandlerConfigs: () => ({}),
+    destroy: () => client[Symbol.dispose](),
+  };
+}

@@ -1,0 +1,62 @@
+/**
+ * Explains a failed S3 request. The server's own text is left out, because it can quote an access key, and because a
+ * request ID or a port in it would change the status on each attempt.
+ *
+ * @module
+ */
+import { messageOf } from "../../util/text.ts";
+import { DeadlineError } from "../../util/wait.ts";
+import { BucketError } from "../bucket.ts";
+import { ConnectionError } from "./s3_client.ts";
+
+const SECRET = "in the Secret of spec.backups";
+const CHECK_SERVER = `check the S3 server, and AWS_ENDPOINT_URL ${SECRET}`;
+
+/** Returns the error for a request that needs the IAM permission `action`. */
+export function explainS3Error(cause: unknown, bucket: string, action: string): BucketError {
+  if (cause instanceof BucketError) return cause;
+  const [problem, fix] = cause instanceof ConnectionError ? unanswered(cause.cause) : answered(cause, action);
+  return new BucketError("unavailable", `The bucket ${bucket} ${problem}. An administrator must ${fix}.`, {
+    cause,
+  });
+}
+
+function unanswered(cause: unknown): [string, string] {
+  if (cause instanceof Deno.errors.NotCapable) {
+    return [
+      "is on a host that the operator may not connect to",
+      "add its host and port to the Helm value allowNet",
+    ];
+  }
+  // `fetch` tells a certificate's fault from others only in its text.
+  if (cause instanceof Error && /invalid peer certificate/.test(cause.message + messageOf(cause.cause))) {
+    return ["has a certificate that cannot be verified", `check ca.crt and AWS_ENDPOINT_URL ${SECRET}`];
+  }
+  const problem = cause instanceof DeadlineError ? "did not answer in time" : "cannot be reached";
+  return [problem, `check the S3 server, any NetworkPolicy, and AWS_ENDPOINT_URL ${SECRET}`];
+}
+
+function answered(cause: unknown, action: string): [string, string] {
+  const { name = "", $metadata } = cause as { name?: string; $metadata?: { httpStatusCode?: number } };
+  const status = $metadata?.httpStatusCode;
+  if (status === undefined) return [`could not complete ${action}: ${messageOf(cause)}`, CHECK_SERVER];
+  const code = /^[A-Za-z]{1,64}$/.test(name) ? `${name}, ` : "";
+  return [`refused ${action} (${code}HTTP ${status})`, fixFor(name, status)];
+}
+
+function fixFor(code: string, status: number): string {
+  switch (code) {
+    case "NoSuchBucket":
+      return "create the bucket, or correct spec.backups.url";
+    case "InvalidAccessKeyId":
+    case "SignatureDoesNotMatch":
+      return `correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY ${SECRET}`;
+    case "AccessDenied":
+      return "allow that action for the access key";
+    case "PermanentRedirect":
+    case "AuthorizationHeaderMalformed":
+      return `set AWS_REGION ${SECRET} to the bucket's region`;
+    default:
+      return status === 507 || code.endsWith("QuotaExceeded") ? "give the bucket more space" : CHECK_SERVER;
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * The *streamer*: the program of a Job that carries a dump between the shared folder and the bucket.
+ *
+ * @module
+ */
+import type { ProgramExit } from "../../kube/job_outcome.ts";
+import { EXIT_BAD_DATA, EXIT_PEER_FAILED } from "../../kube/jobs_port.ts";
+import type { Clock } from "../../util/clock.ts";
+import { messageOf } from "../../util/text.ts";
+import { BucketError, type StreamTask } from "../bucket.ts";
+import { decryptStream, encryptStream } from "../encryption/streams.ts";
+import { FILES } from "../layout.ts";
+import type { DumpDigests } from "../manifest.ts";
+import type { Location } from "../store/location.ts";
+import { openStore } from "../store/open.ts";
+import type { Store } from "../store/store.ts";
+import { PeerError, SharedFolder } from "./shared_folder.ts";
+
+type Upload = Extract<StreamTask, { direction: "upload" }> & { readonly recipient: string };
+type Download = Extract<StreamTask, { direction: "download" }> & { readonly identities: readonly string[] };
+
+/** The value of `STREAM_CONFIG`. An upload has no key that decrypts or signs. */
+export type StreamerConfig = (Upload | Download) & { readonly location: Location };
+
+/** One failed request should not waste hours of work. */
+const MAX_ATTEMPTS = 4;
+/** A dump can be larger than its database, because it holds binary and compressed values as text. */
+const MAX_GROWTH = 2;
+
+/** Does the task. The process must then exit, because opening a FIFO cannot be canceled. */
+export async function runStreamer(
+  config: StreamerConfig,
+  folder: string,
+  clock: Clock,
+): Promise<ProgramExit> {
+  const shared = new SharedFolder(folder, clock);
+  const work = async () => {
+    const store = await openStore(config.location, clock, MAX_ATTEMPTS);
+    await shared.waitForPeer();
+    if (config.direction === "upload") return JSON.stringify(await upload(config, store, shared));
+    await download(config, store, shared);
+    return "";
+  };
+  try {
+    return { exitCode: 0, message: await Promise.race([work(), shared.watchPeer()]) };
+  } catch (error) {
+    await shared.mark("failed");
+    return exitFor(error);
+  }
+}
+
+async function upload(task: Upload, store: Store, shared: SharedFolder): Promise<DumpDigests> {
+  const send = async (name: keyof DumpDigests) => {
+    const requireComplete = new TransformStream<Uint8Array, Uint8Array>({
+      flush() {
+        if (!shared.has("complete")) throw new PeerError();
+      },
+    });
+    const file = await shared.open(name, "read");
+    // The peer must find `failed` by the time that its pipe breaks.
+    const plain = file.readable.pipeThrough(requireComplete, { preventCancel: true });
+    const [key, maxBytes] = [`${task.folder}/${FILES[name]}`, task.sourceBytes * MAX_GROWTH];
+    return await encryptStream(plain, task.recipient, (body) => store.upload(key, body, maxBytes));
+  };
+  return { dump: await send("dump"), privileges: await send("privileges") };
+}
+
+async function download(task: Download, store: Store, shared: SharedFolder): Promise<void> {
+  const receive = async (name: keyof DumpDigests, file: Deno.FsFile) => {
+    const key = `${task.folder}/${FILES[name]}`;
+    for await (
+      const block of await decryptStream(key, await store.get(key), task.digests[name], task.identities)
+    ) {
+      for (let at = 0; at < block.length;) at += await file.write(block.subarray(at));
+    }
+  };
+  await receive("privileges", await shared.create("privileges"));
+  // The FIFO stays open until the process exits, so the peer finds `complete` or `failed` at its end.
+  await receive("dump", await shared.open("dump", "write"));
+  await shared.mark("complete");
+}
+
+function exitFor(error: unknown): ProgramExit {
+  // A store reports the failure of its input as the cause of its own.
+  if (error instanceof BucketError && error.cause instanceof PeerError) return exitFor(error.cause);
+  if (error instanceof Deno.errors.BrokenPipe) return exitFor(new PeerError());
+  const message = messageOf(error);
+  if (error instanceof PeerError) return { exitCode: EXIT_PEER_FAILED, message };
+  const isBadData = error instanceof BucketError && error.kind !== "unavailable";
+  return { exitCode: isBadData ? EXIT_BAD_DATA : 1, message };
+}
