@@ -41,9 +41,10 @@ export function createLazyProvider(
       get: (_, method) =>
         Reflect.get(own, method) ?? (method === "then" ? undefined : forward(method, partOf)),
     });
-  // These two methods return at once, and only the methods of their results do I/O.
+  // These methods return at once, and only the methods of their results do I/O.
   const ends = {
     source: (transfer: TransferRef) => standIn(({ transfers }) => transfers!.source(transfer)),
+    backupSource: (description: unknown) => standIn(({ transfers }) => transfers!.backupSource(description)),
     target: (transfer: TransferRef) => standIn(({ transfers }) => transfers!.target(transfer)),
   };
   const capability = (name: Capability) =>

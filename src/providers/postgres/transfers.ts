@@ -5,6 +5,8 @@
  */
 import type { TransferKind } from "../../api/transfer.ts";
 import type { Source, Target, TransferRef, Transfers } from "../provider.ts";
+import { backupSource, ownDatabase } from "./backup/source.ts";
+import { backupTarget, trialTarget } from "./backup/target.ts";
 import { copyTarget } from "./copy/target.ts";
 import { purgeLeftBehind, retire } from "./move/old_database.ts";
 import { moveSource } from "./move/source.ts";
@@ -21,6 +23,10 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Restore: { source: databaseSource, target: restoreTarget },
   Undo: { source: () => REPLACED_DATA, target: undoTarget },
   Move: { source: moveSource, target: moveTarget },
+  Backup: { source: ownDatabase, target: backupTarget },
+  ScheduledBackup: { source: ownDatabase, target: backupTarget },
+  // Without its description, a backup can only be closed.
+  Trial: { source: () => backupSource(undefined), target: trialTarget },
 };
 
 /** Creates the provider's {@linkcode Transfers}. */
@@ -28,6 +34,7 @@ export function createTransfers(perform: Perform): Transfers {
   const steps = stepsOf(perform);
   return {
     source: (transfer) => ENDS[transfer.kind].source(steps, transfer),
+    backupSource,
     target(transfer) {
       const target = ENDS[transfer.kind].target(steps, transfer);
       return {

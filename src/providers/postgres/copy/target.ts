@@ -14,7 +14,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { force } from "../users/access.ts";
 import { admitRoles } from "../connect_roles.ts";
 import { dropLogin, resetAccess, revokeGrants } from "../dump/access.ts";
-import type { Description } from "../dump/description.ts";
+import { type Description, encodingFor, settingsFor } from "../dump/description.ts";
 import { cannotCopy, compare, contentsOf, wantsTemplate } from "../dump/fidelity.ts";
 import { copyProgram } from "../dump/program.ts";
 import { setSettings, trySettings } from "../dump/settings.ts";
@@ -72,9 +72,9 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   const { state, copy } = found.database;
   requireState(found, owner, state === "Provisioning" && copy !== undefined && copy.attempt < attempt);
   const { major } = versionOf(found.row.version);
-  if (major < source.connection.major) {
+  if (major < source.major) {
     throw cannotCopy(
-      `The source runs PostgreSQL ${source.connection.major}. Choose that version or a later one.`,
+      `The source runs PostgreSQL ${source.major}. Choose that version or a later one.`,
     );
   }
   const sameNamespace = source.namespace === found.database.tags[TAG.namespace];
@@ -100,9 +100,10 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   }
   if (found.record!.template !== undefined && !contents.empty) contents = await makeEmpty(true, undefined);
   const { skip, notices } = compare(source.contents, contents, found, "copy");
+  const encoding = encodingFor(source, contents);
   if (sameNamespace) await createGroups(session, found, source.sharing);
   const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, sameNamespace);
-  const { settings, notices: unset } = await trySettings(session, found, source.settings);
+  const { settings, notices: unset } = await trySettings(session, found, settingsFor(source, found.owner));
   const opened = saveRecord(found, {
     ...found.record!,
     copy: { ...found.record!.copy, attempt, stage: "opened", settings, sameNamespace },
@@ -112,8 +113,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   const program = copyProgram({
     source: source.connection,
     target: await admit(step, found, owner, login, opened),
-    // COPY does not check SQL_ASCII input, and would store text that the target cannot read.
-    encoding: (source.contents.encoding === "SQL_ASCII" ? contents : source.contents).encoding,
+    encoding,
     owner: found.owner,
     forcing: source.forcing,
     skip,

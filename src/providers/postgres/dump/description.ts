@@ -1,13 +1,18 @@
 /** The result of inspecting the source of a copy or a restore. @module */
-import type { Contents } from "./fidelity.ts";
+import { cannotCopy, type Contents } from "./fidelity.ts";
 import type { Forcing } from "./row_security.ts";
-import type { SourceSettings } from "./settings.ts";
+import { type SourceSettings, withOwnerSchema } from "./settings.ts";
 import type { Sharing } from "./sharing.ts";
+
+/** The options of CREATE DATABASE that give a database's encoding and locale. */
+export type LocaleOptions = Readonly<Record<string, string | null>>;
 
 /** What a source holds. */
 export interface Description {
   readonly major: number;
-  readonly namespace: string | undefined;
+  readonly namespace?: string | undefined;
+  /** The name of its owner role. */
+  readonly owner: string;
   readonly contents: Contents;
   readonly sharing: Sharing;
   /** The first few types that were created in it. */
@@ -19,4 +24,22 @@ export interface Description {
   readonly notices: readonly string[];
   /** What loading its dump changes, in a restore too. */
   readonly loadNotices: readonly string[];
+  /** Set if the source is a backup, whose database had this `locale`. */
+  readonly backup?: { readonly locale: LocaleOptions };
+}
+
+/** Returns the source's settings for a target with this owner role. */
+export function settingsFor({ settings, contents, owner }: Description, targetOwner: string): SourceSettings {
+  return contents.hasOwnerSchema && owner !== targetOwner ? withOwnerSchema(settings, owner) : settings;
+}
+
+/** Returns the encoding in which a target needs the dump. Throws `rejected` if a backup has another. */
+export function encodingFor({ contents: { encoding }, backup }: Description, target: Contents): string {
+  if (encoding !== "SQL_ASCII" || target.encoding === encoding) return encoding;
+  // COPY does not check SQL_ASCII input, and would store text that the target cannot read.
+  if (backup === undefined) return target.encoding;
+  throw cannotCopy(
+    `The backup has the encoding SQL_ASCII, which cannot be converted to ${target.encoding}. ` +
+      "Copy it to a database with the encoding SQL_ASCII.",
+  );
 }

@@ -27,8 +27,11 @@ export const dumped = (catalog: string) =>
 const RELATIONS = `pg_class o WHERE ${dumped("pg_class")} AND relpersistence <> 't'`;
 const DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database())";
 
+/** What a notice calls the target. */
+export type Noun = "copy" | "restored database" | "moved database";
+
 /** A query for the names of objects, and the text about the first few of them. */
-type Finding = readonly [query: string, describe: (names: string) => string];
+type Finding = readonly [query: string, describe: (names: string, noun: Noun) => string];
 
 const REFUSALS: readonly Finding[] = [[
   `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
@@ -69,26 +72,27 @@ const NOTICES: readonly Finding[] = [[
   `SELECT oid::regproc FROM pg_proc o WHERE proacl IS NOT NULL AND NOT (${dumped("pg_proc")})
     AND NOT pg_has_role(proowner, 'USAGE') AND NOT has_function_privilege('public', oid, 'EXECUTE')
     AND NOT EXISTS (SELECT 1 FROM pg_init_privs WHERE classoid = 'pg_proc'::regclass AND objoid = o.oid)`,
-  (names) =>
-    `Every user of the copy may be able to call ${names}. Ask an administrator to revoke that again.`,
+  (names, noun) =>
+    `Every user of the ${noun} may be able to call ${names}. Ask an administrator to revoke that again.`,
 ], [
   `SELECT name FROM ${GRANTS} WHERE NOT pg_has_role(owner, 'USAGE') AND role <> ALL($1::text[])
     AND (id < 16384 OR EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (catalog, id, 'e')))
   UNION SELECT 'future objects of ' || defaclrole::regrole FROM pg_default_acl
     WHERE pg_get_userbyid(defaclrole) <> ALL($1::text[])`,
-  (names) => `The copy may lack an administrator's grants on ${names}. Ask an administrator to repeat them.`,
+  (names, noun) =>
+    `The ${noun} may lack an administrator's grants on ${names}. Ask an administrator to repeat them.`,
 ], [
   `SELECT DISTINCT pg_get_userbyid(owner) FROM (SELECT relowner FROM ${RELATIONS} AND relkind NOT IN ('i', 'I')
     UNION SELECT proowner FROM pg_proc o WHERE ${dumped("pg_proc")}) o (owner)
   WHERE pg_get_userbyid(owner) <> ALL($1::text[])`,
-  (names) => `The objects of the roles ${names} belong to the database's owner in the copy.`,
+  (names, noun) => `The objects of the roles ${names} belong to the database's owner in the ${noun}.`,
 ], [
   `SELECT 'subscription ' || subname FROM pg_subscription WHERE subdbid = ${DATABASE}
   UNION ALL SELECT 'event trigger ' || evtname FROM pg_event_trigger o WHERE ${dumped("pg_event_trigger")}
   UNION ALL SELECT DISTINCT 'security labels of ' || provider FROM pg_seclabel
   UNION ALL SELECT DISTINCT 'tablespace ' || spcname FROM pg_tablespace t, ${RELATIONS} AND reltablespace = t.oid
   UNION ALL SELECT 'the comment on the database' WHERE shobj_description(${DATABASE}, 'pg_database') <> ''`,
-  (names) => `The copy lacks ${names}. Create them again if you need them.`,
+  (names, noun) => `The ${noun} lacks ${names}. Create them again if you need them.`,
 ]];
 
 interface Extension {
@@ -120,9 +124,12 @@ export interface Contents {
   readonly trusted: Readonly<Record<string, string>>;
 }
 
+/** The extensions that can be {@linkcode Extension.isOptional}. */
+export const OPTIONAL_EXTENSIONS = ["pg_stat_statements", "pgaudit"];
+
 /** SQL that is true if the extension `e` is {@linkcode Extension.isOptional}. A view's rule and type are its parts. */
 const IS_OPTIONAL =
-  `CASE WHEN extname IN ('pg_stat_statements', 'pgaudit') AND extconfig IS NULL THEN NOT EXISTS (
+  `CASE WHEN extname = ANY('{${OPTIONAL_EXTENSIONS}}') AND extconfig IS NULL THEN NOT EXISTS (
   WITH RECURSIVE parts (catalog, id) AS (SELECT e.tableoid, e.oid
     UNION SELECT classid, objid FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE deptype IN ('e', 'i'))
   SELECT FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE (classid, objid) NOT IN (TABLE parts)
@@ -162,11 +169,11 @@ export async function contentsOf(inner: Session): Promise<Contents> {
  *
  * @param roles The database's owner, and then its other roles.
  */
-export async function checkSource(inner: Session, roles: readonly string[]): Promise<string[]> {
+export async function checkSource(inner: Session, roles: readonly string[], noun: Noun): Promise<string[]> {
   const find = async (findings: readonly Finding[], values?: unknown[]) => {
     const lists = findings.map(([query]) => `to_json(array(SELECT n::text FROM (${query}) q (n) LIMIT 4))`);
     const [row] = await inner.query<{ found: string[][] }>(`SELECT ARRAY[${lists}] AS found`, values);
-    return row!.found.flatMap((names, n) => names.length === 0 ? [] : findings[n]![1](listed(names)));
+    return row!.found.flatMap((names, n) => names.length === 0 ? [] : findings[n]![1](listed(names), noun));
   };
   const [refusal] = await find(REFUSALS);
   if (refusal !== undefined) throw cannotCopy(refusal);
@@ -207,9 +214,11 @@ export function wantsTemplate(source: Contents, target: Contents): boolean {
 /** Returns the statements that install the missing extensions, each after those that it requires. */
 function installStatements(source: Contents, target: Contents): string[] {
   const statements = new Set<string>();
+  const visited = new Set<string>(); // A backup's description could have a cycle.
   const install = ({ name, schema, requires }: Extension) => {
     const present = target.extensions.find((each) => each.name === name);
-    if (present?.schema === schema) return;
+    if (present?.schema === schema || visited.has(name)) return;
+    visited.add(name);
     source.extensions.filter((each) => requires.includes(each.name)).forEach(install);
     const quoted = identifier(printable(schema));
     if (!target.schemas.some((each) => each.name === schema)) {
@@ -228,7 +237,7 @@ export function compare(
   source: Contents,
   target: Contents,
   { name: database }: CatalogEntry,
-  noun: "copy" | "restored database" | "moved database",
+  noun: Noun,
 ): { readonly skip: readonly string[] } & Differences {
   const create = installStatements(source, target);
   if (create.length > 0) {

@@ -1,5 +1,6 @@
 /**
  * The program that copies a database: `pg_dump` piped into `pg_restore`, with a watchdog on the source.
+ * A backup runs only the first half, and its load only the second. The Job's streamer then stands in for the other.
  *
  * The script is a constant. Names reach libpq only in environment variables, which it never parses as
  * connection strings.
@@ -14,6 +15,7 @@ import { identifier } from "../statements.ts";
 import { encodeGrantees, LIST_GRANTS, REPEAT_GRANTS } from "./grants.ts";
 import { LIST_REVOKES, REPEAT_REVOKES } from "./revokes.ts";
 import { FORCE_AGAIN, type Forcing, REQUIRE_SAFE_BYPASS } from "./row_security.ts";
+import { STREAM_FUNCTIONS } from "./stream.ts";
 import { LIST_VIEWS, REFRESH_ENTRIES, REFRESH_VIEWS } from "./views.ts";
 
 /** How long the program waits for {@linkcode CopyPlan.mayStart}. */
@@ -22,6 +24,9 @@ const START_TIMEOUT = "10 minutes";
 const BLOCKING_SECONDS = 5;
 /** Linux limits an environment variable to 128 KiB, and a CA bundle can be larger. */
 const CA_PART = /[^]{1,65536}/g;
+
+/** Stands for the Job's streamer as the source of a dump. */
+export const STREAM = "stream";
 
 /** The address and login that the copy Job uses for the source or the target. */
 export interface Connection extends LoginCredentials {
@@ -71,7 +76,8 @@ const WATCHDOG = `DO $$ DECLARE dump int[]; BEGIN LOOP
   IF EXISTS (SELECT 1 FROM pg_locks WHERE CASE WHEN waitstart < clock_timestamp() - interval '${BLOCKING_SECONDS} s'
       THEN pg_blocking_pids(pid) && dump END) THEN
     PERFORM pg_terminate_backend(pid) FROM unnest(dump) pid;
-    RAISE 'The dump was ended because it blocked another session of the source for ${BLOCKING_SECONDS} seconds.';
+    RAISE 'The dump was ended because it blocked another session of the source for ${BLOCKING_SECONDS} seconds. '
+      'Run migrations and other statements that lock whole tables at another time, or replace TRUNCATE with DELETE.';
   END IF;
   PERFORM pg_sleep(0.25);
 END LOOP; END $$`;
@@ -96,7 +102,7 @@ END LOOP; END $$;`;
 const SCRIPT = `set -u -o pipefail
 export LC_ALL=C PGCONNECT_TIMEOUT=20 PGGSSENCMODE=disable
 HOME=$(mktemp -d "\${TMPDIR:-/tmp}/copy.XXXXXX") && cd "$HOME" || exit
-trap 'rm -rf "$HOME"' EXIT
+trap '[ $MODE = copy -o -e succeeded ] || : > "$STREAM_DIR/failed"; rm -rf "$HOME"' EXIT
 link='--dbname=${[...KEEPALIVES, TCP_TIMEOUT].join(" ")}'
 
 use() {
@@ -126,7 +132,7 @@ dump() {
   inspect || return
   # pg_dump takes its snapshot as soon as it has connected, before it waits for any lock.
   echo "\${EPOCHREALTIME:-$(date +%s)}" > snapshot_time
-  pg_dump "$link" --no-password --format=custom --compress=0 --encoding="$ENCODING" --lock-wait-timeout=30s \\
+  pg_dump "$link" --no-password --format=custom --compress=$COMPRESSION --encoding="$ENCODING" --lock-wait-timeout=30s \\
     --no-acl --no-subscriptions --no-security-labels 2> dump.log &
   pid=$!
   while kill -0 $pid 2> /dev/null; do
@@ -152,34 +158,53 @@ restore() {
 # The source's code can let someone in by changing the login's password or the database's privileges. It can undo
 # neither unnoticed: it does not know the password, and each change gives the database's row a new xmin.
 seal() { sql TARGET -c 'SELECT xmin FROM pg_database WHERE datname = current_database()'; }
+is_sealed() { [ "$(seal 2> seal.log)" = "$before" ]; }
 finish() {
   printf '%s\\n' '\\set keys \`cat keys\`' "$FINISH_TARGET" |
     sql TARGET -v ON_ERROR_STOP=1 -v owner="$OWNER" -v grantees="$GRANTEES"
 }
-
-if before=$(seal 2> restore.log) && await_start && dump | restore 2> restore.log &&
-  finish 2> restore.log; then
+complete_target() {
+  finish 2> restore.log || return
   # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
-  sql TARGET -c 'SET statement_timeout = 60000' -c ANALYZE
-  [ $? -le 1 ] && [ "$(seal 2> seal.log)" = "$before" ] && { cat snapshot_time > "$RESULT_FILE"; exit 0; }
+  [ -z "$ANALYZE" ] || sql TARGET -c 'SET statement_timeout = 60000' -c "$ANALYZE"
+  [ $? -le 1 ] && is_sealed && return
   echo "ERROR: The access to the new database changed or was lost during the restore." \\
     "Remove any code from the source that alters roles or the database." | cat - seal.log > restore.log
-fi
+  return 1
+}
+
+${STREAM_FUNCTIONS}
+
+: > restore.log > snapshot_time
+case $MODE in
+  copy) before=$(seal 2> restore.log) && await_start && dump | restore 2> restore.log && complete_target;;
+  backup) open_stream && await_start && upload;;
+  load) open_stream && before=$(seal 2> restore.log) && touch "$READY_FILE" && download && complete_target;;
+esac && { cat snapshot_time > "$RESULT_FILE"; : > succeeded; exit 0; }
+
 # A failed dump also fails the restore, so its error comes first. DETAIL and CONTEXT can quote rows.
 cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore: error)' \\
   signal.log watchdog.log dump.log restore.log 2> /dev/null | grep -av 'output file: Broken pipe' | head -n 2 | cut -c 1-400)
 if grep -aq '^pg_restore: error.* does not exist' restore.log && grep -aq '^CONTEXT: .* function ' restore.log; then
-  cause="$cause. A function that uses a name without its schema needs its own search_path during a copy."
+  cause="$cause. A function that uses a name without its schema needs its own search_path when a dump is loaded."
   cause="$cause In the source, run this with that function's name: ALTER FUNCTION name SET search_path FROM CURRENT;"
+fi
+code=1
+if streamer_failed; then
+  code=75 cause="The program that reaches the bucket ended early or did not start." # EX_TEMPFAIL
+elif is_bad_backup; then
+  code=65 # EX_DATAERR
 fi
 echo "\${cause:=pg_dump or pg_restore was ended without an error message.}" >&2
 echo "$cause" > "$RESULT_FILE"
-exit 1`;
+exit $code`;
 
 /** What {@linkcode copyProgram} needs. */
 export interface CopyPlan {
-  readonly source: Connection;
+  readonly source: Connection | typeof STREAM;
   readonly target: Connection;
+  /** Whether the target is dropped afterward, and so needs no statistics. */
+  readonly isTrial?: boolean;
   /**
    * An SQL boolean expression. After it has logged in, the program reads nothing until this is true on the source.
    * It fails after {@linkcode START_TIMEOUT}, or if its session is ended. The search path is `pg_catalog`.
@@ -201,8 +226,38 @@ export interface CopyPlan {
   } | undefined;
 }
 
-/** Returns the program, which needs the client programs of the target's version. */
+type DumpPlan = Pick<CopyPlan, "encoding" | "forcing" | "mayStart"> & { readonly source: Connection };
+
+const COMMAND = ["bash", "-c", SCRIPT];
+
+/** Returns the program that fills a target. It needs the client programs of the target's version. */
 export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
+  const { source, target: { major } } = plan;
+  const input: Record<string, string> = source === STREAM
+    ? { MODE: "load" }
+    : { MODE: "copy", COMPRESSION: "0", ...dumpVariables({ ...plan, source }) };
+  return { major, image, command: COMMAND, env: { ...input, ...loadVariables(plan) } };
+}
+
+/** Returns the program that gives a dump to the streamer. It uses gzip, which every `pg_restore` can read. */
+export function backupProgram(plan: DumpPlan, image?: string): TransferProgram {
+  const env = { MODE: "backup", COMPRESSION: "1", ...dumpVariables(plan) };
+  return { major: plan.source.major, image, command: COMMAND, env };
+}
+
+function dumpVariables({ source, encoding, forcing, mayStart = "" }: DumpPlan): Record<string, string> {
+  return {
+    ...variables("SOURCE", source),
+    ENCODING: encoding,
+    MAY_START: mayStart,
+    AWAIT_START,
+    WATCHDOG,
+    CHECK_SOURCE: REQUIRE_SAFE_BYPASS,
+    LIST_KEYS: [LIST_REVOKES, LIST_GRANTS, ...(forcing === "none" ? [] : [LIST_VIEWS])].join(" UNION ALL "),
+  };
+}
+
+function loadVariables(plan: CopyPlan): Record<string, string> {
   const { grantees = new Map(), omitted = [] } = plan.sharing ?? {};
   const kinds = `EVENT TRIGGER|${plan.sharing ? "PUBLICATION TABLES IN SCHEMA" : "PUBLICATION"}`;
   const publications = omitted.flatMap((name) => [
@@ -214,32 +269,19 @@ export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
     entry.replace(/[\r\n]/g, " ").replace(/[$()*+.?[\\^{|]/g, "\\$&")
   );
   const skip = [`^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?(${kinds}) |(${entries.join("|")}) [^ ]*$)`];
-  const lists = [LIST_REVOKES, LIST_GRANTS];
   const finish = [REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
   if (plan.forcing !== "none") {
     // A view that is refreshed before the policies apply would show the owner every row.
     skip.push(REFRESH_ENTRIES);
-    lists.push(LIST_VIEWS);
     finish.push(REFRESH_VIEWS);
   }
   return {
-    major: plan.target.major,
-    image,
-    command: ["bash", "-c", SCRIPT],
-    env: {
-      ...variables("SOURCE", plan.source),
-      ...variables("TARGET", plan.target),
-      ENCODING: plan.encoding,
-      OWNER: plan.owner,
-      SKIP: skip.join("|"),
-      MAY_START: plan.mayStart ?? "",
-      AWAIT_START,
-      WATCHDOG,
-      GRANTEES: encodeGrantees(grantees),
-      CHECK_SOURCE: REQUIRE_SAFE_BYPASS,
-      LIST_KEYS: lists.join(" UNION ALL "),
-      FINISH_TARGET: finish.join("\n"),
-    },
+    ...variables("TARGET", plan.target),
+    OWNER: plan.owner,
+    SKIP: skip.join("|"),
+    GRANTEES: encodeGrantees(grantees),
+    FINISH_TARGET: finish.join("\n"),
+    ANALYZE: plan.isTrial ? "" : "ANALYZE",
   };
 }
 

@@ -29,6 +29,11 @@ export interface SourceSettings {
   readonly names: readonly string[];
 }
 
+/** Returns whether settings are short enough to wait in a record. */
+export function fitsRecord(settings: CopySettings): boolean {
+  return JSON.stringify(settings).length <= MAX_LENGTH;
+}
+
 /** Reads the settings of a database. */
 export async function readSettings(session: Session, { name, owner }: CatalogEntry): Promise<SourceSettings> {
   const wanted = {
@@ -39,7 +44,7 @@ export async function readSettings(session: Session, { name, owner }: CatalogEnt
     },
   };
   const names = (await session.query<{ name: string }>(NAMES, [name, owner])).map((row) => row.name);
-  return { wanted: JSON.stringify(wanted).length > MAX_LENGTH ? NONE : wanted, names };
+  return { wanted: fitsRecord(wanted) ? wanted : NONE, names };
 }
 
 /**

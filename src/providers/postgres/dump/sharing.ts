@@ -123,8 +123,10 @@ async function granteesOf(session: Session, target: CatalogEntry, source: Sharin
   for (const [n, group] of groupsOf(target).entries()) {
     if (existing.includes(group)) grantees.set(source.groups[n]!, group);
   }
-  // Only a database that moves has the same roles as its source.
-  if (source.groups[0] === groupsOf(target)[0]) { for (const role of existing) grantees.set(role, role); }
+  // A database that moves, or that gets its own backup, has the same roles as its source.
+  if (source.groups[0] === groupsOf(target)[0]) {
+    for (const role of [target.owner, ...existing]) grantees.set(role, role);
+  }
   return grantees;
 }
 

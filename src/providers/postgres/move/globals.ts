@@ -29,9 +29,9 @@ interface Role {
   readonly name: string;
   readonly limit: number;
   /** The login's number, if its name was chosen. */
-  readonly chosen: number | undefined;
+  readonly chosen?: number | undefined;
   /** The role that gives it its access. */
-  readonly group: string | undefined;
+  readonly group?: string | undefined;
 }
 
 /** A privilege on the database. */

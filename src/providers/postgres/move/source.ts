@@ -17,9 +17,9 @@ import { enabledIn, userAt } from "../../sql/logins.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
 import { withRecreation } from "../catalog/siblings.ts";
-import type { Description } from "../dump/description.ts";
+import type { Description, LocaleOptions } from "../dump/description.ts";
+import type { Noun } from "../dump/fidelity.ts";
 import type { Connection } from "../dump/program.ts";
-import { readSettings } from "../dump/settings.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { requireSwappable } from "../transfer/checks.ts";
 import {
@@ -34,7 +34,7 @@ import { closeSource, describeSource } from "../transfer/source.ts";
 import type { Recorded, Step, Steps } from "../transfer/step.ts";
 import { admit } from "../transfer/temporary_login.ts";
 import { withRequestEnded } from "../lifecycle/siblings.ts";
-import { type LocaleOptions, readLocale } from "../transfer/staging.ts";
+import { readLocale } from "../transfer/staging.ts";
 import type { Session } from "../session.ts";
 import { allowLogin, endTenantSessions, identifier, literal, saveRecord } from "../statements.ts";
 import { force } from "../users/access.ts";
@@ -49,7 +49,6 @@ import { openWrite, requireNoWriters } from "./writers.ts";
 
 /** What the new server needs to make the same database, without its contents. */
 export interface Blueprint extends Description {
-  readonly owner: string;
   readonly record: DatabaseRecord;
   readonly locale: LocaleOptions;
   readonly globals: Globals;
@@ -90,13 +89,16 @@ async function describe({ session }: Step, found: Recorded): Promise<Blueprint> 
   const roles = await ownRoles(session, found.key);
   await requireQuiet(session, found, roles.map(({ name }) => name));
   await requireNoExcess(session, found);
+  return await readBlueprint(session, found, "copy");
+}
+
+/** Describes a database. Throws `rejected` if it cannot be dumped. */
+export async function readBlueprint(session: Session, found: Recorded, noun: Noun): Promise<Blueprint> {
   return {
-    ...await describeSource(session, found),
-    settings: await readSettings(session, found), // The owner keeps its name, so the search path stays as it is.
-    owner: found.owner,
+    ...await describeSource(session, found, noun),
     record: found.record,
     locale: (await readLocale(session, found.name))!,
-    globals: await readGlobals(session, found, roles),
+    globals: await readGlobals(session, found, await ownRoles(session, found.key)),
   };
 }
 

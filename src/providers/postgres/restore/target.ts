@@ -6,8 +6,7 @@
  */
 import type { Source, Target, TemporaryLogin, TransferOutcome, TransferRef } from "../../provider.ts";
 import { newSiblingName, siblingsOf } from "../catalog/siblings.ts";
-import { dropLogin } from "../dump/access.ts";
-import type { Description } from "../dump/description.ts";
+import { type Description, settingsFor } from "../dump/description.ts";
 import { copyProgram } from "../dump/program.ts";
 import { readOwnTypes } from "../dump/types.ts";
 import { ignoreTenantError } from "../errors.ts";
@@ -29,7 +28,7 @@ import {
   withAttempt,
 } from "../transfer/request.ts";
 import type { OpenedDatabase } from "../transfer/source.ts";
-import { dropStaging, makeStaging } from "../transfer/staging.ts";
+import { dropStaging, makeStaging, removeStaging } from "../transfer/staging.ts";
 import { type Recorded, sizeOf, type Step, type Steps } from "../transfer/step.ts";
 import { admit, FILLER } from "../transfer/temporary_login.ts";
 import { regainRoles } from "../users/altered_users.ts";
@@ -170,23 +169,17 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
   if (!found.exists) await requireConfinedIfNew(session, { ...found, name });
   found = await step.readRecord();
   const instance = siblingsOf(found.row, "staging").find((each) => each.name === name)?.instance;
+  const settings = settingsFor(source, found.owner).wanted;
   const target = await admit(
     step,
     { ...found, name },
     FILLER,
     login,
     grantConnect(found.owner, name, copyLoginName(found.key, FILLER)),
-    saveLedger(found, { ...ledger, staging: { name, instance, settings: source.settings.wanted } }),
+    saveLedger(found, { ...ledger, staging: { name, instance, settings } }),
   );
   const program = copyProgram({ ...plan, source: source.connection, target }, server.parameters.copyImage);
   return { program, notices: [...lost, ...notices] };
-}
-
-/** Drops the staging database and its login. The login has not touched the live database, so the owner is spared. */
-async function removeStaging({ session }: Step, found: Recorded): Promise<void> {
-  await dropStaging(session, found);
-  const live = { ...found, database: { ...found.database, copy: undefined } };
-  await dropLogin(session, live, copyLoginName(found.key, FILLER));
 }
 
 async function abort(

@@ -16,13 +16,16 @@ export interface Scope {
 /** Values by the setting's name, as the server stores them. */
 export type TenantSettings = Readonly<Record<string, string>>;
 
+/** A regular expression for `name=value`, in any case, of the settings that choose a role or load a library. */
+export const NEVER_CARRIED = "^(role|session_authorization|[^=]*librar(y|ies)[^=]*)=";
+
 /** The tenant chooses the number and the length of the settings, so both are bounded. */
 const SETTINGS =
   `SELECT split_part(setting, '=', 1) AS name, substr(setting, strpos(setting, '=') + 1) AS value
 FROM pg_db_role_setting, unnest(setconfig) setting
 WHERE setrole = CASE WHEN $1::text IS NULL THEN 0 ELSE (SELECT oid FROM pg_roles WHERE rolname = $1) END
   AND setdatabase = CASE WHEN $2::text IS NULL THEN 0 ELSE (SELECT oid FROM pg_database WHERE datname = $2) END
-  AND setting !~* '^(role|session_authorization|[^=]*librar(y|ies)[^=]*)=' AND length(setting) <= 8192 LIMIT 100`;
+  AND setting !~* '${NEVER_CARRIED}' AND length(setting) <= 8192 LIMIT 100`;
 
 /** The settings whose value is a list of identifiers. `SET` would quote the whole list as one. */
 const LISTS = ["search_path", "temp_tablespaces", "local_preload_libraries", "session_preload_libraries"];

@@ -106,19 +106,29 @@ export async function checkSessions(session: Session, found: CatalogEntry): Prom
   return problem === undefined ? [] : [problem.message];
 }
 
-/** Throws `rejected` if the source is unfit, or if there is no room for another replaced database. */
-export function requireFillable(found: CatalogEntry, source: Description): void {
+/** Throws `rejected` if the source must not or cannot be loaded beside the database. */
+export function requireLoadable(found: CatalogEntry, source: Description): void {
+  const noun = nounOf(source);
   // The source's code runs as the live database's owner.
   if (source.namespace !== found.database.tags[TAG.namespace]) {
-    throw cannotRestore("The copy belongs to another namespace. Choose a copy in this one.");
+    throw cannotRestore(`The ${noun} belongs to another namespace. Choose a ${noun} in this one.`);
   }
   const { major } = versionOf(found.row.version);
   if (source.major > major) {
     throw cannotRestore(
-      `The copy runs PostgreSQL ${source.major}, and the database runs ${major}. Choose a copy on version ${major}, ` +
+      `The ${noun} is from PostgreSQL ${source.major}, and the database runs ${major}. Choose a ${noun} on version ${major}, ` +
         "or ask an administrator to upgrade the server.",
     );
   }
+}
+
+function nounOf({ backup }: Description): string {
+  return backup === undefined ? "copy" : "backup";
+}
+
+/** Throws `rejected` if the source is unfit, or if there is no room for another replaced database. */
+export function requireFillable(found: CatalogEntry, source: Description): void {
+  requireLoadable(found, source);
   const replaced = replacedOf(found);
   if (found.exists && replaced.length >= MAX_REPLACED) {
     // The original, which came from no restore, ranks last. After an undo, it is not the oldest.
@@ -169,7 +179,7 @@ export async function lossNotices(
     }));
   } catch (error) {
     ignoreTenantError(error); // A damaged database is a reason to restore.
-    return [`The live database cannot be compared with the copy: ${messageOf(error)}.`];
+    return [`The live database cannot be compared with the ${nounOf(source)}: ${messageOf(error)}.`];
   }
   const { grants, groups, publications } = live.sharing;
   const lacks = (all: readonly { name: string }[], name: string) => !all.some((each) => each.name === name);

@@ -11,10 +11,10 @@ import { keyOf } from "../catalog/rows.ts";
 import { allSiblings, leftDataOf, replacedOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
-import { checkSource, contentsOf } from "../dump/fidelity.ts";
-import type { Connection } from "../dump/program.ts";
+import { checkSource, contentsOf, type Noun } from "../dump/fidelity.ts";
+import type { CopyPlan } from "../dump/program.ts";
 import { checkRowSecurity } from "../dump/row_security.ts";
-import { readSettings, withOwnerSchema } from "../dump/settings.ts";
+import { readSettings } from "../dump/settings.ts";
 import { readSharing } from "../dump/sharing.ts";
 import { readOwnTypes } from "../dump/types.ts";
 import { viewNotices } from "../dump/views.ts";
@@ -29,9 +29,9 @@ import { cannotRestore, restoreWarnings } from "./checks.ts";
 import { requireState, type Step, type Steps } from "./step.ts";
 import { admit } from "./temporary_login.ts";
 
-/** A source that has a temporary login. */
+/** A source that the program can read. */
 export interface OpenedDatabase extends Description {
-  readonly connection: Connection;
+  readonly connection: CopyPlan["source"];
   readonly restoreWarnings: readonly string[];
 }
 
@@ -44,7 +44,9 @@ export function databaseSource(
     const entry = await read();
     const found = source.replaced === undefined ? entry : leftBehind(entry, source.replaced);
     requireState(found, source.owner, source.replaced !== undefined || found.database.state === "Available");
-    return { found, description: await describeSource(session, found) };
+    await regainRoles(session, found);
+    await requireConfined(session, found);
+    return { found, description: await describeSource(session, found, "copy") };
   };
   return {
     describe: (options) =>
@@ -100,13 +102,15 @@ export async function closeSource({ id, session, readAny }: Step, holder: string
   await dropLogin(session, found, login);
 }
 
-/** Inspects a source. Throws `rejected` if it cannot be copied. */
-export async function describeSource(session: Session, found: CatalogEntry): Promise<Description> {
-  await regainRoles(session, found);
-  await requireConfined(session, found);
+/** Inspects a source. Throws `rejected` if it cannot be dumped. The caller checks that the owner is confined. */
+export async function describeSource(
+  session: Session,
+  found: CatalogEntry,
+  noun: Noun,
+): Promise<Description> {
   const roles = [found.owner, ...(await ownRoles(session, found.key)).map(({ name }) => name)];
   const inspected = await visit(session, found, async (inner) => {
-    const notices = await checkSource(inner, roles);
+    const notices = await checkSource(inner, roles, noun);
     const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found);
     return {
       notices,
@@ -118,8 +122,8 @@ export async function describeSource(session: Session, found: CatalogEntry): Pro
     };
   });
   const namespace = found.database.tags[TAG.namespace];
-  const own = await readSettings(session, found);
-  const settings = inspected.contents.hasOwnerSchema ? withOwnerSchema(own, found.owner) : own;
+  const settings = await readSettings(session, found);
   const users = grantedUsers(found.record!);
-  return { ...inspected, settings, users, namespace, major: versionOf(found.row.version).major };
+  const { major } = versionOf(found.row.version);
+  return { ...inspected, settings, users, namespace, major, owner: found.owner };
 }

@@ -1,5 +1,5 @@
 /**
- * Makes and removes the database that a restore fills.
+ * Makes and removes the database that a restore or a trial fills.
  *
  * @module
  */
@@ -8,7 +8,8 @@ import type { Differences } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { siblingsOf } from "../catalog/siblings.ts";
 import type { Step } from "./step.ts";
-import type { Description } from "../dump/description.ts";
+import { dropLogin } from "../dump/access.ts";
+import { type Description, encodingFor, type LocaleOptions } from "../dump/description.ts";
 import { compare, type Contents, contentsOf, missingExtensions, wantsTemplate } from "../dump/fidelity.ts";
 import type { CopyPlan } from "../dump/program.ts";
 import { planSharing } from "../dump/sharing.ts";
@@ -17,6 +18,8 @@ import { askToRun } from "../../sql/servers.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
 import { createDatabase, endTenantSessions, literal } from "../statements.ts";
+import { copyLoginName } from "../users/users.ts";
+import { FILLER } from "./temporary_login.ts";
 import { visit } from "../users/visit.ts";
 import { cannotRestore, extensionProblem } from "./checks.ts";
 import { dropSibling } from "../lifecycle/siblings.ts";
@@ -41,8 +44,12 @@ export async function dropStaging(session: Session, found: CatalogEntry, kept?: 
   }
 }
 
-/** The options of CREATE DATABASE that give a database's encoding and locale. */
-export type LocaleOptions = Readonly<Record<string, string | null>>;
+/** Drops the staging database and its login. The login has not touched the live database, so the owner is spared. */
+export async function removeStaging({ session }: Step, found: CatalogEntry): Promise<void> {
+  await dropStaging(session, found);
+  const live = { ...found, database: { ...found.database, copy: undefined } };
+  await dropLogin(session, live, copyLoginName(found.key, FILLER));
+}
 
 /** Reads the locale of a database, if it exists. */
 export async function readLocale(session: Session, name: string): Promise<LocaleOptions | undefined> {
@@ -52,7 +59,7 @@ export async function readLocale(session: Session, name: string): Promise<Locale
 /**
  * Makes an empty, closed database, and returns how to fill it. Throws `rejected` if it cannot hold the source.
  *
- * @param moved For a move, the locale on the old server. A restore keeps that of the live database.
+ * @param moved For a move, the locale on the old server. A restore keeps that of the live database, if that exists.
  */
 export async function makeStaging(
   step: Step,
@@ -63,7 +70,7 @@ export async function makeStaging(
 ): Promise<Omit<CopyPlan, "source" | "target"> & Differences> {
   const { session } = step;
   const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, true);
-  const locale = moved ?? await readLocale(session, found.name);
+  const locale = moved ?? await readLocale(session, found.name) ?? source.backup?.locale;
   const staging = await createFitting(step, found, name, source.contents, locale);
   const missing = missingExtensions(source.contents, staging);
   if (missing.length > 0) throw cannotRestore(extensionProblem(missing));
@@ -81,7 +88,7 @@ export async function makeStaging(
         askToRun(fix, `in the database, after the ${moved ? "move" : "restore"}`),
     );
   }
-  const { encoding } = source.contents.encoding === "SQL_ASCII" ? staging : source.contents;
+  const encoding = encodingFor(source, staging);
   return { owner: found.owner, forcing: source.forcing, encoding, skip, sharing, notices };
 }
 

@@ -1,0 +1,89 @@
+/**
+ * The targets of a backup and of its trial. The bucket decides both, so neither writes the database's record.
+ *
+ * @module
+ */
+import { ProviderError, type Target, type TemporaryLogin, type TransferRef } from "../../provider.ts";
+import { newSiblingName } from "../catalog/siblings.ts";
+import { backupProgram, copyProgram } from "../dump/program.ts";
+import { grantConnect } from "../statements.ts";
+import { requireLoadable } from "../transfer/checks.ts";
+import type { OpenedDatabase } from "../transfer/source.ts";
+import { makeStaging, removeStaging } from "../transfer/staging.ts";
+import { requireState, type Step, type Steps } from "../transfer/step.ts";
+import { admit, FILLER } from "../transfer/temporary_login.ts";
+import { regainRoles } from "../users/altered_users.ts";
+import { copyLoginName, requireConfinedIfNew } from "../users/users.ts";
+import type { OpenedForBackup } from "./source.ts";
+
+const UNRECORDED: Omit<Target, "prepare" | "discard"> = {
+  check: () => Promise.resolve({ generation: 0, notices: [] }),
+  accept: () => Promise.resolve({ outcome: "open", attempt: 0 }),
+  size: () => Promise.resolve(0),
+  commit: () => Promise.resolve(),
+  abort: (mayRetry) => Promise.resolve(mayRetry ? "open" : "aborted"),
+  finish: () => Promise.resolve(),
+};
+
+/** Returns the target of a backup. */
+export function backupTarget({ read }: Steps, { target: id }: TransferRef): Target<unknown, OpenedForBackup> {
+  return {
+    ...UNRECORDED,
+    prepare: ({ description, connection: source, restoreWarnings }, _, options) =>
+      read(id, options, ({ server }) => {
+        const { contents: { encoding }, forcing, notices, loadNotices } = description;
+        return Promise.resolve({
+          program: backupProgram({ source, encoding, forcing }, server.parameters.copyImage),
+          description,
+          notices: [...notices, ...loadNotices, ...restoreWarnings],
+        });
+      }),
+    discard: () => Promise.resolve(),
+  };
+}
+
+/** Returns the target of a trial: a staging database that the record does not name, so that no swap accepts it. */
+export function trialTarget(
+  { change }: Steps,
+  { target: id, owner }: TransferRef,
+): Target<unknown, OpenedDatabase> {
+  return {
+    ...UNRECORDED,
+    prepare: (source, login, options) =>
+      change(id, options, (step) => prepareTrial(step, owner, login, source)),
+    discard: (options) => change(id, options, discardTrial),
+  };
+}
+
+async function prepareTrial(step: Step, owner: string, login: TemporaryLogin, source: OpenedDatabase) {
+  const { server, session } = step;
+  const found = await step.readRecord();
+  requireState(found, owner, found.database.state === "Available");
+  if (found.record.transfers?.last.outcome === "open") {
+    throw new ProviderError("busy", "A restore or a move of the database has not ended", {
+      code: "InvalidState",
+    });
+  }
+  requireLoadable(found, source);
+  await regainRoles(session, found);
+  await requireConfinedIfNew(session, found);
+  await removeStaging(step, found);
+  const name = newSiblingName(found.row, "staging");
+  const { notices, ...plan } = await makeStaging(step, found, name, source);
+  const connect = grantConnect(found.owner, name, copyLoginName(found.key, FILLER));
+  const target = await admit(step, { ...found, name }, FILLER, login, connect);
+  const program = copyProgram(
+    { ...plan, source: source.connection, target, isTrial: true },
+    server.parameters.copyImage,
+  );
+  return { program, notices };
+}
+
+async function discardTrial(step: Step): Promise<void> {
+  const found = await step.readRecord();
+  const { transfers } = found.record;
+  // A restore has replaced the trial's database and login with its own.
+  if (transfers?.last.outcome === "open" && transfers.staging !== undefined) return;
+  await regainRoles(step.session, found);
+  await removeStaging(step, found);
+}

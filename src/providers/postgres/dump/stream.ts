@@ -1,0 +1,56 @@
+/**
+ * The shell functions with which the program exchanges a dump with the Job's streamer, in the folder `STREAM_DIR`.
+ *
+ * The dump goes through the FIFO `dump`. The end of a pipe proves nothing, so the writer creates `complete` before it
+ * closes the FIFO. Whichever program fails creates `failed`.
+ *
+ * @module
+ */
+
+/** How long the program waits for the streamer, whose image may still have to be pulled. */
+const OPEN_SECONDS = 600;
+
+/**
+ * Matches the errors that come from the server's condition, and say nothing about a dump. `pg_restore` prints no
+ * SQLSTATE. In another language than English, no error counts against the dump.
+ */
+const SERVER_TROUBLE = [
+  "FATAL|PANIC|canceling statement|terminating |deadlock detected|concurrently|read-only|parallel worker",
+  "could not .* (file|directory|segment|blocks?) |No space left|quota|temp_file_limit|out of (shared )?memory",
+  "invalid page|is not accepting commands",
+].join("|");
+
+/** Part of the program's script. `open_stream` opens the FIFO as descriptor 4, which stays open until the script exits. */
+export const STREAM_FUNCTIONS = `open_stream() {
+  (umask 0; mkfifo "$STREAM_DIR/dump") || return
+  # Opening a FIFO blocks until its other end is open. This loop opens that if the streamer never will.
+  while [ ! -e opened ] && kill -0 $$; do
+    if [ -e "$STREAM_DIR/failed" ] || [ $SECONDS -ge ${OPEN_SECONDS} ]; then : > abandoned; : <> "$STREAM_DIR/dump"; fi
+    sleep 0.05
+  done &
+  if [ $MODE = backup ]; then exec 4> "$STREAM_DIR/dump"; else exec 4< "$STREAM_DIR/dump"; fi
+  : > opened && wait $! && [ ! -e abandoned ]
+}
+
+upload() {
+  dump >&4 && cat keys > "$STREAM_DIR/privileges" && : > "$STREAM_DIR/complete" && return
+  if [ $? = 141 ] || grep -aq 'file: Broken pipe' dump.log; then : > abandoned; fi
+  return 1
+}
+
+is_cut() { grep -aqE '^pg_restore: error: (could not read from input file|input file is too short)' restore.log; }
+download() {
+  # pg_restore can stop reading before the end, which the streamer has yet to authenticate.
+  if restore <&4 2> restore.log; then cat <&4 > /dev/null; else is_cut || return; fi
+  [ -e "$STREAM_DIR/complete" ] || { : > abandoned; return 1; }
+  ! is_cut && cat "$STREAM_DIR/privileges" > keys
+}
+
+streamer_failed() { [ $MODE != copy ] && [ ! -e signal.log ] && [ -e abandoned -o -e "$STREAM_DIR/failed" ]; }
+
+# A lock of the database also causes SQL errors, but it breaks the seal.
+is_bad_backup() {
+  [ $MODE = load ] && [ ! -e signal.log ] || return
+  grep -a '^pg_restore: error' restore.log > errors
+  grep -aq ' ERROR: ' errors && ! grep -aqE '${SERVER_TROUBLE}' errors && is_sealed
+}`;
