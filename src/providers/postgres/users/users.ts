@@ -9,6 +9,7 @@
  *
  * @module
  */
+import { TAG } from "../../../api/constants.ts";
 import { ACCESS_LEVELS } from "../../../api/users.ts";
 import { printable } from "../../classify.ts";
 import {
@@ -48,7 +49,7 @@ import { replacedOf } from "../catalog/siblings.ts";
 import { closeSiblings } from "./sibling_access.ts";
 import { endAccess, force } from "./access.ts";
 import { refuseRenamed } from "./altered_users.ts";
-import { HAS_DEPENDENTS, ifNameTaken, sqlState } from "../errors.ts";
+import { HAS_DEPENDENTS, ifNameTaken, isContended, sqlState } from "../errors.ts";
 import { requireConfined } from "./imported.ts";
 import type { DatabaseRecord } from "../record.ts";
 import {
@@ -468,7 +469,16 @@ async function reclaim(session: Session, found: CatalogEntry): Promise<void> {
     .filter(({ hasObjects, owns }) => hasObjects && owns.length === 0).map(({ name }) => name);
   if (others.length === 0) return;
   const text = others.map((login) => reassign(login, found.owner)).join("; ");
-  await visit(session, found, (inner) => inner.mutate(text), { others });
+  await visit(session, found, async (inner) => {
+    try {
+      await inner.mutate(text);
+    } catch (error) {
+      if (!isContended(error)) throw error;
+      // A backup locks every table, and the operator gives up on a lock before the backup's watchdog notices.
+      await session.mutate(endSessionsOf([copyLoginName(found.key, found.database.tags[TAG.uid] ?? "")]));
+      await inner.mutate(text);
+    }
+  }, { others });
 }
 
 /** Drops the roles of a slot. Returns false if they own an object or have a privilege. */

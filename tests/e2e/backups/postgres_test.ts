@@ -1,0 +1,301 @@
+/** What the PostgreSQL provider backs up, what its trials find, and what its restores bring back. @module */
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
+import { ALTERNATE, READER, WRITER } from "../../support/logins.ts";
+import { CALL, failure, waitFor } from "../../support/provider_calls.ts";
+import { newCopy } from "../postgres/copies.ts";
+import { newImport } from "../postgres/restores.ts";
+import { leftovers, newServer, OPERATOR, providerOn, sql, STORE } from "../postgres/support.ts";
+import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
+import { GATE } from "../support/local_jobs.ts";
+import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
+import { backingUp, STREAMER, succeeds } from "./provider_rig.ts";
+
+const [BAD_DATA, PEER_FAILED] = [65, 75];
+/** Compressed, it is still larger than a pipe's buffer. */
+const LARGE = "CREATE TABLE large AS SELECT md5(n::text) FROM generate_series(1, 80000) n";
+const DUMPING = "FROM pg_stat_activity WHERE application_name = 'pg_dump' AND query ^@ 'COPY public.large'";
+const GATED = "FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname ^@ 'db_staging_'";
+
+type Body = (
+  db: ReturnType<typeof backingUp>,
+  server: PostgresServer,
+  provider: PostgresProvider,
+) => Promise<void>;
+
+function withLive(name: string, body: Body, majors: readonly PostgresMajor[] = [18]): void {
+  onSharedServer(name, async (server, provider) => {
+    await using db = backingUp(server, provider, await newTenant(server, provider));
+    await body(db, server, provider);
+  }, majors);
+}
+
+function until(server: PostgresServer, from: string) {
+  return waitFor(from, async () => (await sql(server, `SELECT ${from}`)).length > 0);
+}
+
+async function closeGate(server: PostgresServer): Promise<AsyncDisposable> {
+  await sql(server, "CREATE ROLE hold");
+  return { [Symbol.asyncDispose]: async () => void await sql(server, "DROP ROLE hold") };
+}
+
+const advice = (message: string) => /: ((?:DO|ALTER) .*;)$/m.exec(message)![1]!;
+
+for (const [kind, major] of [["generated names", 15], ["chosen names", 18], ["an import", 18]] as const) {
+  onSharedServer(
+    `policies and grants for the own roles survive a backup: ${kind}`,
+    async (server, provider) => {
+      await using stack = new AsyncDisposableStack();
+      stack.defer(async () => void await sql(server, "DROP ROLE IF EXISTS legacy"));
+      const names = kind === "chosen names" ? { databaseName: "orders", username: "db_orders" } : {};
+      const live =
+        await (kind === "an import" ? newImport(server, provider) : newTenant(server, provider, names));
+      const db = stack.use(backingUp(server, provider, live));
+      const [alternate, reader] = [await db.addLogin(ALTERNATE), await db.addLogin(READER)];
+      await db.sql(`INSERT INTO t VALUES (2); ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+      CREATE POLICY owners ON t TO CURRENT_USER, ${alternate.user} USING (true);
+      CREATE POLICY readers ON t TO ${reader.user} USING (n = 1);
+      CREATE FUNCTION f() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION f FROM PUBLIC;
+      GRANT EXECUTE ON FUNCTION f TO ${reader.user}`);
+      const access = () =>
+        db.sql("SELECT p.*, proacl FROM pg_policies p, pg_proc WHERE proname = 'f' ORDER BY 3");
+      const state =
+        async () => [await leftovers(server), await sql(server, "TABLE externaldatabase.records", STORE)];
+      const [granted, before] = [await access(), await state()];
+      const backup = await db.backUp();
+      assertNotMatch(JSON.stringify(backup.description), new RegExp(`SCRAM|verifier|c0py|${PASSWORD}`));
+      assertEquals((await db.verify(backup)).code, 0);
+      assertEquals(await state(), before);
+
+      await db.sql("DROP TABLE t; DROP FUNCTION f");
+      await provider.logins.disable(db.id, { logins: [ALTERNATE] }, CALL);
+      await db.restoreBackup(backup);
+      assertEquals([await db.rows(), await db.rows(reader), await access()], [[1, 2], [1], granted]);
+      await sql(server, `DROP DATABASE ${(await db.replaced())[0]}`);
+    },
+    [major],
+  );
+}
+
+Deno.test("an import is backed up whoever uses it, and returns as it was after a drop", async () => {
+  await using server = await newServer(18);
+  await sql(server, "ALTER SYSTEM SET wal_level = logical");
+  await server.halt();
+  await server.start();
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const db = backingUp(server, provider, await newImport(server, provider));
+  await db.sql("CREATE SCHEMA legacy; CREATE TABLE own (); ALTER DATABASE legacy SET work_mem = '7MB'");
+  await db.admin("SELECT pg_create_logical_replication_slot('changes', 'pgoutput')");
+  await db.admin(`CREATE ROLE etl LOGIN PASSWORD '${PASSWORD}'; GRANT ALL ON t TO etl;
+    GRANT CONNECT ON DATABASE legacy TO etl`);
+  const other = await newTenant(server, provider);
+  await sql(server, "GRANT SELECT ON t TO legacy", other.login);
+  await using writer = await hold(server, { ...db.login, user: "etl" }, "BEGIN; INSERT INTO t VALUES (2)");
+  await using superuser = await hold(server, { database: "legacy" });
+  const state = () =>
+    db.sql(`SELECT datlocale, current_setting('work_mem') AS memory, current_setting('search_path') AS path,
+      has_table_privilege('etl', 't', 'INSERT') FROM pg_database WHERE datname = 'legacy'`);
+  const before = await state();
+  const backup = await db.backUp();
+  assertEquals([(await db.verify(backup)).code, await writer.isOpen(), await superuser.isOpen()], [
+    0,
+    true,
+    true,
+  ]);
+
+  // A copy has another owner, and must still find the schema that is named after this one.
+  const copy = await newCopy(server, provider, db);
+  await succeeds(await db.startLoad(backup, copy.target()));
+  await copy.finish();
+  assertEquals(await outcome(server, copy.login, "TABLE own"), "ok");
+
+  await sql(server, "DROP DATABASE legacy WITH (FORCE)");
+  await db.restoreBackup(backup);
+  assertEquals([await db.rows(), await state()], [[1], before]);
+});
+
+withLive("a backup has the rows that forced row-level security hides", async (db, server) => {
+  await db.sql(`INSERT INTO t VALUES (2); CREATE POLICY one ON t USING (n = 1);
+    ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE MATERIALIZED VIEW v AS TABLE t`);
+  await db.admin(advice((await failure(db.backUp())).message));
+  const backup = await db.backUp();
+  await sql(server, `ALTER ROLE "${OPERATOR.user}" NOBYPASSRLS`);
+  await db.restoreBackup(backup);
+  assertEquals(await db.rows({ database: db.login.database }), [1, 2]);
+  assertEquals([await db.rows(), await db.sql("TABLE v")], [[1], [{ n: 1 }]]);
+}, [15, 18]);
+
+withLive("hundreds of tables keep their users' privileges", async (db) => {
+  await db.addLogin(WRITER);
+  await db.addLogin(READER);
+  await db.sql(
+    "DO $$ BEGIN FOR n IN 1..300 LOOP EXECUTE format('CREATE TABLE t%s (id serial)', n); END LOOP; END $$",
+  );
+  const privileges = () =>
+    db.sql(`SELECT relname, grantee, privilege_type FROM pg_class, aclexplode(relacl)
+      WHERE oid >= 16384 ORDER BY 1, 2, 3`);
+  const before = await privileges();
+  await db.restoreBackup(await db.backUp());
+  assertEquals(await privileges(), before);
+});
+
+withLive("a trial finds a dump that cannot be loaded, and gives the cure", async (db) => {
+  await db.sql(
+    `CREATE FUNCTION ok() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN PERFORM FROM t; RETURN true; END';
+    CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1)`,
+  );
+  const { code, message } = await db.verify(await db.backUp());
+  assertEquals(code, BAD_DATA, message);
+  await db.sql(advice(message).replace("name", "ok"));
+  assertEquals((await db.verify(await db.backUp())).code, 0);
+}, [15, 18]);
+
+withLive("a dump that fails halfway or blocks a TRUNCATE is never complete", async (db, server) => {
+  await db.sql(LARGE);
+  for (
+    const [statement, cause] of [[`SELECT pg_terminate_backend(pid, 60000) ${DUMPING}`, /pg_dump/], [
+      "TRUNCATE t",
+      /DELETE/,
+    ]] as const
+  ) {
+    const { ended } = await db.startBackup(STREAMER.heldUpload);
+    await until(server, DUMPING);
+    await db.sql("DELETE FROM t");
+    await db.admin(statement);
+    const { code, marks, message } = await ended();
+    assertEquals([code, marks], [1, ["ready", "failed"]], message);
+    assertMatch(message, cause);
+  }
+  await db.backUp();
+});
+
+withLive("the program ends with its streamer, and loads only a complete stream", async (db) => {
+  await db.sql(LARGE);
+  for (
+    const [streamer, expected] of [["touch failed", ["failed"]], [": < dump", ["ready", "failed"]]] as const
+  ) {
+    const { code, marks } = await (await db.startBackup(streamer)).ended();
+    assertEquals([code, marks], [PEER_FAILED, [...expected]], streamer);
+  }
+  const backup = await db.backUp();
+  const sending = (bytes: string) => `cp "$KEPT/privileges" .; head -c ${bytes} "$KEPT/dump" > dump`;
+  for (const streamer of ["touch failed", ...["0", "500K", "1G"].map(sending)]) {
+    const { code, message } = await db.verify(backup, streamer);
+    assertEquals(code, PEER_FAILED, `${streamer}: ${message}`);
+  }
+}, [15, 18]);
+
+withLive("a trial that is interrupted does not blame the backup, and leaves nothing", async (db, server) => {
+  await db.sql(GATE);
+  const backup = await db.backUp();
+  await using _ = await closeGate(server);
+  const before = await leftovers(server);
+  for (
+    const interrupt of [
+      () => sql(server, `SELECT pg_cancel_backend(pid) ${GATED}`),
+      () => db.trial.discard(CALL),
+    ]
+  ) {
+    const ended = await db.startLoad(backup, db.trial);
+    await until(server, GATED);
+    await interrupt();
+    assertEquals((await ended()).code, 1);
+  }
+  assertEquals(await leftovers(server), before);
+});
+
+withLive(
+  "users change during a backup and a trial, and a deletion ends both",
+  async (db, server, provider) => {
+    const migrator = { ...WRITER, user: "migrator", access: "Owner" } as const;
+    await db.addLogin(migrator);
+    await db.sql(`${GATE}; ${LARGE}`);
+    const backup = await db.backUp();
+    const during = async (work: () => Promise<unknown>) => {
+      await using _ = await closeGate(server);
+      const both = [(await db.startBackup(STREAMER.heldUpload)).ended, await db.startLoad(backup, db.trial)];
+      await until(server, DUMPING);
+      await until(server, GATED);
+      await work();
+      return both;
+    };
+    const undisturbed = await during(async () => {
+      await db.addLogin(ALTERNATE);
+      await db.addLogin(READER);
+      await provider.logins.disable(db.id, { logins: [migrator], endSessions: true }, CALL);
+    });
+    for (const ended of undisturbed) await succeeds(ended);
+    const stopped = await during(async () => {
+      await provider.recovery.lock(db.id, { owner: db.owner, windowSeconds: 0 }, CALL);
+      await provider.recovery.purge(db.id, { owner: db.owner }, CALL);
+    });
+    for (const ended of stopped) assertEquals((await ended()).code, 1);
+  },
+  [15, 18],
+);
+
+withLive(
+  "a backup gives way to a rotation that must change a table's owner",
+  async (db, server, provider) => {
+    await sql(
+      server,
+      `SET ROLE NONE; ${LARGE}; GRANT SELECT ON large TO PUBLIC`,
+      await db.addLogin(ALTERNATE),
+    );
+    const { ended } = await db.startBackup(STREAMER.heldUpload);
+    await until(server, DUMPING);
+    await provider.logins.setPassword(db.id, { password: PASSWORD }, CALL);
+    assertEquals((await ended()).code, 1);
+    await db.sql("DROP TABLE large");
+  },
+);
+
+withLive(
+  "a trial leaves an open restore alone, and needs no room for replaced data",
+  async (db, _, provider) => {
+    const backup = await db.backUp();
+    await db.restoreBackup(backup);
+    await db.restoreBackup(backup);
+    const request = await db.accept({ id: db.id, owner: db.owner });
+    await succeeds(await db.startLoad(backup, provider.transfers.target(request)));
+    assertEquals((await failure(db.verify(backup))).errorClass, "busy");
+    await db.trial.discard(CALL);
+    await db.finish(request);
+    assertEquals((await db.verify(backup)).code, 0);
+  },
+);
+
+withLive("a hostile description is refused", async (db, server, provider) => {
+  const backup = await db.backUp();
+  const changed = (from: string, to: string) => {
+    const text = JSON.stringify(backup.description);
+    assert(text.includes(from), from);
+    return { ...backup, description: JSON.parse(text.replace(from, to)) };
+  };
+  const extension = (name: string, isOptional: boolean) => {
+    const added = {
+      name,
+      version: "1",
+      schema: "public",
+      requires: [name],
+      tables: [],
+      hasRows: false,
+      isOptional,
+    };
+    return changed('"extensions":[', `"extensions":[${JSON.stringify(added)},`);
+  };
+  const hostile = [
+    { ...backup, description: null },
+    changed('"lc_ctype"', '"is_template":"true","lc_ctype"'),
+    changed('"database":{', '"database":{"Role":"admin"'),
+    changed('"limit":-1', '"limit":"1; RESET ROLE"'),
+    changed('"namespace":"shop"', '"namespace":"other"'),
+    changed('"major":18', '"major":19'),
+    changed('"encoding":"UTF8"', '"encoding":"SQL_ASCII"'),
+    changed("{", `{"padding":"${"x".repeat(1_000_000)}",`),
+    extension("x; DROP ROLE admin", true),
+  ];
+  for (const each of hostile) assertEquals((await failure(db.verify(each))).errorClass, "rejected");
+  await using copy = await newCopy(server, provider, db);
+  assertEquals((await failure(db.startLoad(extension("cycle", false), copy.target()))).code, "CannotCopy");
+});
