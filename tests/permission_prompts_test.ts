@@ -11,7 +11,6 @@ Deno.test("no task, image, released plugin or documented command asks for a perm
   const patterns = [
     "deno.json",
     "Dockerfile",
-    "examples/**/Dockerfile",
     ".github/workflows/*",
     "*.md",
     "docs/**/*.md",

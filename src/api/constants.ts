@@ -49,13 +49,8 @@ export const ANNOTATION = {
   copyRequest: "db.my.domain/copy-request",
 } as const;
 
-/** Labels that `kubectl edb copy` sets on a copy. */
-export const COPY_LABEL = {
-  /** Name of the source, cut to the length of a label. */
-  source: "db.my.domain/copy-of",
-  /** "true" if the copy was made with `--keep`, so that a later one may delete it. */
-  keep: "db.my.domain/rotated",
-} as const;
+/** The label that `kubectl edb copy` sets on a copy. It has the name of the source, cut to the length of a label. */
+export const COPY_OF_LABEL = "db.my.domain/copy-of";
 
 /** Annotations that the operator writes on a connection Secret. */
 export const SECRET_ANNOTATION = {

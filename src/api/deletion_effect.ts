@@ -33,7 +33,9 @@ export function deletionEffect(
   );
   const effect = policyEffect(status.policies, points, now) +
     (mayBeImported ? " (an imported database is only locked, until an administrator drops it)" : "");
-  const rest = isMissing ? missingEffect(status.policies, points) : pointsEffect(status.policies, points);
+  const onServers = points.filter(({ kind }) => kind !== "Backup");
+  const rest = (isMissing ? missingEffect : pointsEffect)(status.policies, onServers) +
+    backupsEffect(status.policies, points);
   if (spec.paused) return `A deletion waits while spec.paused is true, and then ${effect}.${rest}`;
   return spec.deletionProtection && status.policies.deletionPolicy !== "Retain"
     ? `A deletion is blocked until spec.deletionProtection is false, and then ${effect}.${rest}`
@@ -81,4 +83,11 @@ function pointsEffect({ deletionPolicy }: Policies, points: readonly RestorePoin
     : ` Its ${copies} copies stay until you delete them too.`;
   return (others > 0 ? ` The data that restores replaced or moves left behind is ${fate} with it.` : "") +
     (copies > 0 ? withCopies : "");
+}
+
+function backupsEffect({ deletionPolicy }: Policies, points: readonly RestorePoint[]): string {
+  if (!points.some(({ kind }) => kind === "Backup")) return "";
+  return deletionPolicy === "Retain"
+    ? " It gets no further backups, and its older ones expire."
+    : " Its backups stay in the bucket. Only an administrator can erase them before they expire.";
 }

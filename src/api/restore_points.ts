@@ -23,6 +23,8 @@ export interface RestorePoint {
   readonly unready?: string | undefined;
   /** A backup's entry in the status. */
   readonly backup?: NonNullable<ExternalDatabaseStatus["backups"]>[number] | undefined;
+  /** Whether a backup is from a database that the resource, or one with its name, had before the current one. */
+  readonly isOfEarlierDatabase?: boolean | undefined;
   /** The request that restores it. */
   readonly intent: TransferIntent;
 }
@@ -32,12 +34,21 @@ export function restorePointsOf(
   object: ExternalDatabase,
   resources: readonly ExternalDatabase[],
 ): RestorePoint[] {
-  const { replaced = [], leftBehind = [], backups = [] } = object.status ?? {};
+  const { replaced = [], leftBehind = [], backups = [], providerId } = object.status ?? {};
   const points: RestorePoint[] = [
     ...backups.map((backup): RestorePoint => {
       const { id, dataTime, purgeAt } = backup;
       const intent = { kind: "Restore", backup: id } as const;
-      return { name: BACKUP_PREFIX + id, kind: "Backup", dataTime, purgeAt, backup, intent };
+      const isOfEarlierDatabase = !isSameDatabase(backup.providerId, providerId);
+      return {
+        name: BACKUP_PREFIX + id,
+        kind: "Backup",
+        dataTime,
+        purgeAt,
+        backup,
+        isOfEarlierDatabase,
+        intent,
+      };
     }),
     ...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint),
     ...leftBehind.map(({ name, kind, dataTime, purgeAt }) => (
@@ -49,6 +60,11 @@ export function restorePointsOf(
   ];
   // The status has whole seconds, and lists the oldest first.
   return points.reverse().sort((a, b) => Date.parse(b.dataTime) - Date.parse(a.dataTime));
+}
+
+/** Returns whether the name of a restore point is that of a resource, which has no underscore or slash. */
+export function isCopyName(name: string): boolean {
+  return !/[_/]/.test(name);
 }
 
 /** Returns any resource as a restore point. */
@@ -77,7 +93,7 @@ export function isCopyOf(copy: ExternalDatabase, { metadata, status }: ExternalD
 }
 
 /** Returns the time that a copy's data is from or, until that is known, when the copy was requested. */
-export function momentOf(copy: ExternalDatabase): string {
+function momentOf(copy: ExternalDatabase): string {
   const { metadata, spec, status } = copy;
   const copiedAt = status?.copiedFrom?.time ?? spec.restoreFrom?.time;
   return copiedAt ?? copyRequestOf(copy)?.id ?? metadata.creationTimestamp ?? "";

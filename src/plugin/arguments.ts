@@ -17,21 +17,22 @@ Usage:
   kubectl edb connect NAME [-- ARGS...]   Run psql or mysql with the credentials in its Secret
   kubectl edb rotate NAME                 Change the passwords of all its users, and wait
   kubectl edb reconcile NAME              Retry now, and wait until it is ready and synced
+  kubectl edb backup NAME                 Back it up to the bucket of its class now, and wait
   kubectl edb copy NAME [COPY]            Copy its PostgreSQL database to a new resource, and wait
-  kubectl edb restore NAME --from=POINT   Replace its data with a restore point, such as a copy, and wait
+  kubectl edb restore NAME --from=POINT   Replace its data with a restore point, such as a copy or backup/ID, and wait
   kubectl edb restore NAME --undo         Go back to the data that the last restore replaced
   kubectl edb move NAME                   Move it to another server of its class. It is down meanwhile
   kubectl edb drain CLASS SERVER          Move all databases off a cordoned server, one at a time
-  kubectl edb cancel NAME                 Cancel its restore or move, and wait for the result
+  kubectl edb cancel NAME                 Cancel its restore, move or requested backup, and wait for the result
 
 Options:
   --db-user=USER   Connect as this entry of spec.users instead of the main user
   --class=CLASS    Put the copy in this class, such as one on another server
-  --keep=N         Keep the N newest copies that were made with this option, and delete older ones
+  --from=backup/ID Copy this backup instead of the live data. In a restore too, backup/latest is the newest
   --version=MAJOR  Move to this major version instead of the running one
   --restart        After a restore or a move, restart the workloads that use its Secrets
   --yes            Restore or move without asking
-  --timeout=2m     How long to wait for the operator. For a copy, a restore and each move, the default is 12h
+  --timeout=2m     How long to wait for the operator. For a backup, a copy, a restore and each move, the default is 12h
 
 The options of kubectl that select a cluster, a user or a namespace also apply, such as -n and --context.`;
 
@@ -40,6 +41,7 @@ const VERBS = [
   "connect",
   "rotate",
   "reconcile",
+  "backup",
   "copy",
   "restore",
   "move",
@@ -50,9 +52,8 @@ const VERBS = [
 /** The flags that belong to certain commands. */
 const VERBS_OF = new Map(Object.entries({
   "db-user": ["connect"],
-  "keep": ["copy"],
   "class": ["copy"],
-  "from": ["restore"],
+  "from": ["restore", "copy"],
   "undo": ["restore"],
   "version": ["move", "drain"],
   "yes": ["restore", "move", "drain"],
@@ -72,7 +73,6 @@ const OPTIONS = {
   "insecure-skip-tls-verify": { type: "boolean" },
   "db-user": { type: "string" },
   "class": { type: "string" },
-  "keep": { type: "string" },
   "from": { type: "string" },
   "version": { type: "string" },
   "undo": { type: "boolean" },
@@ -93,12 +93,12 @@ export interface Command {
   readonly version: string | undefined;
   /** A name in `spec.users`. */
   readonly user: string | undefined;
-  /** The name of the copy to make, or of the point to restore. A restore without one is an undo. */
+  /** The name of the copy to make. */
   readonly copy: string | undefined;
+  /** The point to restore, or the backup to copy. A restore without one is an undo. */
+  readonly from: string | undefined;
   /** The class of the copy to make. */
   readonly className: string | undefined;
-  /** How many copies to keep. At least 1. */
-  readonly keep: number | undefined;
   readonly yes: boolean;
   /** Whether to restart the workloads that use the Secrets. */
   readonly restart: boolean;
@@ -145,16 +145,15 @@ export function parseCommand(args: readonly string[]): Command | undefined {
   });
   const verb = VERBS.find((verb) => verb === word);
   if (verb === undefined) throw usageError(`Unknown command ${quote(word)}`);
-  const { "db-user": user, class: className, keep, from, timeout, version } = values as Record<
+  const { "db-user": user, class: className, from, timeout, version } = values as Record<
     string,
     string | undefined
   >;
-  const copy = verb === "copy" ? extra.shift() : from;
+  const copy = verb === "copy" ? extra.shift() : undefined;
   const server = verb === "drain" ? onlyServer(extra.splice(0)) : undefined;
   if (!name || extra.length > 0) throw usageError(`${verb} takes the name of one ExternalDatabase`);
   const clientArgs = args.slice(end + 1);
   if (verb !== "connect" && clientArgs.length > 0) throw usageError("Only connect takes arguments after --");
-  const copiesToKeep = parseKeep(keep);
   if (verb === "restore") checkRestoreSource(name, from, String(values.undo) === "true");
   return {
     verb,
@@ -164,7 +163,7 @@ export function parseCommand(args: readonly string[]): Command | undefined {
     user,
     className,
     copy: copy && bare(copy),
-    keep: copiesToKeep,
+    from: from && bare(from),
     yes: String(values.yes) === "true",
     restart: String(values.restart) === "true",
     timeoutMs: parseDuration(timeout ?? defaultTimeout(verb)),
@@ -190,15 +189,9 @@ function parseMajor(text: string | undefined): string | undefined {
   throw usageError("--version must be a major version, such as 18");
 }
 
-function parseKeep(text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  if (!/^[1-9]\d*$/.test(text)) throw usageError("--keep must be a whole number of at least 1");
-  return Number(text);
-}
-
 /** Commands that move data can take hours. */
 function defaultTimeout(verb: Command["verb"]): string {
-  return ["copy", "restore", "move", "drain"].includes(verb) ? "12h" : "2m";
+  return ["backup", "copy", "restore", "move", "drain"].includes(verb) ? "12h" : "2m";
 }
 
 /** Accepts the output of `kubectl get -o name`. */

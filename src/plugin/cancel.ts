@@ -1,10 +1,10 @@
 /**
- * `kubectl edb cancel` withdraws the request for a restore or a move, and reports what became of it.
+ * `kubectl edb cancel` withdraws the request for a restore, a move or a backup, and reports what became of it.
  *
  * @module
  */
 import type { ExternalDatabase } from "../api/schema.ts";
-import { isCommitted, isOpen, requestIdOf, type TransferStatus } from "../api/transfer.ts";
+import { isCommitted, isOpen, requestIdOf, type TransferKind, type TransferStatus } from "../api/transfer.ts";
 import type { Invocation } from "./arguments.ts";
 import { howToCancelCopy } from "./copy.ts";
 import { reach } from "./follow.ts";
@@ -86,13 +86,15 @@ function requireUncommitted(invocation: Invocation, transfer: TransferStatus): v
   const undo = `To go back${isFinishing ? " afterward" : ""}, run: ${
     kubectlCommand(invocation, `edb restore ${name} --undo`)
   }`;
-  const next = {
+  const next: Partial<Record<TransferKind, string>> = {
     Copy: `To remove the copy, run: ${kubectlCommand(invocation, `delete edb ${name}`)}`,
     Restore: undo,
     Undo: undo,
     Move: "Restart its applications when it is ready, so that they read their Secrets again.",
   };
   throw new Error(
-    `It is too late to cancel: the ${nounOf(transfer.kind)} of ${name} ${state}. ${next[transfer.kind]}`,
+    `It is too late to cancel: the ${nounOf(transfer.kind)} of ${name} ${state}. ${
+      next[transfer.kind] ?? "Its data is unchanged."
+    }`,
   );
 }

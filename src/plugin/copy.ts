@@ -1,39 +1,34 @@
 /**
- * `kubectl edb copy` creates a resource that copies another, and can delete older copies.
+ * `kubectl edb copy` creates a resource that copies another, or one of its backups.
  *
  * @module
  */
-import { API_VERSION, COPY_LABEL, KIND } from "../api/constants.ts";
+import { API_VERSION, COPY_OF_LABEL, KIND } from "../api/constants.ts";
 import { newCopyRequest } from "../api/copy_request.ts";
 import { GIB, parseQuantity } from "../api/quantity.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Invocation } from "./arguments.ts";
+import { chooseBackup } from "./chosen_backup.ts";
 import { reach } from "./follow.ts";
-import { prune, pruneFailed } from "./prune.ts";
 import { currentCondition, requirePostgres, unreadiness } from "./resource.ts";
 import { kubectlCommand } from "./shell.ts";
 
 /** Copies a database and waits until the copy is ready. */
 export async function copy(invocation: Invocation): Promise<void> {
-  const { kubectl, name, className, keep, clock, print, ifStopped } = invocation;
+  const { kubectl, name, className, from, clock, print, ifStopped } = invocation;
   const source = requirePostgres(await kubectl.database(name));
-  // Only an RDS instance has an identifier.
-  if (keep && source.status?.identifier !== undefined) {
-    throw new Error(`${name} is on RDS, where a pruned copy could not be recovered. Omit --keep.`);
-  }
+  const backup = from === undefined ? undefined : chooseBackup(invocation, source, from);
+  if (backup !== undefined) print(`Copying ${backup.description}.`);
   const date = new Date(clock.now()).toISOString().replace(/[-:]|\..*/g, "").replace("T", "-");
   const made = invocation.copy ?? `${shorten(name, 200)}-${date}`;
   const created = await kubectl.create(copyManifest(source, {
     name: made,
-    labels: { [COPY_LABEL.source]: shorten(name, 63), ...(keep && { [COPY_LABEL.keep]: "true" }) },
+    labels: { [COPY_OF_LABEL]: shorten(name, 63) },
     annotations: newCopyRequest(clock.now()),
-  }, { ...(keep && { deletionPolicy: "Delete" }), ...(className && { className }) }));
+  }, { restoreFrom: { database: { name }, backup: backup?.id }, ...(className && { className }) }));
   ifStopped(`The operator goes on with the copy ${made}. ${howToCancelCopy(invocation, made)}`);
-  if (keep) await pruneFailed(invocation, made);
   await awaitCopy(invocation, created, `Check "kubectl edb status ${made}", or delete that resource.`);
   print(`${made} is ready`);
-  ifStopped(`${made} is ready, but older copies may remain.`);
-  if (keep) await prune(invocation, made, keep);
 }
 
 /** Returns a sentence with the command that cancels the copy `name`. */
@@ -60,7 +55,6 @@ function copyManifest(
       version: status?.observed?.version ?? spec.version,
       sizeGb: Math.max(spec.sizeGb, usedGb),
       parameters: spec.parameters,
-      restoreFrom: { database: { name: source.metadata.name } },
       ...overrides,
     },
   };

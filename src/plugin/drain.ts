@@ -17,6 +17,7 @@ import { KubectlFailed } from "./kubectl.ts";
 import { finishMove, type StartedMove, startMove } from "./move.ts";
 import { withoutResource } from "./remaining.ts";
 import { nameOf } from "./resource.ts";
+import { isBusy } from "./transfer_status.ts";
 
 const STOPPED = "The drain starts no further move. To continue it, repeat the command.";
 
@@ -136,7 +137,7 @@ async function moveOne(
 async function requireRestorable(invocation: Invocation, resource: ExternalDatabase): Promise<void> {
   const { kubectl, version } = invocation;
   const name = sourceOf(resource);
-  if (name === undefined || isOpen(resource.status?.transfer)) return;
+  if (name === undefined || isBusy(resource)) return;
   const running = Number.parseInt((await kubectl.find(name))?.status?.observed?.version ?? "");
   if (running < Number(version)) {
     throw new Error(

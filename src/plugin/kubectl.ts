@@ -66,9 +66,9 @@ export class Kubectl {
   /** Applies a merge patch, and returns the changed resource. Fails if another resource has taken its name. */
   async patch(
     { metadata: { name, uid } }: ExternalDatabase,
-    { metadata, spec }: { metadata?: object; spec?: object },
+    { metadata }: { metadata: object },
   ): Promise<ExternalDatabase> {
-    const patch = `--patch=${JSON.stringify({ metadata: { ...metadata, uid }, spec })}`;
+    const patch = `--patch=${JSON.stringify({ metadata: { ...metadata, uid } })}`;
     return JSON.parse(await this.#run("patch", [FIELD_MANAGER, "--type=merge", patch, "--", CRD_NAME, name]));
   }
 

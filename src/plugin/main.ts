@@ -8,6 +8,7 @@
 import { systemClock } from "../util/clock.ts";
 import { escapeUnsafe, messageOf } from "../util/text.ts";
 import { parseCommand, USAGE } from "./arguments.ts";
+import { backup } from "./backup.ts";
 import { cancel } from "./cancel.ts";
 import { connect } from "./connect.ts";
 import { copy } from "./copy.ts";
@@ -19,7 +20,7 @@ import { reconcile, rotate } from "./requests.ts";
 import { restore } from "./restore.ts";
 import { status } from "./status.ts";
 
-const COMMANDS = { status, connect, rotate, reconcile, copy, restore, move, drain, cancel };
+const COMMANDS = { status, connect, rotate, reconcile, backup, copy, restore, move, drain, cancel };
 /** The longest time for one run of kubectl, in milliseconds. */
 const REQUEST_MS = 120_000;
 

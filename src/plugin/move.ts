@@ -5,7 +5,6 @@
  */
 import { formatQuantity } from "../api/quantity.ts";
 import { replacedWindow } from "../api/replaced_window.ts";
-import { isOpen } from "../api/transfer.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Invocation } from "./arguments.ts";
 import { reach } from "./follow.ts";
@@ -20,7 +19,7 @@ import {
 } from "./restart.ts";
 import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
-import { acceptedIntent } from "./transfer_status.ts";
+import { acceptedIntent, isBusy } from "./transfer_status.ts";
 
 /** How long the operator has to update the Secrets after the switch, in milliseconds. */
 const SECRETS_TIMEOUT_MS = 120_000;
@@ -47,7 +46,7 @@ export async function startMove(
 ): Promise<StartedMove> {
   const { name, version, yes, print } = invocation;
   const { metadata: { namespace }, status } = requirePostgres(database);
-  if (isOpen(status?.transfer)) {
+  if (isBusy(database)) {
     const intent = acceptedIntent(database);
     if (intent?.kind !== "Move" || intent.version !== version) throw otherRequest(invocation);
     return { requested: database, applications: await findApplications(invocation, database) };

@@ -4,7 +4,6 @@
  * @module
  */
 import { canonicalEngine } from "../api/engines.ts";
-import { momentOf } from "../api/restore_points.ts";
 import type { Binding, Condition, ExternalDatabase } from "../api/schema.ts";
 import type { Access } from "../api/users.ts";
 
@@ -72,20 +71,10 @@ export function requirePostgres(database: ExternalDatabase): ExternalDatabase {
   const { metadata: { name, deletionTimestamp }, spec, status } = database;
   if (canonicalEngine(spec.engine) !== "postgres") {
     throw new Error(
-      `${name} runs ${spec.engine}, and only PostgreSQL can be copied or moved. Use a dump instead.`,
+      `${name} runs ${spec.engine}, and only PostgreSQL can be backed up, copied or moved. Use a dump instead.`,
     );
   }
   if (deletionTimestamp) throw new Error(`${name} is being deleted.`);
   if (status?.providerId === undefined) throw new Error(`${name} has no database. ${problemOf(database)}`);
   return database;
-}
-
-/** Returns those of a namespace's resources that copy the resource `name`, with the newest data first. */
-export function copiesOf(name: string, all: readonly ExternalDatabase[]): ExternalDatabase[] {
-  return all.filter(({ metadata: { namespace }, spec }) => {
-    const source = spec.restoreFrom?.database;
-    return source?.name === name && (source.namespace ?? namespace) === namespace;
-  }).sort((a, b) =>
-    Date.parse(momentOf(b)) - Date.parse(momentOf(a)) || b.metadata.name.localeCompare(a.metadata.name)
-  );
 }

@@ -3,20 +3,27 @@
  *
  * @module
  */
+import { BACKUP_PREFIX } from "../api/backups.ts";
 import { replacedWindow } from "../api/replaced_window.ts";
-import { asRestorePoint, isCopyOf, type RestorePoint, restorePointsOf } from "../api/restore_points.ts";
-import { isOpen } from "../api/transfer.ts";
+import {
+  asRestorePoint,
+  isCopyName,
+  isCopyOf,
+  type RestorePoint,
+  restorePointsOf,
+} from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { TransferIntent } from "../api/transfer_request.ts";
 import { equal } from "../util/equal.ts";
 import type { Invocation } from "./arguments.ts";
+import { chooseBackup } from "./chosen_backup.ts";
 import { confirm } from "./programs.ts";
 import { requirePostgres, unreadiness } from "./resource.ts";
 import { type Applications, restartOrAdvise, restartReminder } from "./restart.ts";
 import { planRestart, printCopyGaps } from "./restore_effects.ts";
 import { kubectlCommand } from "./shell.ts";
 import { check, finish, otherRequest, start } from "./transfer.ts";
-import { acceptedIntent } from "./transfer_status.ts";
+import { acceptedIntent, isBusy } from "./transfer_status.ts";
 
 /** The reasons for `Ready` with which a restore passes its check, but has no data to replace. */
 const DATA_LOST = ["ExternalMissing", "MassAbsence", "DatabaseFailed"];
@@ -30,33 +37,36 @@ interface Incoming {
 
 /** Restores a database from a restore point, or from any resource of its namespace. If that is already under way, follows it. */
 export async function restore(invocation: Invocation): Promise<void> {
-  const { kubectl, name, copy, print } = invocation;
+  const { kubectl, name, from, print } = invocation;
   const target = requirePostgres(await kubectl.database(name));
   if (target.status?.endpoint === undefined) {
     throw new Error(`${name} has never been ready, so it has no data to replace. ${unreadiness(target)}`);
   }
   const incoming = await chosenData(invocation, target);
-  const { requested, applications } = isOpen(target.status?.transfer)
+  const { requested, applications } = isBusy(target)
     ? {
       requested: requireSameRestore(invocation, target, incoming),
       applications: await planRestart(invocation, target),
     }
     : await checkAndRequest(invocation, target, incoming);
   await finish(invocation, requested, applications && restartReminder(invocation, applications));
-  print(`${name} is restored${copy === undefined ? "" : ` from ${copy}`}.`);
+  print(`${name} is restored${from === undefined ? "" : ` from ${from}`}.`);
   if (applications !== undefined) await restartOrAdvise(invocation, target, applications);
 }
 
 async function chosenData(invocation: Invocation, target: ExternalDatabase): Promise<Incoming> {
-  const { name, copy } = invocation;
-  // No resource has an underscore in its name.
-  if (copy !== undefined && !copy.includes("_")) return await chosenCopy(invocation, target, copy);
+  const { name, from } = invocation;
+  if (from !== undefined && isCopyName(from)) return await chosenCopy(invocation, target, from);
+  if (from?.startsWith(BACKUP_PREFIX)) {
+    const { id, description } = chooseBackup(invocation, target, from);
+    return { intent: { kind: "Restore", backup: id }, description };
+  }
   const points = restorePointsOf(target, []);
-  const point = points.find((each) => copy === undefined ? each.kind === "Replaced" : each.name === copy);
+  const point = points.find((each) => from === undefined ? each.kind === "Replaced" : each.name === from);
   if (point !== undefined) return { intent: point.intent, description: describeKept(point) };
-  const problem = copy === undefined
+  const problem = from === undefined
     ? "no replaced data, so there is nothing to undo"
-    : `no restore point ${copy}`;
+    : `no restore point ${from}`;
   throw new Error(
     `${name} has ${problem}. To list its restore points, run: ${
       kubectlCommand(invocation, `edb status ${name}`)

@@ -3,8 +3,10 @@
  *
  * @module
  */
+import { BACKUP_PREFIX } from "../api/backups.ts";
 import { KIND } from "../api/constants.ts";
 import { deletionEffect } from "../api/deletion_effect.ts";
+import { formatQuantity } from "../api/quantity.ts";
 import { type RestorePoint, restorePointsOf } from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type AcceptedTransfer, type EndedTransfer, isOpen } from "../api/transfer.ts";
@@ -35,9 +37,13 @@ export async function status({ kubectl, name, clock, print }: Invocation): Promi
     ["Deletion:", deletionEffect(database, points, clock.now())],
   ]);
   section(["USER", "ACCESS", "SECRET", "NEXT ROTATION"], userRows(database, clock.now()));
-  section(["RESTORE POINT", "KIND", "DATA FROM", "EXPIRES"], points.map(pointRow));
-  if (points.some(({ purgeAt }) => purgeAt) && unreadiness(database)) {
-    print("No restore point expires while the database is not ready.");
+  const backupColumns = points.some(({ backup }) => backup) ? ["AGE", "SIZE", "VERIFIED"] : [];
+  section(
+    ["RESTORE POINT", "KIND", "DATA FROM", "EXPIRES", ...backupColumns],
+    points.map((point) => [...pointCells(point), ...backupCells(point, clock.now())]),
+  );
+  if (points.some(({ kind, purgeAt }) => kind !== "Backup" && purgeAt) && unreadiness(database)) {
+    print("No replaced or moved data expires while the database is not ready.");
   }
   for (const line of historyLines(database.status?.transferHistory ?? [])) print(line);
   section(
@@ -65,13 +71,14 @@ function healthRows({ metadata, status = {} }: ExternalDatabase): string[][] {
     "State:",
     blocked ? `${state} (blocked)` : state,
   ]];
-  for (const type of ["Ready", "Synced", "WithinQuota"]) {
+  for (const type of ["Ready", "Synced", "WithinQuota", "BackedUp"]) {
     const condition = conditions.find((c) => c.type === type);
     if (condition === undefined || (type === "WithinQuota" && condition.status === "True")) continue;
     const { status, reason, message } = condition;
-    rows.push([`${type}:`, status === "True" ? status : `${status} (${reason})`]);
+    const isFine = status === "True" && reason !== "Unverified";
+    rows.push([`${type}:`, isFine ? status : `${status} (${reason})`]);
     // Ready and Synced often have the same cause.
-    if (status !== "True" && !rows.some(([, text]) => text === message)) rows.push(["", message]);
+    if (!isFine && !rows.some(([, text]) => text === message)) rows.push(["", message]);
   }
   if (status.observedGeneration !== metadata.generation) {
     rows.push(["", "The operator has not seen the current spec yet. If this lasts, ask an administrator."]);
@@ -83,7 +90,7 @@ function healthRows({ metadata, status = {} }: ExternalDatabase): string[][] {
 function transferRows({ status }: ExternalDatabase, now: number): string[][] {
   const transfer = status?.transfer;
   if (transfer === undefined) return [];
-  const age = formatDuration(Math.max(0, now - Date.parse(transfer.time)));
+  const age = ageOf(transfer.time, now);
   if (transfer.phase === "Refused") {
     return [["Request:", `The last ${nounOf(transfer.kind)} was refused ${age} ago. ${transfer.message}`]];
   }
@@ -114,6 +121,8 @@ function historyLines(history: readonly EndedTransfer[]): string[] {
 }
 
 function otherEnd({ kind, source, target }: AcceptedTransfer): string {
+  if (kind === "Backup") return "to the bucket";
+  if (source.backup !== undefined) return `from ${BACKUP_PREFIX}${source.backup}`;
   return kind === "Move" ? `to ${target}` : `from ${source.replaced ?? source.name}`;
 }
 
@@ -150,9 +159,24 @@ function userRows(database: ExternalDatabase, now: number): string[][] {
   });
 }
 
-function pointRow({ name, kind, dataTime, purgeAt = "<kept>", unready }: RestorePoint): string[] {
-  const time = dataTime.replace(/\.\d+Z$/, "Z"); // Only a copy's time has milliseconds.
-  return [name, unready === undefined ? kind : `${kind} (${unready})`, time, purgeAt];
+function pointCells(
+  { name, kind, dataTime, purgeAt = "<kept>", unready, isOfEarlierDatabase }: RestorePoint,
+): string[] {
+  const note = isOfEarlierDatabase ? "earlier database" : unready;
+  const times = [dataTime, purgeAt].map((time) => time.replace(/\.\d+Z$/, "Z"));
+  return [name, note === undefined ? kind : `${kind} (${note})`, ...times];
+}
+
+function backupCells({ backup }: RestorePoint, now: number): string[] {
+  if (backup === undefined) return [];
+  const { dataTime, bytes, verifiedAt, trialFailedAt } = backup;
+  const cells = [ageOf(dataTime, now), formatQuantity(bytes)];
+  if (trialFailedAt !== undefined) return [...cells, `failed ${ageOf(trialFailedAt, now)} ago`];
+  return [...cells, verifiedAt === undefined ? "<never>" : `${ageOf(verifiedAt, now)} ago`];
+}
+
+function ageOf(time: string, now: number): string {
+  return formatDuration(Math.max(0, now - Date.parse(time)));
 }
 
 function seenAt({ series, eventTime, metadata }: CoreEvent): number {

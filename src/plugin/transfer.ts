@@ -1,12 +1,13 @@
 /**
- * Sends the requests of a restore or a move, and waits for their answers.
+ * Sends the requests of a restore, a move or a backup, and waits for their answers.
  *
- * Each takes two requests in one annotation. The first only checks, so that the user sees what will differ before
- * answering. The operator finishes the second even if this program ends.
+ * A restore or a move takes two requests in one annotation. The first only checks, so that the user sees what will
+ * differ before answering. The operator finishes the second even if this program ends. A backup needs no check.
  *
  * @module
  */
 import { ANNOTATION } from "../api/constants.ts";
+import { isCopyName } from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import {
   type CheckedTransfer,
@@ -19,7 +20,7 @@ import type { TransferIntent, TransferRequest } from "../api/transfer_request.ts
 import type { Invocation } from "./arguments.ts";
 import { reach } from "./follow.ts";
 import { kubectlCommand } from "./shell.ts";
-import { annotationOf, answerTo, nounOf, outageOf, progressOf } from "./transfer_status.ts";
+import { annotationOf, answerTo, isBusy, nounOf, outageOf, progressOf } from "./transfer_status.ts";
 
 /** How long the operator has to answer a check, in milliseconds. */
 const CHECK_TIMEOUT_MS = 120_000;
@@ -33,6 +34,9 @@ export async function check(
   const advice = `Nothing was changed in ${invocation.name}.`;
   invocation.ifStopped(advice);
   requireReachable(invocation, database);
+  if (isOpen(database.status?.transfer)) {
+    invocation.print(`This cancels the running backup of ${invocation.name}.`);
+  }
   const checking = { ...invocation, timeoutMs: Math.min(invocation.timeoutMs, CHECK_TIMEOUT_MS) };
   const requested = await send(invocation, database, intent);
   const { answer, answered } = await awaitAnswer(checking, requested, advice);
@@ -41,20 +45,20 @@ export async function check(
   throw failure(invocation, answered, answer);
 }
 
-/** Makes the request that was `checked`, and returns the resource with it. */
+/** Makes the request that was `checked` or needs no check, and returns the resource with it. */
 export async function start(
   invocation: Invocation,
   database: ExternalDatabase,
   intent: TransferIntent,
-  checked: CheckedTransfer,
+  checked?: CheckedTransfer,
 ): Promise<ExternalDatabase> {
   const { kubectl, name } = invocation;
   // The user's answer can take hours, and a new request would cancel one that someone made meanwhile.
-  if (isOpen((await kubectl.database(name)).status?.transfer)) {
+  if (isBusy(await kubectl.database(name))) {
     throw new Error(`Someone else has started a restore or a move of ${name}. Nothing was changed.`);
   }
   invocation.ifStopped(`The ${nounOf(intent.kind)} may have started. ${howToCancel(invocation)}`);
-  return await send(invocation, database, intent, checked.generation);
+  return await send(invocation, database, intent, checked?.generation);
 }
 
 /**
@@ -158,7 +162,8 @@ function failure(invocation: Invocation, database: ExternalDatabase, answer: Tra
   return new Error(`The ${nounOf(kind)} of ${invocation.name} ${result}. ${message}${instead}`);
 }
 
-function requireReachable(invocation: Invocation, database: ExternalDatabase): void {
+/** Throws if the status says that the database's server is down. */
+export function requireReachable(invocation: Invocation, database: ExternalDatabase): void {
   const outage = outageOf(database);
   if (outage === undefined) return;
   throw new Error(`${outage} This needs the server of ${invocation.name}.${withoutServer(invocation)}`);
@@ -166,9 +171,9 @@ function requireReachable(invocation: Invocation, database: ExternalDatabase): v
 
 /** Returns a sentence, after a space, on how to use a copy whose source has lost its server. Empty without a copy. */
 function withoutServer(invocation: Invocation): string {
-  const { name, copy } = invocation;
-  if (copy === undefined || copy.includes("_")) return "";
-  const command = kubectlCommand(invocation, `edb copy ${copy} ${name}-restored`);
+  const { name, from } = invocation;
+  if (from === undefined || !isCopyName(from)) return "";
+  const command = kubectlCommand(invocation, `edb copy ${from} ${name}-restored`);
   return ` If the server is lost, run "${command}", and give your applications the Secret ${name}-restored-connection.`;
 }
 

@@ -5,12 +5,12 @@
  */
 import { ANNOTATION } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { requestIdOf, type TransferKind, type TransferStatus } from "../api/transfer.ts";
+import { isOpen, requestIdOf, type TransferKind, type TransferStatus } from "../api/transfer.ts";
 import type { TransferIntent, TransferRequest } from "../api/transfer_request.ts";
 import { currentCondition } from "./resource.ts";
 
-/** The reasons for `Synced` whose message describes a restore or a move. */
-const PROGRESS_REASONS = ["Restoring", "Moving"];
+/** The reasons for `Synced` whose message describes a requested transfer. */
+const PROGRESS_REASONS = ["Restoring", "Moving", "BackingUp"];
 
 /** Returns the word for a kind of transfer, within a sentence. */
 export function nounOf(kind: TransferKind | undefined): string {
@@ -27,6 +27,11 @@ export function answerTo(request: string, { status = {} }: ExternalDatabase): Tr
   return [status.transfer, ...status.transferHistory ?? []].find((each) => each?.request === request);
 }
 
+/** Returns whether a transfer is open that a new request must not cancel. A backup gives way. */
+export function isBusy({ status }: ExternalDatabase): boolean {
+  return isOpen(status?.transfer) && status.transfer.kind !== "Backup";
+}
+
 /** Returns what the open transfer was asked to do, unless its request has been withdrawn. */
 export function acceptedIntent(database: ExternalDatabase): TransferIntent | undefined {
   const annotation = annotationOf(database) ?? "";
@@ -37,7 +42,7 @@ export function acceptedIntent(database: ExternalDatabase): TransferIntent | und
   return intent;
 }
 
-/** Says what a restore or a move is doing, or what holds it up. It omits problems that do not concern it, such as drift. */
+/** Says what a requested transfer is doing, or what holds it up. It omits problems that do not concern it, such as drift. */
 export function progressOf(database: ExternalDatabase): string {
   const synced = currentCondition(database, "Synced");
   const isRelevant = synced?.status === "Unknown" || PROGRESS_REASONS.includes(synced?.reason ?? "");

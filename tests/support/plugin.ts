@@ -50,16 +50,11 @@ function accessTo(world: World): ClusterAccess {
       const { metadata, spec }: ExternalDatabase = JSON.parse(JSON.stringify(manifest));
       return Promise.resolve(cluster.create("default", metadata.name, spec, metadata));
     },
-    patch({ metadata: { name } }, { metadata = {}, spec = {} }) {
+    patch({ metadata: { name } }, { metadata }) {
       const before = world.get(name)!.metadata.annotations ?? {};
       cluster.meta("default", name, {
         annotations: patched(before, (metadata as Partial<ExternalDatabase["metadata"]>).annotations),
       });
-      cluster.edit(
-        "default",
-        name,
-        Object.fromEntries(Object.entries(spec).map(([key, value]) => [key, value ?? undefined])),
-      );
       return database(name);
     },
     delete(name) {

@@ -14,7 +14,6 @@ const LOCATIONS = [
   ["CONTRIBUTING.md", IMAGE_TAG, OPERATOR_VERSION],
   [".ci/run", /^deno_version=(\S+)$/gm, DENO_VERSION],
   [".github/workflows/release.yaml", /deno-version: (\S+)/g, DENO_VERSION],
-  ["examples/nightly-copy/Dockerfile", /distroless-(\S+)/g, DENO_VERSION],
   ["README.md", /deno@(\d[\d.]*\d)/g, DENO_VERSION],
   ["CONTRIBUTING.md", /deno@(\d[\d.]*\d)/g, DENO_VERSION],
 ] as const;

@@ -152,7 +152,6 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(COPY, "See what happened");
     await restoreNewest("Replaced");
     await reader.assertHasRow();
-    await reader.follow(COPY, "Copy every night");
     await reader.follow(COPY, "Copy with a manifest");
     assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
   });

@@ -3,7 +3,7 @@
 #
 #   stand_ins   assemble substitutes for the pause, PostgreSQL and Deno images from programs on this machine
 #   operator    build the Dockerfile on the substitutes for Deno's images
-#   extras      build the images that only the long tests use: a second one of the operator, and the plugin's
+#   extras      build a second image of the operator, which only the long tests use
 set -euo pipefail
 repository=$(readlink -f "${0%/*}/../../..")
 build=$NODE_DIR/build
@@ -102,11 +102,6 @@ extras() {
   buildah config --label=rebuilt=true "$container"
   buildah commit -q --rm "$container" "$name:rebuilt" > /dev/null
   save "$name:rebuilt"
-  begin
-  cp -L "$(command -v kubectl)" "$root/bin/"
-  base_image "$(grep -o 'registry.k8s.io/kubectl:[^ ]*' "$repository/examples/nightly-copy/Dockerfile")" 'FROM scratch'
-  bud -f "$repository/examples/nightly-copy/Dockerfile" -t docker.io/library/kubectl-edb:local "$repository"
-  save docker.io/library/kubectl-edb:local
 }
 
 for target in "$@"; do "$target"; done

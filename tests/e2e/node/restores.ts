@@ -1,20 +1,17 @@
 /** Runs `kubectl edb copy` and `restore` with a tenant's rights, and follows their guide. */
 import { dirname } from "node:path";
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { API_VERSION, COPY_LABEL, KIND } from "../../../src/api/constants.ts";
-import { isOpen } from "../../../src/api/transfer.ts";
+import { API_VERSION, KIND } from "../../../src/api/constants.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
 import { client } from "../deploy/support.ts";
 import { ROOT, succeeds } from "../support/helm.ts";
 import type { Kube } from "../support/kube.ts";
-import { GATE } from "../support/local_jobs.ts";
 import { Namespace } from "../support/namespace.ts";
 import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { POD_TIMEOUT_MS } from "./cluster.ts";
 import { adminUri, psql } from "./two_servers.ts";
-import { LONG } from "../../support/long.ts";
 
 const GUIDE = "docs/tasks/developer/copy-and-restore.md";
 const SPEC = {
@@ -34,26 +31,25 @@ export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Pr
   const admin = client(kube);
   const namespace = await Namespace.create(kube);
   await namespace.kubectl("create rolebinding tenant --clusterrole=edit --user=tenant");
-  // Only an administrator may hand out a Role, as the nightly example does.
-  await namespace.kubectl("create rolebinding owner --clusterrole=admin --user=owner");
   await Deno.writeTextFile(`${bin}/kubectl`, killer(kube.kubectlBin), { mode: 0o755 });
-  const envOf = async (user: string) => {
-    const config = JSON.parse(await admin.ok("config view --raw --minify -o=json"));
-    config.users[0].user.as = user;
-    config.contexts[0].context.namespace = namespace.name;
-    await Deno.writeTextFile(`${kube.dir}/${user}`, JSON.stringify(config));
-    return { ...shellEnv(bin, dirname(kube.kubectlBin)), KUBECONFIG: `${kube.dir}/${user}`, HOME: kube.dir };
+  const config = JSON.parse(await admin.ok("config view --raw --minify -o=json"));
+  config.users[0].user.as = "tenant";
+  config.contexts[0].context.namespace = namespace.name;
+  await Deno.writeTextFile(`${kube.dir}/tenant`, JSON.stringify(config));
+  const env = {
+    ...shellEnv(bin, dirname(kube.kubectlBin)),
+    KUBECONFIG: `${kube.dir}/tenant`,
+    HOME: kube.dir,
   };
-  const env = await envOf("tenant");
   const edb = (line: string, { KILL_AFTER = "", stdin = "" } = {}) =>
     run(kube.kubectlBin, ["edb", ...line.split(" ")], {
       env: { ...env, KILL_AFTER },
       stdin,
       timeoutMs: POD_TIMEOUT_MS,
     });
-  const follow = async (heading: string, shell = env) => {
+  const follow = async (heading: string) => {
     const part = (await read(GUIDE)).split(/^#+ /m).find((part) => part.startsWith(`${heading}\n`));
-    await runDocument(GUIDE, part!, { directory: ROOT, env: shell });
+    await runDocument(GUIDE, part!, { directory: ROOT, env });
   };
   const applyManifest = () =>
     admin.ok(`apply -n ${namespace.name} -f -`, {
@@ -142,58 +138,7 @@ export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Pr
     await query("UPDATE items SET n = 42");
   });
 
-  await step("--keep deletes only the older copies that nothing protects", async () => {
-    const rotated = { labels: { [COPY_LABEL.keep]: "true" } };
-    const spec = { version: "17", restoreFrom: { database: { name: "orders" } } };
-    for (const name of ["a-old", "b-protected", "c-in-use"]) {
-      await namespace.apply(name, { ...spec, deletionProtection: name === "b-protected" }, rotated);
-    }
-    await namespace.ready("c-in-use");
-    await query(GATE, "c-in-use-connection");
-    await psql(kube, adminUri(17), "CREATE ROLE hold");
-    const restoring = succeeds(edb("restore orders --from=c-in-use --yes"));
-    await namespace.waitFor("orders", ({ status }) => isOpen(status?.transfer));
-    const before = await names();
-    const { providerId } = (await namespace.ready("a-old")).status!;
-    const output = await succeeds(edb("copy orders newest --keep=1"));
-    assertEquals(
-      await names(),
-      [...before, "newest"].filter((name) => name !== "a-old").sort(),
-    );
-    await psql(kube, adminUri(17), "DROP ROLE hold");
-    await restoring;
-    await namespace.gone("a-old");
-    await succeeds(run("sh", ["-ec", /^ +printf .*/m.exec(output)![0]], { env }));
-    assertEquals((await namespace.ready("a-old")).status!.providerId, providerId);
-  });
-
-  await step("the nightly example adds a copy that a later run may delete", async () => {
-    const before = await names();
-    await follow("Copy every night", await envOf("owner"));
-    await namespace.kubectl("create job tonight --from=cronjob/orders-nightly-copy");
-    await namespace.kubectl(`wait --for=condition=Complete job/tonight --timeout=${POD_TIMEOUT_MS}ms`);
-    const after = await names();
-    const nightly = after.find((name) => /^orders-\d{8}-\d{6}$/.test(name))!;
-    const { metadata, spec: { deletionPolicy, recoveryWindow } } = await namespace.ready(nightly);
-    assertEquals([metadata.labels?.[COPY_LABEL.source], deletionPolicy, recoveryWindow], [
-      "orders",
-      "Delete",
-      undefined,
-    ]);
-    assertEquals(after, [...before, nightly].sort());
-    await succeeds(edb("copy orders latest --keep=1"));
-    assert(!(await names()).includes(nightly));
-  }, { ignore: !LONG });
-
-  await step("--keep makes no copy in a class that does not allow Delete", async () => {
-    const before = await names();
-    await editClass({ deletionPolicies: ["Retain"] });
-    assertEquals((await edb("copy orders --keep=1")).code, 1);
-    assertEquals(await names(), before);
-    await editClass(null);
-  });
-
-  await namespace.patch("b-protected", { spec: { deletionProtection: false } });
+  await editClass(null);
   await namespace.deleteAll();
   await admin.ok(`delete namespace ${namespace.name} --wait=false`);
 }

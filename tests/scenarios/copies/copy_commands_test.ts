@@ -1,5 +1,5 @@
 /**
- * `kubectl edb copy` makes a copy once, which keeps its moment. `--keep` can be undone.
+ * `kubectl edb copy` makes a copy once, which keeps its moment.
  *
  * @module
  */
@@ -19,7 +19,6 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
-import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { accepted, FROM_SOURCE, setUp } from "./copy_rig.ts";
 
@@ -32,11 +31,6 @@ async function copyTo(world: World, name: string, ...flags: string[]) {
   await runPlugin(world, copy, ["source", name, ...flags].join(" "));
   return world.get(name)!;
 }
-
-const names = (world: World) =>
-  world.cluster.all().flatMap(({ metadata }) => metadata.deletionTimestamp ? [] : metadata.name).sort();
-const hoursLeft = (world: World, id = "") =>
-  Math.round((world.cloud.get(id)!.purgeAt! - world.clock.now()) / HOUR);
 
 for (const withStatus of [false, true]) {
   test(`each copy under one name has new data, and returns from a backup (with status: ${withStatus})`, async ({ world, jobs }) => {
@@ -144,91 +138,14 @@ test("a copy can take over the Secret name of a deleted database", async ({ worl
   assertNotEquals(await provision(world, "new", { ...spec, ...FROM_SOURCE }), id);
 });
 
-for (
-  const [recoveryWindow, pruned, deleted] of [[{}, 24, 168], [{ min: "2d" }, 48, 168], [
-    { max: "2h" },
-    2,
-    2,
-  ]] as const
-) {
-  test(`--keep leaves a pruned copy ${pruned} hours to come back, and a deleted one ${deleted}`, async ({ world, classes }) => {
-    classes.apply("gold", { ...GOLD, allowed: { recoveryWindow } }, { isDefault: true });
-    const { providerId } = (await copyTo(world, "a", "--keep=7")).status!;
-    const output = await runPlugin(world, copy, "source b --keep=1");
-    await world.gone("a");
-    assertEquals(hoursLeft(world, providerId), pruned);
-
-    const { id } = databaseOf(world, "b");
-    await world.delete("b");
-    assertEquals(hoursLeft(world, id), deleted);
-
-    applyFromBackup(world, JSON.parse(/'(\{.*\})'/.exec(output)![1]!));
-    await world.available("a");
-    await copyTo(world, "c", "--keep=1");
-    assertEquals([names(world), databaseOf(world, "a").id], [["a", "c", "source"], providerId]);
-  });
-}
-
-test("--keep prunes only its own older copies that nothing protects or uses", async ({ world, transfers, jobs }) => {
-  await copyTo(world, "by-hand");
-  await provision(world, "other");
-  await runPlugin(world, copy, "other of-other --keep=9");
-  for (const name of ["old", "protected", "restored", "copied", "ready", "lost"]) {
-    await copyTo(world, name, "--keep=9");
-  }
-  world.cluster.edit("default", "protected", { deletionProtection: true });
-  jobs.fate = () => ["succeeds", HOUR];
-  requestTransfer(transfers, "other", restoreOf(transfers, "restored"));
-  await world.run(MINUTE);
-  jobs.fate = () => ["succeeds", 1_000];
-  world.cluster.create("default", "unfinished", {
-    paused: true,
-    restoreFrom: { database: { name: "copied" } },
-  });
-  world.cloud.remove(databaseOf(world, "lost").id);
-  await world.reaches("lost", "Ready", "False/ExternalMissing", 2 * POLL_INTERVAL);
-  const before = names(world);
-  await copyTo(world, "new", "--keep=2");
-  assertEquals(names(world), [...before, "new"].filter((name) => name !== "old").sort());
-});
-
-test("--keep goes by the age of the data after a backup was restored", async ({ world }) => {
-  const saved = await copyTo(world, "older", "--keep=9");
-  await copyTo(world, "newer", "--keep=9");
-  await world.delete("older");
-  applyFromBackup(world, saved);
-  await world.available("older");
-  await copyTo(world, "newest", "--keep=2");
-  assertEquals(names(world), ["newer", "newest", "source"]);
-});
-
-test("--keep does not count a copy that is being deleted, and never prunes the one that it made", async ({ world }) => {
-  for (const name of ["a", "b"]) await copyTo(world, name, "--keep=9");
-  world.cluster.edit("default", "b", { paused: true });
-  world.cluster.delete("default", "b");
-  await copyTo(world, "c", "--keep=2");
-  assertEquals(names(world), ["a", "c", "source"]);
-  world.editStatus("a", {
-    copiedFrom: { time: new Date(world.clock.now() + HOUR).toISOString() },
-  });
-  await copyTo(world, "d", "--keep=1");
-  assertEquals(names(world), ["a", "d", "source"]);
-});
-
-test("a refusal ends the command at once, only the last failed copy stays, and it can be retried", async ({ world, transfers }) => {
-  world.waive("purge-early", "The cloud does not know that this database never held a tenant's data");
-  await copyTo(world, "good", "--keep=1");
+test("a refusal ends the command at once, and the copy can be retried", async ({ world, transfers }) => {
   const refusal = new ProviderError("rejected", "Row-level security hides rows");
   transfers.errors.set("open", refusal);
-  await assertRejects(() => copyTo(world, "by-hand"));
-  for (const name of ["a", "b", "c"]) {
-    const start = world.clock.now();
-    await assertRejects(() => copyTo(world, name, "--keep=1"), Error, refusal.message);
-    assert(world.clock.now() - start < 2 * MINUTE);
-  }
+  const start = world.clock.now();
+  await assertRejects(() => copyTo(world, "c"), Error, refusal.message);
+  assert(world.clock.now() - start < 2 * MINUTE);
   await world.run(HOUR);
-  assertEquals(names(world), ["by-hand", "c", "good", "source"]);
-  assertEquals([accepted(world.get("c")!.status).attempt, world.cloud.databases().length], [1, 4]);
+  assertEquals(accepted(world.get("c")!.status).attempt, 1);
   transfers.errors.clear();
   world.cluster.annotate("default", "c", { [ANNOTATION.reconcile]: "now" });
   await world.available("c");
@@ -237,14 +154,4 @@ test("a refusal ends the command at once, only the last failed copy stays, and i
 test("--class puts the copy in another class", async ({ world, classes }) => {
   classes.apply("offsite", GOLD);
   assertEquals((await copyTo(world, "far", "--class=offsite")).status!.className, "offsite");
-});
-
-test("--keep prunes nothing if the new copy fails, or on a cloud instance", async ({ world, jobs, fields }) => {
-  await copyTo(world, "a", "--keep=1");
-  jobs.fate = () => ["fails", 1_000];
-  await assertRejects(() => copyTo(world, "b", "--keep=1"));
-  fields.set(databaseOf(world, "source").id, { identifier: "instance" });
-  await world.run(2 * POLL_INTERVAL);
-  await assertRejects(() => copyTo(world, "c", "--keep=1"));
-  assertEquals(names(world), ["a", "b", "source"]);
 });

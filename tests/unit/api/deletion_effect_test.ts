@@ -70,3 +70,9 @@ Deno.test("the deletion of a missing database is not said to be reversible", () 
   const status = { conditions: [ready], leftBehind: [{ ...OLD, kind: "Moved" as const }] };
   assertMatch(effectOf({ status, recoveryWindow: "7d" }), /is missing.*Restore it first/);
 });
+
+Deno.test("a deletion is not said to erase backups", () => {
+  const status = { backups: [{ id: "1", providerId: "1/db", dataTime: NOW, bytes: 1, purgeAt: PURGE_AT }] };
+  assertMatch(effectOf({ status }), /no undo\. Its backups stay/);
+  assertMatch(effectOf({ status, deletionPolicy: "Retain" }), /its data\. It gets no further backups/);
+});

@@ -14,6 +14,7 @@ const KINDS: Readonly<Record<RestorePointView["kind"], string>> = {
   Copy: "Copy",
   Replaced: "Replaced by a restore",
   Moved: "Left behind by a move",
+  Backup: "Backup",
 };
 
 /** Lists the restore points, if there are any. */
