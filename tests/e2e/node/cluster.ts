@@ -22,6 +22,9 @@ export const POD_TIMEOUT_MS = 180_000;
 const POSTGRES_MAJORS = [15, 17] as const;
 /** The hosts of the servers that {@linkcode addPostgres} can start. */
 export const POSTGRES_HOSTS = POSTGRES_MAJORS.map((major) => `postgres-${major}.${SYSTEM}.svc:5432`);
+/** Where pods reach an S3 server in the test's process. The address is the test node's, in its private network. */
+export const S3_ADDRESS = ["172.30.0.2", 9000] as const;
+const ALLOWED_HOSTS = [...POSTGRES_HOSTS, S3_ADDRESS.join(":")];
 
 /** Connects to the cluster of `TEST_KUBECONFIG`. The tests are destructive, so there is no default. */
 export function connect(): Promise<Kube> {
@@ -38,7 +41,7 @@ export function connect(): Promise<Kube> {
 export async function installChart(kube: Kube, ...flags: string[]): Promise<void> {
   const release = [NAME, CHART, `--namespace=${SYSTEM}`, "--create-namespace"];
   await succeeds(
-    helm(["upgrade", "--install", ...release, `--set=allowNet={${POSTGRES_HOSTS}}`, ...flags], kube),
+    helm(["upgrade", "--install", ...release, `--set=allowNet={${ALLOWED_HOSTS}}`, ...flags], kube),
   );
   await rollout(kube, NAME);
 }

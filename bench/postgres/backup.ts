@@ -1,0 +1,159 @@
+/**
+ * Measures backups against MinIO, with the image's bundle and local Jobs.
+ *
+ * - `speed [MEGABYTES]` compares a backup and a restore with the bare programs.
+ * - `memory [MEGABYTES]` reports the uploader's peak memory for a dump of that size.
+ * - `round [DATABASES]` backs up many small databases, and counts the bucket's requests afterward.
+ *
+ * @module
+ */
+import { delay } from "@std/async";
+// @ts-types="@types/pg"
+import pg from "pg";
+import { streamerFlags } from "../../src/kube/streamer_flags.ts";
+import { applyAll } from "../../tests/e2e/support/helm.ts";
+import { INSTALLATIONS } from "../../tests/e2e/support/local_jobs.ts";
+import { CLASSES, request } from "../../tests/e2e/support/namespace.ts";
+import { runOrThrow } from "../../tests/e2e/support/process.ts";
+import { openBucket, startS3 } from "../../tests/e2e/support/s3.ts";
+import { eventually } from "../../tests/support/eventually.ts";
+import { tempDirectory } from "../../tests/unit/cli/support.ts";
+import { printLine } from "../../tools/output.ts";
+import { buildBundle } from "../../tools/release/bundle.ts";
+import { ROOT } from "../../tools/release/packages.ts";
+import { usageOf } from "../process_usage.ts";
+import { table } from "../report.ts";
+import { fill, pluginOf } from "./restore.ts";
+import { PostgresRig } from "./rig.ts";
+
+const MAJOR = 18;
+const SAMPLES = 3;
+const TIMEOUT_MS = 3_600_000;
+/** How long requests are counted. */
+const WINDOW_SECONDS = 60;
+const LOCAL_JOBS = { flags: ["--local-jobs"] };
+
+const [name = "", size = "200"] = Deno.args;
+const measure = { speed, memory, round }[name];
+if (measure === undefined || !(Number(size) > 0)) {
+  throw new Error("Usage: backup.ts speed|memory|round [SIZE]");
+}
+await using stack = new AsyncDisposableStack();
+const s3 = stack.use(await startS3());
+const bucket = await s3.newBucket();
+/** Bypasses the proxy that counts requests. */
+const directSecret = { ...bucket.secret, AWS_ENDPOINT_URL: s3.directEndpoint };
+printLine(table(await measure(Number(size))));
+
+async function speed(megabytes: number): Promise<string[][]> {
+  const rig = await PostgresRig.start(stack, { checkout: ROOT, unbundled: false }, MAJOR);
+  stack.use(await rig.startOperator(LOCAL_JOBS));
+  const edb = await pluginOf(rig);
+  await rig.provision("db");
+  const uri = await rig.uri("db");
+  const pool = new pg.Pool({ connectionString: uri });
+  const size = await fill(pool, megabytes).finally(() => pool.end());
+  await turnOnBackups(rig, directSecret, { verifyInterval: "0s" });
+
+  const bare = (program: string, ...args: string[]) =>
+    seconds(() => runOrThrow(`${INSTALLATIONS}/${MAJOR}/bin/${program}`, args, { timeoutMs: TIMEOUT_MS }));
+  const file = `${rig.kube.dir}/dump`;
+  const samples = { Backup: [] as number[][], Restore: [] as number[][] };
+  for (let n = 0; n < SAMPLES; n++) {
+    // A scheduled backup runs at the start and after each restore.
+    await rig.until("db", () => backupsOf(rig, "db").length > 2 * n);
+    const bareDump = await bare("pg_dump", "--format=custom", `--file=${file}`, uri);
+    await rig.provision(`bare-${n}`, { backupPolicy: "None" });
+    const bareLoad = await bare(
+      "pg_restore",
+      "--no-owner",
+      "--no-acl",
+      "-d",
+      await rig.uri(`bare-${n}`),
+      file,
+    );
+    await rig.delete(`bare-${n}`);
+    samples.Backup.push([await seconds(() => edb("backup", "db")), bareDump]);
+    samples.Restore.push([
+      await seconds(() => edb("restore", "db", "--from=backup/latest", "--yes")),
+      bareLoad,
+    ]);
+  }
+  const rows = Object.entries(samples).map(([label, pairs]) => {
+    const median = (n: number) => pairs.map((pair) => pair[n]!).sort((a, b) => a - b)[SAMPLES >> 1]!;
+    return [label, ...[median(0), median(1), median(0) / median(1)].map((value) => value.toFixed(2))];
+  });
+  return [[size, "kubectl edb, s", "Bare program, s", "Ratio"], ...rows];
+}
+
+/** The dump arrives as fast as the uploader reads it, which is the worst case. */
+async function memory(megabytes: number): Promise<string[][]> {
+  const { path } = stack.use(await tempDirectory());
+  await buildBundle(`${path}/app`);
+  const opened = stack.adopt(await openBucket(bucket.url, directSecret), (opened) => opened.close());
+  const sourceBytes = megabytes * 1e6;
+  const env = opened.streamerEnv({ direction: "upload", folder: "memory", sourceBytes });
+  const streamer = new Deno.Command(Deno.execPath(), {
+    args: ["run", ...streamerFlags([path]), `--allow-read=${path}`, `${path}/app/main.ts`, "stream"],
+    env: { ...env, STREAM_DIR: path, RESULT_FILE: `${path}/result`, DENO_DIR: "/dev/null/cache" },
+  }).spawn();
+  // As a FIFO, `privileges` keeps the streamer alive once it has stored the dump.
+  const shell = (script: string) => runOrThrow("sh", ["-ec", script], { cwd: path, timeoutMs: TIMEOUT_MS });
+  await shell(`mkfifo privileges dump; touch complete; head -c ${sourceBytes} /dev/zero > dump`);
+  await eventually("the dump is stored", async () => (await bucket.list()).length > 0, 60_000, 100);
+  const { peakMiB, cpuSeconds } = usageOf(streamer.pid);
+  await shell(": > privileges");
+  if (!(await streamer.status).success) throw new Error(await Deno.readTextFile(`${path}/result`));
+  return [["Dump, MB", "Peak RSS, MiB", "CPU, s"], [
+    `${megabytes}`,
+    peakMiB.toFixed(0),
+    cpuSeconds.toFixed(1),
+  ]];
+}
+
+async function round(count: number): Promise<string[][]> {
+  const rig = await PostgresRig.start(stack, { checkout: ROOT, unbundled: false }, MAJOR);
+  const first = stack.use(await rig.startOperator(LOCAL_JOBS));
+  const names = Array.from({ length: count }, (_, n) => `db-${n}`);
+  await Promise.all(names.map((name) => rig.provision(name)));
+  const rows = [[`${count} databases`, "Time, s", "Lists", "Other requests", "Backups started"]];
+  const phase = async (label: string, work: () => Promise<unknown>) => {
+    const time = await seconds(work);
+    const requests = bucket.requests.splice(0);
+    const matching = (pattern: RegExp) => requests.filter((line) => pattern.test(line)).length;
+    const lists = matching(/list-type=2/);
+    rows.push([
+      label,
+      time.toFixed(0),
+      ...[lists, requests.length - lists, matching(/^PUT .*description/)].map(String),
+    ]);
+  };
+  const untilAll = (field: "id" | "verifiedAt") =>
+    eventually(field, () => names.every((name) => backupsOf(rig, name)[0]?.[field]), TIMEOUT_MS, 200);
+  await turnOnBackups(rig, bucket.secret);
+  await phase("Until all are backed up", () => untilAll("id"));
+  await phase("Then until all are verified", () => untilAll("verifiedAt"));
+  await phase("Idle", () => delay(WINDOW_SECONDS * 1_000));
+  await first[Symbol.asyncDispose]();
+  stack.use(await rig.startOperator(LOCAL_JOBS));
+  await phase("After a restart", () => delay(WINDOW_SECONDS * 1_000));
+  return rows;
+}
+
+async function turnOnBackups({ kube }: PostgresRig, stringData: object, settings = {}): Promise<void> {
+  const secretRef = { namespace: "kube-system", name: "bucket" };
+  await applyAll(kube, [{ apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData }]);
+  await request(kube, "PATCH", `${CLASSES}/postgres`, {
+    spec: { backups: { url: bucket.url, secretRef, ...settings } },
+  });
+}
+
+function backupsOf(rig: PostgresRig, name: string) {
+  return rig.resources.get(name)?.status?.backups ?? [];
+}
+
+async function seconds(work: () => Promise<unknown>): Promise<number> {
+  const start = performance.now();
+  await work();
+  return (performance.now() - start) / 1_000;
+}
