@@ -9,6 +9,7 @@
 import { cpuUsage } from "node:process";
 import { getHeapStatistics } from "node:v8";
 import type { Gauge } from "prom-client";
+import { backupGauges } from "./backup_gauges.ts";
 import { finite, type Instruments, MAX_LABEL_VALUES } from "./instruments.ts";
 import type { LoopMonitor } from "./event_loop.ts";
 import type { AccountSample, ActorSample, ClassSample, OperatorSample } from "./samples.ts";
@@ -25,6 +26,7 @@ export function createGaugeUpdater(instruments: Instruments, capped: Cap): (samp
   const accounts = accountGauges(instruments, capped);
   const classes = classGauges(instruments);
   const usage = usageGauges(instruments);
+  const backups = backupGauges(instruments);
   const leading = instruments.gauge(
     "leader_election_master_status",
     "1 if this replica is the leader, 0 if it is on standby or shutting down.",
@@ -48,6 +50,7 @@ export function createGaugeUpdater(instruments: Instruments, capped: Cap): (samp
     fleet(sample.actors);
     accounts(sample.accounts);
     usage(sample.accounts);
+    backups(sample);
     classes(sample.classes ?? []);
   };
 }

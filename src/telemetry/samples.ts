@@ -47,6 +47,18 @@ export interface AccountSample {
   readonly blockedPurges: number;
   readonly retained: number;
   readonly usage?: readonly UsageSample[];
+  /** Set if the class has backups. */
+  readonly backups?: { readonly intervalMs: number; readonly verifyIntervalMs: number } | undefined;
+}
+
+/** How long a database has gone without a backup, and without a successful trial. */
+export interface BackupSample {
+  readonly databaseClass: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly ageMs: number;
+  /** Undefined if it gets no trials. */
+  readonly verifiedAgeMs: number | undefined;
 }
 
 /** What the databases of one class use on one server. */
@@ -87,6 +99,7 @@ export interface OperatorSample {
   readonly accounts: readonly AccountSample[];
   /** The classes, including invalid ones. Absent unless it is the leader. */
   readonly classes?: readonly ClassSample[] | undefined;
+  readonly backups?: readonly BackupSample[];
   /** Time of the last contact with the API server, if any, in Unix milliseconds. */
   readonly lastKubeContactAt?: number | undefined;
   /** Whether the resources have been listed and their watch is healthy. */

@@ -21,6 +21,7 @@ import {
 } from "../../resource/conditions/attention.ts";
 import { storedCondition } from "../../resource/conditions/condition.ts";
 import { currentCondition, replacementOf, stateOf } from "../../dashboard/server/operator/rows.ts";
+import { readBackups } from "./backups.ts";
 import { readUsage } from "./usage.ts";
 
 /** Returns the current values for the operator's gauges. */
@@ -42,6 +43,7 @@ export function readOperator(
     actors: readActors(operator.supervisor.runners, clock.now()),
     accounts,
     classes: leading ? [...readClasses(operator.classes)] : undefined,
+    backups: accounts.some(({ backups }) => backups) ? readBackups(operator.supervisor.runners) : [],
     // Only the leader watches resources, so only the leader reports its last API server contact.
     lastKubeContactAt: leading ? wall(lastContact) : undefined,
     synced,
@@ -86,6 +88,7 @@ function readAccount(
     blockedPurges: kept.filter(({ id }) => purger.obstacle(id) !== undefined).length,
     retained: kept.filter(({ lock }) => lock === undefined).length,
     usage: readUsage(account),
+    backups: account.backups.settings,
   };
 }
 

@@ -213,6 +213,27 @@ groups:
           description: >-
             The recovery window has ended, but the data is still on the server. The class's PurgeBlocked Events and
             /api/recoverable give the cause.
+      # A tenant's own schema or locks can cause the next two, so they page nobody.
+      - alert: ExternalDatabaseBackupOverdue
+        expr: >-
+          max without (instance, pod) (externaldatabase_backup_age_seconds)
+          > on (job, class) group_left () 1.5 * max by (job, class) (externaldatabase_backup_interval_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Database {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} has had no backup for {{ $value | humanizeDuration }}
+          description: >-
+            What was written since then is not in the bucket. `kubectl edb status` shows the cause and the fix under BackedUp.
+      - alert: ExternalDatabaseBackupUnverified
+        expr: >-
+          max without (instance, pod) (externaldatabase_backup_verified_age_seconds)
+          > on (job, class) group_left () 1.5 * max by (job, class) (externaldatabase_backup_verify_interval_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: No backup of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} has passed a trial for {{ $value | humanizeDuration }}
+          description: >-
+            Its newer backups may be impossible to restore. `kubectl edb status` shows the cause and the fix under BackedUp.
       - alert: ExternalDatabaseTimeToReadyBurn
         expr: >-
           1 - sum without (instance, pod, le) (increase(externaldatabase_time_to_ready_seconds_bucket{le=~"900([.]0)?"}[1h]))
