@@ -6,8 +6,10 @@
  * @module
  */
 import { TAG } from "../api/constants.ts";
-import { lastingId } from "../api/provider_id.ts";
+import { firstIdOf } from "../api/provider_id.ts";
 import { keyText, type ObjectKey, type ObjectMeta } from "../api/schema.ts";
+import { databaseKeyOf } from "../backups/layout.ts";
+import { isLiveSide } from "../providers/database.ts";
 import type { Database, UnreadableDatabase } from "../providers/provider.ts";
 import { isReleased } from "../resource/model/database.ts";
 import { taggedSecrets } from "../resource/model/policies_tag.ts";
@@ -87,9 +89,18 @@ export class Inventory {
     return this.#byId.get(id)?.database;
   }
 
-  /** Returns the databases that have had a transfer, and that are the database `id` before or after a move. */
+  /** Returns the databases that have had a transfer, and that are the database with this first ID before or after a move. */
   sidesOf(id: string): Database[] {
-    return (this.#byKey.get(movesKey(id)) ?? []).flatMap(({ database }) => database ?? []);
+    return (this.#byKey.get(databaseKeyOf(id)) ?? []).flatMap(({ database }) =>
+      database?.transfers ? database : []
+    );
+  }
+
+  /** Returns whether a server has the live data of the database with this key in the bucket. It can be locked or retained. */
+  holds(databaseKey: string): boolean {
+    return this.#byKey.get(databaseKey)?.some(({ database }) =>
+      database === undefined || isLiveSide(database)
+    ) ?? false;
   }
 
   /** Returns the databases of the namespace's other resources that one of these Secrets leads to, or last did. */
@@ -126,17 +137,12 @@ export class Inventory {
   }
 }
 
-/** Returns one key for the resource that the tags name, if they name one, one for each of its Secrets, and one for its moves. */
+/** Returns one key for the resource that the tags name, if they name one, one for each of its Secrets, and one that no move changes. */
 function keysOf(entry: InventoryEntry): ReadonlySet<string> {
   const { [TAG.namespace]: namespace, [TAG.crName]: name, [TAG.uid]: uid } = entry.tags;
   if (namespace === undefined || name === undefined || uid === undefined) return new Set();
   const secrets = taggedSecrets(entry).map((checksum) => secretKey(namespace, checksum));
-  const moves = entry.database?.transfers === undefined ? [] : [movesKey(entry.id)];
-  return new Set([keyText({ namespace, name }), ...secrets, ...moves]);
-}
-
-function movesKey(id: string): string {
-  return `/moves/${lastingId(id)}`;
+  return new Set([keyText({ namespace, name }), ...secrets, databaseKeyOf(firstIdOf(entry))]);
 }
 
 function secretKey(namespace: string, checksum: string): string {

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../api/constants.ts";
+import { firstIdOf } from "../api/provider_id.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
 import { hasSkipped } from "../resource/model/predecessors.ts";
@@ -12,6 +13,8 @@ import type { Inventory } from "./inventory.ts";
 /** A database, which may be missing, and the resource that has or last had it. */
 export interface Heir {
   readonly id: string;
+  /** See {@linkcode firstIdOf}. */
+  readonly firstId: string;
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
@@ -25,12 +28,26 @@ export function resourceAsHeir(
 ): Heir | undefined {
   const id = status?.providerId ?? status?.lostProviderId;
   if (id === undefined) return undefined;
-  return { id, namespace, name, uid, listed: status?.leftBehind?.map(({ providerId }) => providerId) };
+  const firstId = status?.internal?.firstProviderId ?? id;
+  return {
+    id,
+    firstId,
+    namespace,
+    name,
+    uid,
+    listed: status?.leftBehind?.map(({ providerId }) => providerId),
+  };
 }
 
 /** Returns a database as an heir, according to its tags. */
 export function databaseAsHeir({ id, tags }: Database): Heir {
-  return { id, namespace: tags[TAG.namespace] ?? "", name: tags[TAG.crName] ?? "", uid: tags[TAG.uid] ?? "" };
+  return {
+    id,
+    firstId: firstIdOf({ id, tags }),
+    namespace: tags[TAG.namespace] ?? "",
+    name: tags[TAG.crName] ?? "",
+    uid: tags[TAG.uid] ?? "",
+  };
 }
 
 function generationOf({ transfers }: Database): number {
@@ -39,16 +56,17 @@ function generationOf({ transfers }: Database): number {
 
 /** Returns the database that has taken an old one's place, after any number of moves, if the account has seen it. */
 export function successorOf(inventory: Inventory, old: Database): Database | undefined {
-  const later = inventory.sidesOf(old.id).filter((each) =>
-    each.id !== old.id && !isLeftBehind(each) && generationOf(each) >= generationOf(old)
-  );
+  const later = inventory.sidesOf(firstIdOf(old)).filter((each) =>
+    each.id !== old.id && !isLeftBehind(each) && generationOf(each) >= generationOf(old) &&
+    !each.copy?.move?.isRecovery
+  ).sort((a, b) => generationOf(b) - generationOf(a));
   // A further move may be filling its target.
   return later.find(({ copy }) => copy === undefined) ?? later[0];
 }
 
 /** Returns the old database of the last known move, whose record names the newest ID. */
 export function lastLeftBehind(inventory: Inventory, old: Database): Database {
-  return inventory.sidesOf(old.id).filter(isLeftBehind)
+  return inventory.sidesOf(firstIdOf(old)).filter(isLeftBehind)
     .reduce((last, each) => generationOf(each) > generationOf(last) ? each : last, old);
 }
 
@@ -58,16 +76,16 @@ export function lastLeftBehind(inventory: Inventory, old: Database): Database {
  */
 export function leftBehindOf(inventory: Inventory, heir: Heir): Database[] {
   if (inventory.kept.size === 0) return [];
-  const { id, namespace, uid, listed = [] } = heir;
+  const { id, firstId, namespace, uid, listed = [] } = heir;
   const live = inventory.get(id);
   const candidates = new Set([
-    ...inventory.sidesOf(id),
+    ...inventory.sidesOf(firstId),
     ...inventory.named(heir).flatMap(({ database }) => database ?? []),
     ...listed.flatMap((each) => inventory.get(each) ?? []),
   ]);
   return [...candidates].filter((old) => {
     if (!isLeftBehind(old) || old.tags[TAG.namespace] !== namespace) return false;
-    if (isSameDatabase(old.id, id)) return true;
+    if (isSameDatabase(firstIdOf(old), firstId)) return true;
     const tookItsPlace = old.tags[TAG.uid] === uid || listed.includes(old.id) ||
       (live !== undefined && hasSkipped(live, old));
     return tookItsPlace && successorOf(inventory, old) === undefined;

@@ -1,6 +1,6 @@
 /**
  * Finds a move's old database that is in service again, as after its server was restored from an earlier backup. It
- * would accept the same passwords as the new one.
+ * would accept the same passwords as the new one. So would a lost database whose server returns after a recovery.
  *
  * No resource records that database, and its own may be gone, so no statechart decides this.
  *
@@ -8,6 +8,7 @@
  */
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import { changesServer } from "../api/transfer.ts";
 import {
   type Arrival,
   type Database,
@@ -78,16 +79,27 @@ export class OldDatabaseGuard implements PollConsumer {
 
   #suspect(old: Database, byUid: ReadonlyMap<string, ExternalDatabase>): Suspect | undefined {
     const next = successorOf(this.options.inventory, old);
-    const generation = old.transfers?.generation ?? 0;
-    const arrival = next?.transfers?.arrivals?.find((each) =>
-      each.from === old.id && each.generation >= generation
-    );
+    const arrival = next && this.#arrivalAfter(old, next);
     const resource = byUid.get((arrival && next ? next : old).tags[TAG.uid] ?? "");
-    if (resource !== undefined && openTransfer(resource)?.kind === "Move") return undefined;
+    if (resource !== undefined && changesServer(openTransfer(resource)?.kind)) return undefined;
     if (arrival && next) return { old, successor: { id: next.id, arrival }, resource };
+    if (old.transfers?.move?.stage === "switched") return undefined;
     const recorded = resource?.status?.providerId;
     const hasMoved = recorded !== old.id && isSameDatabase(recorded, old.id) && isOriginal(old) === true;
     return hasMoved || isLeftBehind(old) ? { old, resource } : undefined;
+  }
+
+  /** Returns the move or the recovery with which `next` took the old database's place. */
+  #arrivalAfter(old: Database, next: Database): Arrival | undefined {
+    const generation = old.transfers?.generation ?? 0;
+    // Another cluster can have rehearsed a recovery, and another tenant's import can have the ID of a dropped one.
+    const isHeir = this.options.scope.includes(next) &&
+      (next.handmade === undefined || old.tags[TAG.namespace] === next.tags[TAG.namespace]);
+    return next.transfers?.arrivals?.find((each) =>
+      each.isRecovery
+        ? isHeir && each.generation > generation
+        : each.from === old.id && each.generation >= generation
+    );
   }
 
   /** Returns what was done, or `undefined` if the list was out of date. */
@@ -114,7 +126,8 @@ export class OldDatabaseGuard implements PollConsumer {
       arrival: successor.arrival,
       to: next.id,
       address: servers.servers?.find(({ identity }) => identity === serverOf(next.id))?.address,
-      windowSeconds: resource && replacedWindowSeconds(resource),
+      // A lost database has the only copy of the writes since its last backup.
+      windowSeconds: successor.arrival.isRecovery ? undefined : resource && replacedWindowSeconds(resource),
     };
     await client.transfer(id, (transfers, o) => transfers.retire(id, request, o), how);
     await read(id); // This updates the inventory.
@@ -126,9 +139,9 @@ export class OldDatabaseGuard implements PollConsumer {
 
 const KEEP_OUT = "Make sure that no application writes to it by mistake.";
 
-/** Returns whether a database's logins work, or would after its record's own move was aborted. */
+/** Returns whether a database's logins work, or its record's own move has not ended. */
 function isOpen(database: Database): boolean {
   const { state, transfers } = database;
   if (isLeftBehind(database)) return transfers?.left?.isOpen === true;
-  return (state === "Available" || state === "Modifying") && transfers?.move?.stage !== "switched";
+  return state === "Available" || state === "Modifying";
 }

@@ -143,9 +143,9 @@ function closeReplacements(
     if (former === undefined || server.problem !== undefined) return server;
     const closed = `Server ${server.address} now has the identity ${server.identity}, but resources record ` +
       `${former}, so nothing is created there. If the data was carried over, or only the operator's records ` +
-      `are lost, an administrator must add identity=${former} to the server's URL. If not, delete those resources and set their annotation ` +
+      `are lost, an administrator must add identity=${former} to the server's URL. If not, recover those resources from backups, or delete them and set their annotation ` +
       `${ANNOTATION.abandon} to their UID`;
-    return { ...server, closed };
+    return { ...server, closed, takesRecoveries: server.closed === undefined };
   });
 }
 

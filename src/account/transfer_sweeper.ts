@@ -65,12 +65,13 @@ export class TransferSweeper implements PollConsumer {
   }
 }
 
-/** Returns the transfer that made an unopened target of a move, or a staging database that no request uses. */
+/** Returns the transfer that made an unopened target of a move or a recovery, or a staging database that no request uses. */
 function leftoverOf({ id, tags, copy, transfers }: Database): TransferRef | undefined {
   const owner = tags[TAG.uid] ?? "";
   if (copy?.move !== undefined) {
-    const { request, from } = copy.move;
-    return { kind: "Move", request, attempt: copy.attempt, owner, source: { id: from, owner }, target: id };
+    const { request, from, isRecovery } = copy.move;
+    const kind = isRecovery ? "Recovery" : "Move";
+    return { kind, request, attempt: copy.attempt, owner, source: { id: from, owner }, target: id };
   }
   if (!transfers?.hasStaging || transfers.last?.outcome === "open") return undefined;
   const { request = "", attempt = 0 } = transfers.last ?? {};

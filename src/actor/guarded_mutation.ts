@@ -9,6 +9,7 @@
  */
 import { type MutationCall, NotSentError, type TimedResponse } from "../account/client.ts";
 import type { Priority } from "../account/rate_limiter.ts";
+import type { TransferKind } from "../api/transfer.ts";
 import {
   type CallOptions,
   type CreateRequest,
@@ -28,7 +29,7 @@ import { leftUnrecordedCreate } from "../statechart/guards/deletion.ts";
 import { belongsToOther, ownership } from "../resource/model/ownership.ts";
 import { hasFinalizer, incarnationOf, isTerminating } from "../resource/model/resource.ts";
 import { isObserveOnly } from "../resource/model/spec.ts";
-import { deletionSuspensionOf, suspensionOf } from "../resource/queries/suspension.ts";
+import { deletionSuspensionOf, transferSuspensionOf } from "../resource/queries/suspension.ts";
 import type { LogEntry } from "../resource/stores/operation_log.ts";
 import { LONG_AGO } from "../util/clock.ts";
 import { quote } from "../util/text.ts";
@@ -55,6 +56,8 @@ export interface MutationOptions {
   readonly isWanted: Check;
   /** When the API server last returned the resource. If that was recent, the resource is not read again. */
   readonly readAt?: number;
+  /** The kind of the transfer that the change is a step of. */
+  readonly transfer?: TransferKind;
 }
 
 /**
@@ -241,7 +244,9 @@ export class Mutation {
     const ctx = requireUnchanged(this.run);
     precondition(
       "notSuspended",
-      (isTerminating(ctx.object) ? deletionSuspensionOf(ctx) : suspensionOf(ctx)) === undefined,
+      (isTerminating(ctx.object)
+        ? deletionSuspensionOf(ctx)
+        : transferSuspensionOf(ctx, this.options.transfer)) === undefined,
     );
     // No state starts a mutation for an observer. This check makes that hold for future states too.
     precondition("managed", !isObserveOnly(ctx.object));

@@ -131,6 +131,8 @@ export const TAG = {
   dropReported: "db.my.domain/drop-reported",
   /** Lists checksums of the clusters from which another cluster took the database. */
   lostBy: "db.my.domain/lost-by",
+  /** The ID that an imported database had before its first recovery. Its name alone does not identify it. */
+  firstId: "db.my.domain/first-id",
   /** Marks a previous cluster's locked database whose recovery window this cluster has started again. */
   extendedBy: "db.my.domain/extended-by",
   /** Name of the snapshot from which the database was restored. */

@@ -21,6 +21,10 @@ const BACKUP = matching(
   "must be an ID in the source's status.backups, such as 20260301T093000Z-1a2b3c",
 );
 
+const KEPT_NAME = /^db_[a-z0-9_]+$/;
+
+const LEFT_BEHIND = matching(KEPT_NAME, "must be a name in the source's status.leftBehind");
+
 /** Schema of `spec.restoreFrom`. */
 export const restoreFromSchema = z.object({
   database: z.object({
@@ -36,6 +40,9 @@ export const restoreFromSchema = z.object({
   backup: text(32, BACKUP).optional().describe(
     "Copies this backup of the database instead of its live data, on PostgreSQL only. The source must have this resource's namespace, and its backups must be in the bucket of this resource's class.",
   ),
+  leftBehind: text(63, LEFT_BEHIND).optional().describe(
+    "Copies this entry of the source's status.leftBehind instead of its live data, on PostgreSQL only. The source must have this resource's namespace.",
+  ),
   snapshot: text(253, SNAPSHOT).optional().describe(
     "Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.",
   ),
@@ -48,9 +55,9 @@ export type RestoreFrom = z.infer<typeof restoreFromSchema>;
  * Returns the value of the tag that records where a database came from. It is cut to the 256 characters that
  * RDS allows.
  */
-export function originOf({ database, snapshot = "", time, backup }: RestoreFrom): string {
+export function originOf({ database, snapshot = "", time, backup, leftBehind }: RestoreFrom): string {
   if (database === undefined) return snapshot;
-  const point = backup ?? time;
+  const point = backup ?? leftBehind ?? time;
   return `${database.namespace}/${database.name}${point ? `@${point}` : ""}`.slice(0, 256);
 }
 
@@ -58,8 +65,8 @@ export function originOf({ database, snapshot = "", time, backup }: RestoreFrom)
 export function parseOrigin(origin: string): RestoreFrom {
   const [namespace, name, point] = origin.split(/[/@]/);
   if (name === undefined) return { snapshot: origin };
-  return {
-    database: { name, namespace },
-    ...(point && { [BACKUP_ID.test(point) ? "backup" : "time"]: point }),
-  };
+  const database = { name, namespace };
+  if (!point) return { database };
+  if (KEPT_NAME.test(point)) return { database, leftBehind: point };
+  return BACKUP_ID.test(point) ? { database, backup: point } : { database, time: point };
 }

@@ -21,6 +21,7 @@ export const PROVIDER_FIELDS = [
   "restoreFrom.database",
   "restoreFrom.time",
   "restoreFrom.backup",
+  "restoreFrom.leftBehind",
   "recoveryWindow",
 ] as const;
 

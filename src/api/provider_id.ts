@@ -3,10 +3,17 @@
  *
  * @module
  */
+import { TAG } from "./constants.ts";
+import type { ExternalDatabase } from "./schema.ts";
 
 /** Returns the identity of the server that holds a database, for a provider that reports `servers`. */
 export function serverOf(id: string): string {
   return id.split("/", 1)[0]!;
+}
+
+/** Returns the name that a database has on its server. */
+export function databaseNameIn(id: string): string {
+  return decodeURIComponent(id.split("/")[1] ?? "");
 }
 
 /** Returns the ID that a database has after a move to the server with this identity. */
@@ -25,4 +32,16 @@ export function lastingId(id: string): string {
 /** Returns whether two IDs are those of one database, before or after moves. */
 export function isSameDatabase(a: string | undefined, b: string | undefined): boolean {
   return a !== undefined && b !== undefined && (a === b || lastingId(a) === lastingId(b));
+}
+
+/** Returns the ID by which to compare a database with others. Unlike its own, that outlasts an import's recovery. */
+export function firstIdOf(
+  { id, tags }: { readonly id: string; readonly tags: Readonly<Record<string, string>> },
+): string {
+  return tags[TAG.firstId] ?? id;
+}
+
+/** Like {@linkcode firstIdOf}, for the database that a resource records. */
+export function recordedFirstId({ status }: ExternalDatabase): string | undefined {
+  return status?.providerId && (status.internal?.firstProviderId ?? status.providerId);
 }

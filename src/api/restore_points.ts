@@ -6,15 +6,15 @@
  */
 import { BACKUP_PREFIX } from "./backups.ts";
 import { copyRequestOf } from "./copy_request.ts";
-import { isSameDatabase } from "./provider_id.ts";
+import { isSameDatabase, recordedFirstId } from "./provider_id.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
-import type { TransferIntent } from "./transfer_request.ts";
+import type { IntentOf, TransferIntent } from "./transfer_request.ts";
 
 /** One restore point of a resource. Times are in RFC 3339 format. */
 export interface RestorePoint {
   /** What `kubectl edb restore --from` takes. No two kinds can share a name. */
   readonly name: string;
-  readonly kind: "Copy" | "Replaced" | "Moved" | "Backup";
+  readonly kind: "Copy" | "Replaced" | "Moved" | "Returned" | "Backup";
   /** The moment that the data is from. */
   readonly dataTime: string;
   /** When it expires. A copy never does: it stays until its resource is deleted. */
@@ -34,12 +34,13 @@ export function restorePointsOf(
   object: ExternalDatabase,
   resources: readonly ExternalDatabase[],
 ): RestorePoint[] {
-  const { replaced = [], leftBehind = [], backups = [], providerId } = object.status ?? {};
+  const { replaced = [], leftBehind = [], backups = [] } = object.status ?? {};
+  const firstId = recordedFirstId(object);
   const points: RestorePoint[] = [
     ...backups.map((backup): RestorePoint => {
       const { id, dataTime, purgeAt } = backup;
       const intent = { kind: "Restore", backup: id } as const;
-      const isOfEarlierDatabase = !isSameDatabase(backup.providerId, providerId);
+      const isOfEarlierDatabase = firstId !== undefined && !isSameDatabase(backup.providerId, firstId);
       return {
         name: BACKUP_PREFIX + id,
         kind: "Backup",
@@ -99,9 +100,11 @@ function momentOf(copy: ExternalDatabase): string {
   return copiedAt ?? copyRequestOf(copy)?.id ?? metadata.creationTimestamp ?? "";
 }
 
-/** Returns the point with the newest data that can be restored now. */
+/** Returns the point with the newest data that can be restored now. Nobody knows how new a returned database is. */
 export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
-  return points.find(({ unready, backup }) => unready === undefined && backup?.trialFailedAt === undefined);
+  return points.find(({ kind, unready, backup }) =>
+    kind !== "Returned" && unready === undefined && backup?.trialFailedAt === undefined
+  );
 }
 
 /** Returns the command that restores a point. */
@@ -109,8 +112,8 @@ export function restoreCommand({ metadata }: ExternalDatabase, point: Pick<Resto
   return `kubectl edb restore ${metadata.name} --from=${point.name} -n ${metadata.namespace}`;
 }
 
-/** Returns the name of the point that a restore asks for. */
-export function pointNameOf(intent: Extract<TransferIntent, { kind: "Restore" }>): string {
+/** Returns the name of the point that a restore or a recovery asks for. */
+export function pointNameOf(intent: IntentOf<"Restore" | "Recovery">): string {
   if ("backup" in intent) return BACKUP_PREFIX + intent.backup;
   return "copy" in intent ? intent.copy.name : intent.leftBehind;
 }

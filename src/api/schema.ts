@@ -237,6 +237,9 @@ const internalStatusSchema = z.object({
   supersededProviderId: z.string().max(253).optional().describe(
     "Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.",
   ),
+  firstProviderId: z.string().max(253).optional().describe(
+    "ID that an imported database had before its first recovery.",
+  ),
   repointingTo: z.string().max(253).optional().describe(
     "ID of the database that the resource is switching to after a change to spec.providerId.",
   ),
@@ -345,6 +348,9 @@ export const statusSchema = z.object({
   copiedFrom: copiedFromSchema.optional().describe("The origin of the copy in spec.restoreFrom.database."),
   lostProviderId: z.string().max(253).optional().describe(
     "ID of the last database that went missing and was replaced by a new one.",
+  ),
+  recoveryPoint: z.string().max(63).optional().describe(
+    "While the resource awaits a recovery, the restore point that kubectl edb recover uses. Unset if it has none.",
   ),
   providerState: z.string().max(253).optional().describe(
     "State of the database as reported by the provider.",

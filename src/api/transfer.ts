@@ -17,6 +17,7 @@ export const TRANSFER_KINDS = [
   "Restore",
   "Undo",
   "Move",
+  "Recovery",
   "Backup",
   "ScheduledBackup",
   "Trial",
@@ -41,6 +42,11 @@ export function isBackup(kind: TransferKind | undefined): boolean {
 /** Returns whether a kind commits in the bucket, and leaves the database and its record as they are. */
 export function commitsInBucket(kind: TransferKind): boolean {
   return isBackup(kind) || kind === "Trial";
+}
+
+/** Returns whether a kind gives the resource a database on another server. */
+export function changesServer(kind: TransferKind | undefined): boolean {
+  return kind === "Move" || kind === "Recovery";
 }
 
 /** Returns whether the annotation asks for this kind. */

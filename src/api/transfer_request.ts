@@ -1,6 +1,6 @@
 /**
- * The annotation with which a command requests a transfer: a restore, an undo, a move or a backup. A copy needs no request,
- * because `spec.restoreFrom.database` asks for it.
+ * The annotation with which a command requests a transfer: a restore, an undo, a move, a recovery or a backup. A copy
+ * needs no request, because `spec.restoreFrom.database` asks for it.
  *
  * @module
  */
@@ -21,20 +21,38 @@ const common = {
   time: z.iso.datetime({ offset: true }),
 };
 
+/** The resource whose data is restored, in the same namespace. */
+const copy = z.strictObject({ name: z.string().max(253).regex(/^[a-z0-9][a-z0-9.-]*$/), uid: z.string() });
+
+/** A name in `status.leftBehind`. */
+const leftBehind = z.string().max(63);
+
+const backup = z.string().regex(BACKUP_ID);
+
+const destination = {
+  /** The major version of the new server. Default: the one that the database runs. */
+  version: z.string().regex(/^[1-9]\d{0,2}$/).optional(),
+  /** The `target` in the answer to the check. */
+  target: z.string().max(253).optional(),
+};
+
+const restore = z.strictObject({ ...common, kind: z.literal("Restore") });
+
+const recovery = z.strictObject({
+  ...common,
+  ...destination,
+  kind: z.literal("Recovery"),
+  /** In a new cluster, the resource has no database. */
+  providerId: common.providerId.optional(),
+});
+
 const requestSchema = z.union([
-  z.strictObject({
-    ...common,
-    kind: z.literal("Restore"),
-    /** The resource whose data is restored, in the same namespace. */
-    copy: z.strictObject({ name: z.string().max(253).regex(/^[a-z0-9][a-z0-9.-]*$/), uid: z.string() }),
-  }),
-  z.strictObject({
-    ...common,
-    kind: z.literal("Restore"),
-    /** A name in `status.leftBehind`. */
-    leftBehind: z.string().max(63),
-  }),
-  z.strictObject({ ...common, kind: z.literal("Restore"), backup: z.string().regex(BACKUP_ID) }),
+  restore.extend({ copy }),
+  restore.extend({ leftBehind }),
+  restore.extend({ backup }),
+  recovery.extend({ copy }),
+  recovery.extend({ leftBehind }),
+  recovery.extend({ backup }),
   // A backup replaces no data, so it has no check and ignores `generation`.
   z.strictObject({ ...common, kind: z.literal("Backup") }),
   z.strictObject({
@@ -43,14 +61,7 @@ const requestSchema = z.union([
     /** The name of a database in `status.replaced`. */
     replaced: z.string().max(63),
   }),
-  z.strictObject({
-    ...common,
-    kind: z.literal("Move"),
-    /** The major version of the new server. Default: the one that the database runs. */
-    version: z.string().regex(/^[1-9]\d{0,2}$/).optional(),
-    /** The `target` in the answer to the check. */
-    target: z.string().max(253).optional(),
-  }),
+  z.strictObject({ ...common, ...destination, kind: z.literal("Move") }),
 ]);
 
 /** The value of the transfer annotation, as JSON. */
@@ -58,6 +69,9 @@ export type TransferRequest = z.infer<typeof requestSchema>;
 
 /** What a request asks for, without the fields that tie it to one resource at one time. */
 export type TransferIntent = WithoutCommon<TransferRequest>;
+
+/** The intents of certain kinds. */
+export type IntentOf<Kind extends TransferIntent["kind"]> = Extract<TransferIntent, { kind: Kind }>;
 
 type WithoutCommon<Request> = Request extends unknown ? Omit<Request, keyof typeof common> : never;
 

@@ -24,6 +24,9 @@ const sourceSchema = z.object({
   uid: z.string().max(253).describe("UID of that resource."),
   providerId: z.string().max(253).describe("ID of its database."),
   className: z.string().max(253).describe("Class of that resource."),
+  replaced: z.string().max(63).optional().describe(
+    "Name of the replaced or left-behind data that is read instead of the database in service.",
+  ),
   backup: z.string().max(32).optional().describe("ID of the backup that is read instead of the database."),
 });
 
@@ -33,13 +36,9 @@ const fields = {
   ),
   request: z.string().max(32).describe("ID of the request: a checksum of the annotation that this answers."),
   time: time.describe("When the phase began."),
-  source: sourceSchema.extend({
-    replaced: z.string().max(63).optional().describe(
-      "Name of the replaced or left-behind data that is read instead of the database in service.",
-    ),
-  }).optional().describe("The database that is read."),
+  source: sourceSchema.optional().describe("The database that is read."),
   target: z.string().max(253).optional().describe(
-    "ID of the database that gets the data. For a move, its ID on the new server.",
+    "ID of the database that gets the data. For a move or a recovery, its ID on the new server.",
   ),
   attempt: z.int32().min(0).optional().describe("Number of the last attempt."),
   failures: z.int32().min(0).optional().describe(
@@ -112,8 +111,8 @@ export const MAX_KEPT_DATA = 32;
 /** Schema of an entry of `status.leftBehind`. */
 export const leftBehindSchema = z.object({
   name: z.string().max(63).describe("Name of the restore point."),
-  kind: z.enum(["Moved", "Replaced"]).describe(
-    "Moved for the database as the move left it. Replaced for data that an earlier restore replaced.",
+  kind: z.enum(["Moved", "Replaced", "Returned"]).describe(
+    "Moved for the database as the move left it. Replaced for data that an earlier restore replaced. Returned for a lost database whose server came back after a recovery.",
   ),
   providerId: z.string().max(253).describe("ID that the database had on that server."),
   dataTime: time.describe("The moment that the data is from."),

@@ -71,6 +71,13 @@ export class Catalog {
     return this.#lookUp(databaseKey);
   }
 
+  /** Returns whether a series has backups, readable or not, and its database was neither purged nor backed up under a later name. */
+  isUnended({ ended, backups, unreadable, databaseKey }: SeriesContents): boolean {
+    if (ended !== undefined) return false;
+    if (backups.length === 0) return unreadable.length > 0;
+    return this.ofDatabase(databaseKey).flatMap((each) => each.backups).sort(newestFirst)[0] === backups[0];
+  }
+
   /** Lists the bucket, and reads the documents that have changed. Calls must not overlap. */
   async refresh(signal: AbortSignal): Promise<void> {
     this.#changes.clear();

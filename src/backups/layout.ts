@@ -30,7 +30,7 @@ export const FILES = {
 /** The object in a series that says that its database was purged. */
 export const END_MARKER = "ended.age";
 
-/** Returns the part of a path that tells a database from its namesakes. No move or restore changes it. */
+/** Returns the part of a path that tells a database from its namesakes. No transfer changes it, given `firstIdOf`. */
 export function databaseKeyOf(providerId: string): string {
   return checksum(lastingId(providerId)).slice(0, 20);
 }

@@ -23,15 +23,16 @@ Usage:
   kubectl edb restore NAME --undo         Go back to the data that the last restore replaced
   kubectl edb move NAME                   Move it to another server of its class. It is down meanwhile
   kubectl edb drain CLASS SERVER          Move all databases off a cordoned server, one at a time
-  kubectl edb cancel NAME                 Cancel its restore, move or requested backup, and wait for the result
+  kubectl edb recover CLASS               Rebuild all databases whose server is gone. For one, use restore
+  kubectl edb cancel NAME                 Cancel its restore, move, recovery or requested backup, and wait for the result
 
 Options:
   --db-user=USER   Connect as this entry of spec.users instead of the main user
   --class=CLASS    Put the copy in this class, such as one on another server
-  --from=backup/ID Copy this backup instead of the live data. In a restore too, backup/latest is the newest
-  --version=MAJOR  Move to this major version instead of the running one
-  --restart        After a restore or a move, restart the workloads that use its Secrets
-  --yes            Restore or move without asking
+  --from=POINT     Copy this backup or left-behind database. In a restore too, backup/latest is the newest backup
+  --version=MAJOR  Move or recover to this major version instead of the running one
+  --restart        After a restore, a move or a recovery, restart the workloads that use its Secrets
+  --yes            Restore, move or recover without asking
   --timeout=2m     How long to wait for the operator. For a backup, a copy, a restore and each move, the default is 12h
 
 The options of kubectl that select a cluster, a user or a namespace also apply, such as -n and --context.`;
@@ -46,6 +47,7 @@ const VERBS = [
   "restore",
   "move",
   "drain",
+  "recover",
   "cancel",
 ] as const;
 
@@ -55,9 +57,9 @@ const VERBS_OF = new Map(Object.entries({
   "class": ["copy"],
   "from": ["restore", "copy"],
   "undo": ["restore"],
-  "version": ["move", "drain"],
-  "yes": ["restore", "move", "drain"],
-  "restart": ["restore", "move", "drain"],
+  "version": ["restore", "move", "drain", "recover"],
+  "yes": ["restore", "move", "drain", "recover"],
+  "restart": ["restore", "move", "drain", "recover"],
 }));
 
 /** The flags of `kubectl options` that take a value, apart from those for logging and profiling. */
@@ -85,7 +87,7 @@ const OPTIONS = {
 /** A parsed command line. */
 export interface Command {
   readonly verb: typeof VERBS[number];
-  /** The name of the resource or, for a drain, of the class. */
+  /** The name of the resource or, for drain and recover, of the class. */
   readonly name: string;
   /** The server to drain. */
   readonly server: string | undefined;
@@ -151,7 +153,7 @@ export function parseCommand(args: readonly string[]): Command | undefined {
   >;
   const copy = verb === "copy" ? extra.shift() : undefined;
   const server = verb === "drain" ? onlyServer(extra.splice(0)) : undefined;
-  if (!name || extra.length > 0) throw usageError(`${verb} takes the name of one ExternalDatabase`);
+  if (!name || extra.length > 0) throw needsName(verb);
   const clientArgs = args.slice(end + 1);
   if (verb !== "connect" && clientArgs.length > 0) throw usageError("Only connect takes arguments after --");
   if (verb === "restore") checkRestoreSource(name, from, String(values.undo) === "true");
@@ -170,6 +172,10 @@ export function parseCommand(args: readonly string[]): Command | undefined {
     kubectlFlags,
     clientArgs,
   };
+}
+
+function needsName(verb: Command["verb"]): Error {
+  return usageError(`${verb} takes the name of one ${verb === "recover" ? "class" : "ExternalDatabase"}`);
 }
 
 function checkRestoreSource(name: string, from: string | undefined, undo: boolean): void {
@@ -191,7 +197,7 @@ function parseMajor(text: string | undefined): string | undefined {
 
 /** Commands that move data can take hours. */
 function defaultTimeout(verb: Command["verb"]): string {
-  return ["backup", "copy", "restore", "move", "drain"].includes(verb) ? "12h" : "2m";
+  return ["backup", "copy", "restore", "move", "drain", "recover"].includes(verb) ? "12h" : "2m";
 }
 
 /** Accepts the output of `kubectl get -o name`. */

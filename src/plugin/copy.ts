@@ -1,5 +1,5 @@
 /**
- * `kubectl edb copy` creates a resource that copies another, or one of its backups.
+ * `kubectl edb copy` creates a resource that copies another, one of its backups, or a database that it left behind.
  *
  * @module
  */
@@ -17,7 +17,10 @@ import { kubectlCommand } from "./shell.ts";
 export async function copy(invocation: Invocation): Promise<void> {
   const { kubectl, name, className, from, clock, print, ifStopped } = invocation;
   const source = requirePostgres(await kubectl.database(name));
-  const backup = from === undefined ? undefined : chooseBackup(invocation, source, from);
+  const leftBehind = source.status?.leftBehind?.find((each) => each.name === from)?.name;
+  const backup = from === undefined || leftBehind !== undefined
+    ? undefined
+    : chooseBackup(invocation, source, from);
   if (backup !== undefined) print(`Copying ${backup.description}.`);
   const date = new Date(clock.now()).toISOString().replace(/[-:]|\..*/g, "").replace("T", "-");
   const made = invocation.copy ?? `${shorten(name, 200)}-${date}`;
@@ -25,7 +28,10 @@ export async function copy(invocation: Invocation): Promise<void> {
     name: made,
     labels: { [COPY_OF_LABEL]: shorten(name, 63) },
     annotations: newCopyRequest(clock.now()),
-  }, { restoreFrom: { database: { name }, backup: backup?.id }, ...(className && { className }) }));
+  }, {
+    restoreFrom: { database: { name }, backup: backup?.id, leftBehind },
+    ...(className && { className }),
+  }));
   ifStopped(`The operator goes on with the copy ${made}. ${howToCancelCopy(invocation, made)}`);
   await awaitCopy(invocation, created, `Check "kubectl edb status ${made}", or delete that resource.`);
   print(`${made} is ready`);

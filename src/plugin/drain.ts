@@ -13,6 +13,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
 import type { Invocation } from "./arguments.ts";
+import { forResource } from "./batch.ts";
 import { KubectlFailed } from "./kubectl.ts";
 import { finishMove, type StartedMove, startMove } from "./move.ts";
 import { withoutResource } from "./remaining.ts";
@@ -102,19 +103,12 @@ interface Outcome {
 
 async function moveOne(
   drain: Invocation,
-  { metadata: { namespace, name } }: ExternalDatabase,
+  listed: ExternalDatabase,
   isOnServer: (resource: ExternalDatabase) => boolean,
 ): Promise<Outcome | undefined> {
-  const kubectl = drain.kubectl.inNamespace(namespace);
-  const invocation = {
-    ...drain,
-    name,
-    kubectl,
-    kubectlFlags: [...drain.kubectlFlags, `--namespace=${namespace}`],
-    ifStopped: (note: string) => drain.ifStopped(`${STOPPED} ${note}`),
-  };
+  const invocation = forResource(drain, listed, STOPPED);
   // Earlier moves can take hours.
-  const resource = await kubectl.find(name);
+  const resource = await invocation.kubectl.find(invocation.name);
   if (resource === undefined || !isOnServer(resource)) return undefined;
   drain.print(`== ${nameOf(resource)}`);
   const { className } = resource.status!;

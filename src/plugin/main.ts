@@ -16,11 +16,12 @@ import { drain } from "./drain.ts";
 import { Kubectl, KubectlFailed } from "./kubectl.ts";
 import { move } from "./move.ts";
 import { PartingNote } from "./parting_note.ts";
+import { recover } from "./recover.ts";
 import { reconcile, rotate } from "./requests.ts";
 import { restore } from "./restore.ts";
 import { status } from "./status.ts";
 
-const COMMANDS = { status, connect, rotate, reconcile, backup, copy, restore, move, drain, cancel };
+const COMMANDS = { status, connect, rotate, reconcile, backup, copy, restore, move, drain, recover, cancel };
 /** The longest time for one run of kubectl, in milliseconds. */
 const REQUEST_MS = 120_000;
 

@@ -9,7 +9,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { Invocation } from "./arguments.ts";
 import { reach } from "./follow.ts";
 import { confirm } from "./programs.ts";
-import { problemOf, requirePostgres, unreadiness, usersOf } from "./resource.ts";
+import { currentCondition, problemOf, requirePostgres, unreadiness, usersOf } from "./resource.ts";
 import {
   announceRestart,
   type Applications,
@@ -24,7 +24,7 @@ import { acceptedIntent, isBusy } from "./transfer_status.ts";
 /** How long the operator has to update the Secrets after the switch, in milliseconds. */
 const SECRETS_TIMEOUT_MS = 120_000;
 
-/** A move that the operator was asked to make. */
+/** A move or a recovery that the operator was asked to make. */
 export interface StartedMove {
   /** The resource with the request. */
   readonly requested: ExternalDatabase;
@@ -89,23 +89,25 @@ export async function finishMove(
 ): Promise<void> {
   const { name, timeoutMs, print } = invocation;
   const reminder = restartReminder(invocation, applications);
-  const { target } = await finish(invocation, requested, reminder);
+  const { kind, target } = await finish(invocation, requested, reminder);
+  const done = `${name} ${kind === "Move" ? "has moved" : "is recovered"}`;
   const todo = `Wait until it is ready. ${reminder}`;
-  invocation.ifStopped(`${name} has moved, and the operator updates its Secrets. ${todo}`);
+  invocation.ifStopped(`${done}, and the operator updates its Secrets. ${todo}`);
   const moved = await reach(
     { ...invocation, timeoutMs: Math.min(timeoutMs, SECRETS_TIMEOUT_MS) },
     requested,
     {
-      advice: `${name} has moved, but not all of its Secrets are ready. ${todo}`,
+      advice: `${done}, but not all of its Secrets are ready. ${todo}`,
       despite: "any",
       remaining(each) {
         const isPublished = usersOf(each).every(({ binding }) =>
           binding === undefined || binding.id === target
         );
-        return isPublished ? unreadiness(each) : problemOf(each) ?? "Updating the Secrets.";
+        const isSyncing = currentCondition(each, "Synced")?.reason === "SecretPending";
+        return isPublished && !isSyncing ? unreadiness(each) : problemOf(each) ?? "Updating the Secrets.";
       },
     },
   );
-  print(`${name} has moved to ${moved.status!.endpoint}.`);
+  print(`${done} to ${moved.status!.endpoint}.`);
   await restartOrAdvise(invocation, moved, applications);
 }

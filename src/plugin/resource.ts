@@ -5,6 +5,7 @@
  */
 import { canonicalEngine } from "../api/engines.ts";
 import type { Binding, Condition, ExternalDatabase } from "../api/schema.ts";
+import { isOpen } from "../api/transfer.ts";
 import type { Access } from "../api/users.ts";
 
 /** A database user. The main user has no name, and a user without a Secret has no binding. */
@@ -66,6 +67,14 @@ export function missingSecret(database: ExternalDatabase): Error {
   return new Error(`${database.metadata.name} has no connection Secret. ${cause}`);
 }
 
+/** Returns whether the resource's database is lost with its server. Its recovery may have begun. */
+export function isLost({ status }: ExternalDatabase): boolean {
+  if (isOpen(status?.transfer) && status.transfer.kind === "Recovery") return true;
+  return status?.conditions?.some(({ type, reason }) =>
+    type === "Ready" && ["AwaitingRecovery", "Recovering"].includes(reason)
+  ) ?? false;
+}
+
 /** Returns the resource, or throws unless it has a PostgreSQL database and is not being deleted. */
 export function requirePostgres(database: ExternalDatabase): ExternalDatabase {
   const { metadata: { name, deletionTimestamp }, spec, status } = database;
@@ -75,6 +84,8 @@ export function requirePostgres(database: ExternalDatabase): ExternalDatabase {
     );
   }
   if (deletionTimestamp) throw new Error(`${name} is being deleted.`);
-  if (status?.providerId === undefined) throw new Error(`${name} has no database. ${problemOf(database)}`);
+  if (status?.providerId === undefined && !isLost(database)) {
+    throw new Error(`${name} has no database. ${problemOf(database)}`);
+  }
   return database;
 }

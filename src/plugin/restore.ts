@@ -3,44 +3,36 @@
  *
  * @module
  */
-import { BACKUP_PREFIX } from "../api/backups.ts";
 import { replacedWindow } from "../api/replaced_window.ts";
-import {
-  asRestorePoint,
-  isCopyName,
-  isCopyOf,
-  type RestorePoint,
-  restorePointsOf,
-} from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { TransferIntent } from "../api/transfer_request.ts";
 import { equal } from "../util/equal.ts";
 import type { Invocation } from "./arguments.ts";
-import { chooseBackup } from "./chosen_backup.ts";
+import { chosenData, type Incoming } from "./chosen_data.ts";
 import { confirm } from "./programs.ts";
-import { requirePostgres, unreadiness } from "./resource.ts";
+import { recoverOne } from "./recovery.ts";
+import { isLost, requirePostgres, unreadiness } from "./resource.ts";
 import { type Applications, restartOrAdvise, restartReminder } from "./restart.ts";
 import { planRestart, printCopyGaps } from "./restore_effects.ts";
 import { kubectlCommand } from "./shell.ts";
-import { check, finish, otherRequest, start } from "./transfer.ts";
+import { check, finish, otherRequest, requireReachable, start } from "./transfer.ts";
 import { acceptedIntent, isBusy } from "./transfer_status.ts";
 
 /** The reasons for `Ready` with which a restore passes its check, but has no data to replace. */
 const DATA_LOST = ["ExternalMissing", "MassAbsence", "DatabaseFailed"];
 
-/** The data that is to become the live data. */
-interface Incoming {
-  readonly intent: TransferIntent;
-  /** Completes the sentence "This replaces the data in NAME with". */
-  readonly description: string;
-}
-
 /** Restores a database from a restore point, or from any resource of its namespace. If that is already under way, follows it. */
 export async function restore(invocation: Invocation): Promise<void> {
   const { kubectl, name, from, print } = invocation;
   const target = requirePostgres(await kubectl.database(name));
+  if (isLost(target)) return await recoverOne(invocation, target, await chosenData(invocation, target));
   if (target.status?.endpoint === undefined) {
     throw new Error(`${name} has never been ready, so it has no data to replace. ${unreadiness(target)}`);
+  }
+  if (invocation.version !== undefined) {
+    requireReachable(invocation, target);
+    throw new Error(
+      `The server of ${name} is not gone, so a restore keeps its version. Leave out --version.`,
+    );
   }
   const incoming = await chosenData(invocation, target);
   const { requested, applications } = isBusy(target)
@@ -52,51 +44,6 @@ export async function restore(invocation: Invocation): Promise<void> {
   await finish(invocation, requested, applications && restartReminder(invocation, applications));
   print(`${name} is restored${from === undefined ? "" : ` from ${from}`}.`);
   if (applications !== undefined) await restartOrAdvise(invocation, target, applications);
-}
-
-async function chosenData(invocation: Invocation, target: ExternalDatabase): Promise<Incoming> {
-  const { name, from } = invocation;
-  if (from !== undefined && isCopyName(from)) return await chosenCopy(invocation, target, from);
-  if (from?.startsWith(BACKUP_PREFIX)) {
-    const { id, description } = chooseBackup(invocation, target, from);
-    return { intent: { kind: "Restore", backup: id }, description };
-  }
-  const points = restorePointsOf(target, []);
-  const point = points.find((each) => from === undefined ? each.kind === "Replaced" : each.name === from);
-  if (point !== undefined) return { intent: point.intent, description: describeKept(point) };
-  const problem = from === undefined
-    ? "no replaced data, so there is nothing to undo"
-    : `no restore point ${from}`;
-  throw new Error(
-    `${name} has ${problem}. To list its restore points, run: ${
-      kubectlCommand(invocation, `edb status ${name}`)
-    }`,
-  );
-}
-
-function describeKept({ kind, dataTime }: RestorePoint): string {
-  return `the data that it had until ${kind === "Moved" ? `its move at ${dataTime}` : dataTime}`;
-}
-
-async function chosenCopy(invocation: Invocation, target: ExternalDatabase, copy: string): Promise<Incoming> {
-  const { kubectl, name } = invocation;
-  const source = requirePostgres(await kubectl.database(copy));
-  const isItsCopy = isCopyOf(source, target);
-  if (!isItsCopy && isCopyOf(target, source)) {
-    throw new Error(
-      `${name} is a copy of ${copy}, and this would overwrite it. If you want that, restore it from a new copy of ${copy}. ` +
-        "You probably meant: " +
-        kubectlCommand(invocation, `edb restore ${copy} --from=${name}`),
-    );
-  }
-  if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
-  const { intent, dataTime } = asRestorePoint(source);
-  const moment = source.spec.restoreFrom ? `, which was copied at ${dataTime}` : "";
-  const caution = isItsCopy ? "" : `. ${copy} is not a copy of ${name}`;
-  return {
-    intent,
-    description: `the data in ${copy}${moment}${caution}`,
-  };
 }
 
 /** Returns the resource, or throws unless its open restore is the one that the user asks for. */

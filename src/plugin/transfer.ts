@@ -7,7 +7,6 @@
  * @module
  */
 import { ANNOTATION } from "../api/constants.ts";
-import { isCopyName } from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import {
   type CheckedTransfer,
@@ -19,6 +18,7 @@ import {
 import type { TransferIntent, TransferRequest } from "../api/transfer_request.ts";
 import type { Invocation } from "./arguments.ts";
 import { reach } from "./follow.ts";
+import { isLost, problemOf } from "./resource.ts";
 import { kubectlCommand } from "./shell.ts";
 import { annotationOf, answerTo, isBusy, nounOf, outageOf, progressOf } from "./transfer_status.ts";
 
@@ -113,6 +113,7 @@ function send(
   generation?: number,
 ): Promise<ExternalDatabase> {
   const { metadata: { uid }, status } = database;
+  if (intent.kind !== "Recovery" && isLost(database)) throw new Error(problemOf(database));
   const time = new Date(invocation.clock.now()).toISOString();
   const request: TransferRequest = { ...intent, uid, providerId: status!.providerId!, generation, time };
   return annotate(invocation, database, JSON.stringify(request));
@@ -169,12 +170,11 @@ export function requireReachable(invocation: Invocation, database: ExternalDatab
   throw new Error(`${outage} This needs the server of ${invocation.name}.${withoutServer(invocation)}`);
 }
 
-/** Returns a sentence, after a space, on how to use a copy whose source has lost its server. Empty without a copy. */
-function withoutServer(invocation: Invocation): string {
-  const { name, from } = invocation;
-  if (from === undefined || !isCopyName(from)) return "";
-  const command = kubectlCommand(invocation, `edb copy ${from} ${name}-restored`);
-  return ` If the server is lost, run "${command}", and give your applications the Secret ${name}-restored-connection.`;
+/** Returns a sentence, after a space, on how to restore a point without the server. Empty for other commands. */
+function withoutServer({ from }: Invocation): string {
+  return from === undefined
+    ? ""
+    : " If the server is lost, ask an administrator to remove it from the class, and repeat this command.";
 }
 
 function howToCancel(invocation: Invocation): string {

@@ -10,7 +10,7 @@ import type { TransferIntent, TransferRequest } from "../api/transfer_request.ts
 import { currentCondition } from "./resource.ts";
 
 /** The reasons for `Synced` whose message describes a requested transfer. */
-const PROGRESS_REASONS = ["Restoring", "Moving", "BackingUp"];
+const PROGRESS_REASONS = ["Restoring", "Moving", "Recovering", "BackingUp"];
 
 /** Returns the word for a kind of transfer, within a sentence. */
 export function nounOf(kind: TransferKind | undefined): string {

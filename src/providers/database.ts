@@ -4,6 +4,7 @@
  * @module
  */
 import type { ConnectionBudget } from "../api/connections.ts";
+import { firstIdOf, isSameDatabase } from "../api/provider_id.ts";
 import type { DatabaseAccess } from "./access.ts";
 import type { Arrival, TransferOutcome } from "./capabilities/transfers.ts";
 
@@ -78,8 +79,10 @@ export interface TransferRecord {
     readonly time: string;
     /** Whether someone has let its owner log in again. */
     readonly isOpen: boolean;
+    /** Set if a recovery replaced it at `time`, and its server came back. Its data can be older or newer. */
+    readonly hasReturned?: boolean | undefined;
   } | undefined;
-  /** The last few moves that brought the database here, oldest first. */
+  /** The last few moves and recoveries that brought the database here, oldest first. */
   readonly arrivals?: readonly Arrival[] | undefined;
   /** When someone was found to have dropped the database and created it again, unless a restore has followed. */
   readonly recreatedAt?: string | undefined;
@@ -139,8 +142,12 @@ export interface Database {
   readonly copy?: {
     /** The last attempt that opened it, or 0. */
     readonly attempt: number;
-    /** Set if it is the target of a move, or of the check of one: the old database's ID, and the request's. */
-    readonly move?: { readonly from: string; readonly request: string } | undefined;
+    /** Set if it is the target of a move or a recovery, or of the check of one: the old database's ID, and the request's. */
+    readonly move?: {
+      readonly from: string;
+      readonly request: string;
+      readonly isRecovery?: boolean | undefined;
+    } | undefined;
   } | undefined;
   /** Set once a request for a restore or a move was accepted. */
   readonly transfers?: TransferRecord | undefined;
@@ -188,6 +195,23 @@ export function movedTo({ transfers }: Pick<Database, "transfers">): string | un
 /** Returns whether a complete move has left this database behind. It is then only a restore point. */
 export function isLeftBehind({ transfers }: Pick<Database, "transfers">): boolean {
   return transfers?.move?.stage === "retired";
+}
+
+/** Returns whether a database is neither what a move has left behind, nor the unopened target of a move or a recovery. */
+export function isLiveSide(database: Database): boolean {
+  return !isLeftBehind(database) && database.copy?.move === undefined;
+}
+
+/** Returns the last recovery that the database has come from, if any. */
+export function lastRecovery(database: Database | undefined): Arrival | undefined {
+  return database?.transfers?.arrivals?.findLast(({ isRecovery }) => isRecovery);
+}
+
+/** Returns whether a recovery has put the database in the place of the one with this ID. */
+export function isRecoveryOf(database: Database | undefined, id: string | undefined): boolean {
+  const arrival = lastRecovery(database);
+  if (database === undefined || arrival === undefined || id === database.id) return false;
+  return arrival.from === id || isSameDatabase(firstIdOf(database), id);
 }
 
 /** The values, besides the engine, version and size, that are compared with the spec and the class. */

@@ -91,6 +91,8 @@ export interface BackupsView {
   readonly problem: string | undefined;
   /** The series with the resource's name or database, of any tenant. Undefined until the bucket has been listed. */
   readonly series: readonly SeriesContents[] | undefined;
+  /** For a resource without a database, those of them whose database should still exist under this name. */
+  readonly unended?: readonly SeriesContents[];
 }
 
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */
@@ -163,6 +165,8 @@ export interface View {
   readonly secretsListed?: boolean | undefined;
   /** Returns the other resources' transfers that have a turn. It visits all resources, so call it only to take one. */
   readonly activeTransfers?: (() => readonly ActiveTransfer[]) | undefined;
+  /** Returns whether a server of any class was last seen to have the live database with this key in the bucket. */
+  readonly isHeld?: ((databaseKey: string) => boolean) | undefined;
   /** Set if the class has `spec.backups`. */
   readonly backups?: BackupsView | undefined;
   /** When the last complete poll started, or LONG_AGO if there was none. */

@@ -103,6 +103,8 @@ export const REASONS = {
   CopyFailed: ["Ready", "Synced"],
   Restoring: ["Ready", "Synced"],
   Moving: ["Ready", "Synced"],
+  Recovering: ["Ready", "Synced"],
+  AwaitingRecovery: ["Ready", "Synced"],
   BackingUp: ["Ready", "Synced"],
   DatabaseFailed: ["Ready", "Synced"],
   DatabaseStopped: ["Ready", "Synced"],

@@ -4,6 +4,7 @@
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
+import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { type Bucket, BucketError } from "../../backups/bucket.ts";
 import { Catalog } from "../../backups/catalog.ts";
@@ -107,17 +108,18 @@ export class BackupKeeper {
   }
 
   /** Returns what a resource's statechart knows about the bucket, if the class has one. */
-  view({ metadata, status }: ExternalDatabase): BackupsView | undefined {
+  view(object: ExternalDatabase): BackupsView | undefined {
     if (this.settings === undefined) return undefined;
     const { catalog, problem } = this.#connection ?? {};
     if (!catalog?.isListed) return { settings: this.settings, problem, series: undefined };
-    const ofDatabase = status?.providerId === undefined
-      ? []
-      : catalog.ofDatabase(databaseKeyOf(status.providerId));
+    const firstId = recordedFirstId(object);
+    const named = catalog.named(object.metadata);
+    const ofDatabase = firstId === undefined ? [] : catalog.ofDatabase(databaseKeyOf(firstId));
     return {
       settings: this.settings,
       problem,
-      series: [...new Set([...ofDatabase, ...catalog.named(metadata)])],
+      series: [...new Set([...ofDatabase, ...named])],
+      unended: firstId === undefined ? named.filter((series) => catalog.isUnended(series)) : [],
     };
   }
 
@@ -141,7 +143,7 @@ export class BackupKeeper {
     if (this.settings === undefined) return;
     const time = new Date(this.options.clock.now()).toISOString();
     await this.use(async (catalog) => {
-      for (const { series } of catalog.ofDatabase(databaseKeyOf(id))) {
+      for (const { series } of catalog.ofDatabase(databaseKeyOf(firstIdOf({ id, tags })))) {
         await catalog.write(`${series}/${END_MARKER}`, { time, tags }, signal);
       }
     });

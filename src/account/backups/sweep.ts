@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
 import type { Catalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, END_MARKER, FILES, type Folder } from "../../backups/layout.ts";
 import { type Database, isLeftBehind } from "../../providers/provider.ts";
@@ -30,7 +31,9 @@ export async function sweep(
   keepMs: number,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const ids = new Map(inventory.databases.filter(hasLiveData).map(({ id }) => [databaseKeyOf(id), id]));
+  const ids = new Map(
+    inventory.databases.filter(hasLiveData).map((each) => [databaseKeyOf(firstIdOf(each)), each.id]),
+  );
   const isFree = (folder: Folder) =>
     ![...resources.all()].some((each) =>
       isInUse(folder, resources.latest(each.metadata.uid) ?? each, clock.now())
@@ -47,7 +50,7 @@ export async function sweep(
       now: clock.now(),
     });
   };
-  const recorded = new Set([...resources.all()].map(({ status }) => databaseKeyOf(status?.providerId ?? "")));
+  const recorded = new Set([...resources.all()].map((each) => databaseKeyOf(recordedFirstId(each) ?? "")));
   const unclaimed: string[] = [];
   for (const databaseKey of new Set(catalog.all.map((series) => series.databaseKey))) {
     const { backups, leftovers } = expiryNow(databaseKey);

@@ -382,7 +382,8 @@ function encoded(values: Readonly<Record<string, string | undefined>>): Record<s
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
-function decode(value: string | undefined): string | undefined {
+/** Returns the text of an entry of a Secret, if it is valid. */
+export function decode(value: string | undefined): string | undefined {
   if (value === undefined) return undefined;
   try {
     return UTF8.decode(Uint8Array.fromBase64(value));

@@ -214,9 +214,12 @@ export async function writeOwnerTags(
 }
 
 /** Returns the changes that make a database's tags name the resource as its owner. */
-function ownerTags(
+export function ownerTags(
   { env, stores, ctx: { object } }: OperationRun,
-  { database, namespaceUid }: Pick<Adoption, "database" | "namespaceUid">,
+  { database, namespaceUid }: {
+    database: Pick<Database, "id" | "identifier" | "tags">;
+    namespaceUid: string;
+  },
   { returns, inherited }: Record<"returns" | "inherited", boolean>,
 ): TagPatch {
   const { id, tags: before } = database;

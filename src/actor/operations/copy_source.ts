@@ -56,9 +56,31 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const account = source && await env.accountNamed(className);
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
   requirePermitted(object, key, source, isAuthorized);
-  const record = recordOf(source);
+  const point = object.spec.restoreFrom?.leftBehind;
+  const record = { ...recordOf(source), ...(point && keptDataOf(run, source, point)) };
   requireSameSource(object, record);
   return { ...await readSourceDatabase(run, record), isAuthorized, record };
+}
+
+function keptDataOf({ env, ctx }: OperationRun, { metadata }: ExternalDatabase, name: string) {
+  const isNeighbor = metadata.namespace === ctx.object.metadata.namespace;
+  return findLeftBehind(isNeighbor ? env.view(metadata.uid).leftBehind ?? [] : [], name).source;
+}
+
+/** Finds data on an earlier server. Its owner tag is still that of the resource that left it. Throws `NotAllowed` if it is gone. */
+export function findLeftBehind(
+  databases: readonly Database[],
+  name: string,
+): { database: Database; source: Pick<TransferSource, "uid" | "providerId" | "replaced"> } {
+  const database = databases.find(({ transfers }) =>
+    [transfers?.left, ...transfers?.replaced ?? []].some((each) => each?.name === name)
+  );
+  if (database === undefined) {
+    throw notAllowed(
+      `The restore point ${name} no longer exists, or the operator cannot reach its server. Choose another.`,
+    );
+  }
+  return { database, source: { uid: database.tags[TAG.uid] ?? "", providerId: database.id, replaced: name } };
 }
 
 function unavailable(name: string): OperationError {
@@ -75,7 +97,7 @@ export function recordOf(source: ExternalDatabase): TransferSource {
 /** Reads the database of a source that the resource may copy. Throws like {@linkcode readSource}. */
 export async function readSourceDatabase(
   run: OperationRun,
-  { name, uid, providerId, className }: CopySource["record"],
+  { name, uid, providerId, className, replaced }: CopySource["record"],
 ): Promise<Pick<CopySource, "database" | "client">> {
   const { env, ctx: { view } } = run;
   const account = await env.accountNamed(className);
@@ -91,7 +113,8 @@ export async function readSourceDatabase(
       throw error instanceof ProviderError && error.errorClass === "absent" ? unavailable(name) : error;
     },
   );
-  if (!isReadableSource(database, uid, env.clusterId())) throw unavailable(name);
+  // The provider checks left-behind data when it opens that.
+  if (replaced === undefined && !isReadableSource(database, uid, env.clusterId())) throw unavailable(name);
   return { database, client };
 }
 

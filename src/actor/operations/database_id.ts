@@ -143,7 +143,11 @@ export async function writeId(
 }
 
 /** Returns the status of the resource once it records this database. */
-function statusWithId(ctx: Context, database: Database, account: string | undefined): ExternalDatabaseStatus {
+export function statusWithId(
+  ctx: Context,
+  database: Database,
+  account: string | undefined,
+): ExternalDatabaseStatus {
   const { object } = ctx;
   const existed = object.status?.providerId === undefined &&
     (wasTakenOver(object, database) || requestedId(object) !== undefined);

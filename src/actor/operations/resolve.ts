@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { isLiveSide, isRecoveryOf } from "../../providers/database.ts";
 import type { Observation } from "../../resource/model/database.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { type OperationRun } from "../env.ts";
@@ -30,7 +31,11 @@ export async function readTarget(
   // A tenant can guess the names on SQL servers. Without a grant, it must not learn how many servers have one.
   const mayKnow = view.servers === undefined || knownId === object.status?.providerId ||
     isListed(run, object.spec.providerId ?? target);
-  const observation = mayKnow ? await readById(run, target) : await readQuietly(run, target);
+  const id =
+    view.predecessors?.find(({ database }) =>
+      database && isLiveSide(database) && isRecoveryOf(database, target)
+    )?.id ?? target;
+  const observation = mayKnow ? await readById(run, id) : await readQuietly(run, id);
   if (observation === undefined) throw accessRefused(run, target);
   if (observation.kind === "absent" || observation.database.id === knownId) return observation;
   const { database } = observation;

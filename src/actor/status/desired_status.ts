@@ -11,6 +11,7 @@ import type {
   InternalStatus,
 } from "../../api/schema.ts";
 import { MAX_USERS } from "../../api/users.ts";
+import { isRecoveryOf } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { backedUp } from "../../resource/conditions/backups.ts";
 import { type ConditionValue, oneLine } from "../../resource/conditions/condition.ts";
@@ -33,7 +34,7 @@ import { openAttempts } from "../../resource/model/update_attempts.ts";
 import { backupsStatus } from "../../resource/queries/backups.ts";
 import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
-import { leftBehindStatus } from "../../resource/queries/restore_points.ts";
+import { leftBehindStatus, recoveryPoint } from "../../resource/queries/restore_points.ts";
 import { supportsRecovery } from "../../resource/view.ts";
 import { CONDITION_TYPES, type ConditionType } from "../../resource/vocabulary.ts";
 import { equal } from "../../util/equal.ts";
@@ -135,6 +136,7 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
     drop(internal, "observeOnly");
     if (internal.resourceUid !== undefined) internal.resourceUid = object.metadata.uid;
     if (database.identifier !== undefined) status.identifier ??= database.identifier;
+    Object.assign(internal, earlierIds(object, database));
   }
   if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
     drop(internal, "provisioningFailures");
@@ -152,6 +154,19 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
     : log.updateAttempts;
   if (attempts.length > 0) internal.updateAttempts = [...attempts];
   else drop(internal, "updateAttempts");
+}
+
+/** Returns the notes that tie a database to its IDs from before a recovery, one of which `spec.providerId` can still be. */
+export function earlierIds(object: ExternalDatabase, database: Database): InternalStatus {
+  const name = specOf(object).providerId;
+  const requested = requestedId(object);
+  const isOwnName = object.status?.providerId === undefined && requested === database.databaseName;
+  const isOutdated = name !== undefined && (isOwnName || isRecoveryOf(database, requested));
+  const firstProviderId = database.tags[TAG.firstId];
+  return {
+    ...(firstProviderId !== object.status?.internal?.firstProviderId && { firstProviderId }),
+    ...(isOutdated && { resolvedProviderId: { name, id: database.id } }),
+  };
 }
 
 /** Publishes what the provider reports about the database. */
@@ -213,6 +228,9 @@ function setRestorePoints(status: Draft, ctx: Context): void {
   else drop(status, "leftBehind");
   if (backups !== undefined) status.backups = backups;
   else drop(status, "backups");
+  const point = recoveryPoint(ctx);
+  if (point !== undefined) status.recoveryPoint = point.name;
+  else drop(status, "recoveryPoint");
 }
 
 function setBindings(status: Draft, ctx: Context): void {

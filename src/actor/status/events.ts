@@ -188,6 +188,7 @@ const QUIET: ReadonlySet<string> = new Set<Reason>([
   "Copying",
   "Restoring",
   "Moving",
+  "Recovering",
   "Updating",
   "Deleting",
 ]);

@@ -48,6 +48,7 @@ export class Views {
       class: object === undefined ? { name: account.name } : classes.view(object),
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
       activeTransfers: () => this.#activeTransfers(uid),
+      isHeld: (databaseKey) => [account, ...others].some(({ inventory }) => inventory.holds(databaseKey)),
       backups: object && account.backups.view(object),
     };
   }

@@ -7,6 +7,7 @@
  * | Restore | another database, what a move left behind, or a backup | a staging database | swap the names |
  * | Undo | replaced data | the resource's database, without a program | swap the names |
  * | Move | the resource's database, with its writers stopped | a database on another server | switch |
+ * | Recovery | like a restore | like a move or, without a program, the left-behind source itself | open it |
  * | Backup | the resource's database | the bucket | the operator writes the manifest |
  * | Trial | a backup | a staging database | the operator writes the result |
  *
@@ -22,6 +23,8 @@
  * call can be interrupted and repeated, and a late call changes nothing. An error of the class `rejected` is final,
  * and gives the cause and the way forward.
  *
+ * A recovery has lost that record, so its target's decides. It opens with no login enabled.
+ *
  * A backup or a trial changes no live data, and has no part in the record. The bucket decides it, so of its target's
  * calls, only `prepare` and `discard` do anything. The provider never sees the bucket: its program exchanges the dump
  * with the Job's streamer.
@@ -29,6 +32,7 @@
  * @module
  */
 import type { TransferKind } from "../../api/transfer.ts";
+import type { Access } from "../../api/users.ts";
 import type { CallOptions } from "../call.ts";
 
 /** Names one attempt of a transfer. */
@@ -49,9 +53,37 @@ export interface TransferRef {
   };
   /** The ID of the database that gets the data. */
   readonly target: string;
+  /** Set for `check` and `prepare` of a recovery. */
+  readonly recovery?: RecoveryPlan | undefined;
+  /** The end of a move whose server is gone. `finish` and `discard` then do what they can on the other. */
+  readonly gone?: "source" | "target" | undefined;
 }
 
-/** Returns the ID of the database whose record decides a transfer: the one that the resource had when it began. */
+/** What a recovered database must be, whatever its source says. */
+export interface RecoveryPlan {
+  /** The ID of the lost database. */
+  readonly from: string;
+  /** Higher than any that the lost database has reached. */
+  readonly generation: number;
+  /** All of its tags. */
+  readonly tags: Readonly<Record<string, string>>;
+  readonly sizeGb: number;
+  /** The chosen name of the main user. */
+  readonly username: string | undefined;
+  /** The additional users that the resource has now, each with the username in its Secret, which is untrusted. */
+  readonly users: readonly {
+    readonly name: string;
+    readonly access: Access;
+    readonly username?: string | undefined;
+  }[];
+}
+
+/** Returns whether a transfer puts a left-behind database back into service where it is. */
+export function reopens({ kind, source, target }: TransferRef): boolean {
+  return kind === "Recovery" && source.replaced !== undefined && source.id === target;
+}
+
+/** Returns the ID of the database whose record decides a transfer. */
 export function deciderOf({ kind, source, target }: TransferRef): string {
   return kind === "Move" ? source.id : target;
 }
@@ -180,7 +212,7 @@ export interface Target<Described = unknown, Opened = Described> {
   discard(options: CallOptions): Promise<void>;
 }
 
-/** A complete move, as the new database's record has it. It still counts if the old server forgets the move. */
+/** A complete move or recovery, as the new database's record has it. It still counts if the old server forgets the move. */
 export interface Arrival {
   /** The ID of the old database. */
   readonly from: string;
@@ -189,9 +221,11 @@ export interface Arrival {
   readonly generation: number;
   /** When the move switched, in RFC 3339 format. */
   readonly time: string;
+  /** A recovery supersedes the database on any server, if that has a lower generation. */
+  readonly isRecovery?: boolean | undefined;
 }
 
-/** A request to take a database out of service again, because a move has already done so once. */
+/** A request to take a database out of service again, because a move or a recovery has replaced it. */
 export interface RetireRequest {
   /** The UID in the database's owner tag. */
   readonly owner: string;

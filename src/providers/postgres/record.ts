@@ -60,9 +60,15 @@ export const recordSchema = z.looseObject({
     sameNamespace: z.boolean().optional(),
     /**
      * Set if this is the target of a move `from` that ID or, with `attempt` 0, of its check. `boot` is the server's
-     * start time, to detect a restart meanwhile.
+     * start time, to detect a restart meanwhile. It `isFilled` once it has all the data.
      */
-    move: z.looseObject({ from: z.string(), request: z.string(), boot: z.string() }).optional(),
+    move: z.looseObject({
+      from: z.string(),
+      request: z.string(),
+      boot: z.string(),
+      isFilled: z.boolean().optional(),
+      isRecovery: z.boolean().optional(),
+    }).optional(),
     settings: z.looseObject({ database: settingsSchema, owner: settingsSchema }).optional(),
   }).optional(),
   transfers: z.looseObject({
@@ -91,9 +97,29 @@ export const recordSchema = z.looseObject({
       writes: z.string().optional(),
       switchedAt: z.iso.datetime().optional(),
       address: z.string().optional(),
+      /** Set if it was a recovery that replaced the database. */
+      hasReturned: z.boolean().optional(),
+      /** The attempt of a recovery that may reopen the database, and what that changes in this record. */
+      reopening: z.looseObject({
+        request: z.string(),
+        attempt: z.int(),
+        from: z.string(),
+        generation: z.int(),
+        fields: z.looseObject({
+          ...LOGIN_FIELDS,
+          tags: z.record(z.string(), z.string()),
+          grantedUsers: z.array(z.string()).readonly(),
+        }),
+      }).optional(),
     }).optional(),
     arrivals: z.array(
-      z.looseObject({ from: z.string(), request: z.string(), generation: z.int(), time: z.iso.datetime() }),
+      z.looseObject({
+        from: z.string(),
+        request: z.string(),
+        generation: z.int(),
+        time: z.iso.datetime(),
+        isRecovery: z.boolean().optional(),
+      }),
     ).optional(),
     recreatedAt: z.iso.datetime().optional(),
     /** The live database's `instance`, if the operator created that. It tells an import's original from the rest. */

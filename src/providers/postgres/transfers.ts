@@ -4,6 +4,7 @@
  * @module
  */
 import type { TransferKind } from "../../api/transfer.ts";
+import { reopens } from "../capabilities/transfers.ts";
 import type { Source, Target, TransferRef, Transfers } from "../provider.ts";
 import { backupSource, ownDatabase } from "./backup/source.ts";
 import { backupTarget, trialTarget } from "./backup/target.ts";
@@ -11,6 +12,8 @@ import { copyTarget } from "./copy/target.ts";
 import { purgeLeftBehind, retire } from "./move/old_database.ts";
 import { moveSource } from "./move/source.ts";
 import { moveTarget } from "./move/target.ts";
+import { reopeningTarget } from "./recovery/reopening.ts";
+import { recoveryTarget } from "./recovery/target.ts";
 import { purgeReplaced } from "./restore/purge.ts";
 import { REPLACED_DATA, restoreTarget, undoTarget } from "./restore/target.ts";
 import { databaseSource } from "./transfer/source.ts";
@@ -23,6 +26,10 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Restore: { source: databaseSource, target: restoreTarget },
   Undo: { source: () => REPLACED_DATA, target: undoTarget },
   Move: { source: moveSource, target: moveTarget },
+  Recovery: {
+    source: (steps, transfer) => reopens(transfer) ? REPLACED_DATA : databaseSource(steps, transfer),
+    target: (steps, transfer) => (reopens(transfer) ? reopeningTarget : recoveryTarget)(steps, transfer),
+  },
   Backup: { source: ownDatabase, target: backupTarget },
   ScheduledBackup: { source: ownDatabase, target: backupTarget },
   // Without its description, a backup can only be closed.

@@ -127,12 +127,12 @@ const ADOPT = "To use it, set spec.providerId and ask an administrator for a gra
  */
 export function otherTenant(
   ctx: Context,
-  database: Database,
+  database: Pick<Database, "id" | "tags" | "lock">,
   recovery = ctx.view.class.recovery,
+  released = isReleased(database),
 ): string | undefined {
   const { [TAG.cluster]: cluster = "", [TAG.className]: className = "", ...tags } = database.tags;
   const tenant = tenantOf(ctx);
-  const released = isReleased(database);
   if (tags[TAG.namespace] !== tenant.namespace || tags[TAG.crName] !== ctx.object.metadata.name) {
     return undefined;
   }

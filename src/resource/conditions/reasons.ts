@@ -179,6 +179,23 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Once its Job is running, stops the logins, copies the data, and then writes the new address to the Secrets.",
     user: "Wait. To cancel the move before its switch, run `kubectl edb cancel NAME`.",
   },
+  Recovering: {
+    actionBy: "operator",
+    means:
+      "`kubectl edb restore` or `kubectl edb recover` is rebuilding a lost database on another server. The message shows its progress, and `status.transfer` its result.",
+    operator:
+      "Loads the restore point, applies the passwords in the Secrets, and writes the new address to them.",
+    user: "Wait. To cancel the recovery, run `kubectl edb cancel NAME`.",
+  },
+  AwaitingRecovery: {
+    actionBy: "user",
+    means:
+      "The database's PostgreSQL server was removed from the class, or another one answers at its address. Or the resource is new, and the bucket has backups with its namespace and name whose database is on no listed server.",
+    operator:
+      "Creates nothing, so that the application does not start on an empty database. It never starts a recovery by itself.",
+    user:
+      "If the server still exists, ask an administrator to list it again. Otherwise, run the restore command in the message, or ask an administrator to run `kubectl edb recover CLASS`. To start a new resource with an empty database instead, add `spec.ifExists: Create` while it waits.",
+  },
   CopyFailed: {
     actionBy: "user",
     means: "An attempt to copy the source failed. The message has the last error. The source is unchanged.",

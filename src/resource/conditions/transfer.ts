@@ -21,6 +21,7 @@ export const TRANSFER_WORDS = {
   Restore: { action: "Restore", progress: "Restoring", done: "Restored" },
   Undo: { action: "Restore", progress: "Restoring", done: "Restored" },
   Move: { action: "Move", progress: "Moving", done: "Moved" },
+  Recovery: { action: "Recovery", progress: "Recovering", done: "Recovered" },
   Backup: { action: "Backup", progress: "BackingUp", done: "BackedUp" },
   ScheduledBackup: { action: "Backup", progress: "BackingUp", done: "BackedUp" },
   Trial: { action: "Trial", progress: "BackingUp", done: "Tried" },
@@ -48,8 +49,8 @@ export function subjectOf(
 ): string {
   if (kind === "Move") return `the database to ${endpointOf(view, target)}`;
   if (kind === "Undo") return `the replaced data ${source.replaced}`;
-  if (source.backup !== undefined) return BACKUP_PREFIX + source.backup;
-  return source.replaced ?? source.name;
+  const point = source.backup === undefined ? source.replaced ?? source.name : BACKUP_PREFIX + source.backup;
+  return kind === "Recovery" ? `the database on ${endpointOf(view, target)} from ${point}` : point;
 }
 
 /** Returns a condition that says what the transfer is doing, after a sentence that names it. */

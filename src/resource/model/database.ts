@@ -39,7 +39,7 @@ export function isRetained({ tags }: Pick<Database, "tags">): boolean {
 }
 
 /** Returns whether the database's resource gave it up, by locking or retaining it. */
-export function isReleased(database: Database): boolean {
+export function isReleased(database: Pick<Database, "tags" | "lock">): boolean {
   return database.lock !== undefined || isRetained(database);
 }
 

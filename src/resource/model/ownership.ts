@@ -102,6 +102,7 @@ export function clonesOf(id: string, tagged: readonly Database[]): readonly stri
   return tagged
     .filter((d) => d.id !== id && d.state !== "Deleting" && !(isRetained(d) && isOriginal(d)))
     .filter((d) => d.copy === undefined || !isSameDatabase(d.id, id))
+    .filter((d) => !d.copy?.move?.isRecovery)
     .map((d) => d.id).sort().slice(0, MAX_REPORTED_COPIES);
 }
 

@@ -94,11 +94,12 @@ export function currentRequestId(object: ExternalDatabase): string | undefined {
   return request === undefined || request.uid === object.metadata.uid ? requestIdOf(annotation) : undefined;
 }
 
-/** Returns whether a resource that has had a usable database has a request that its status does not answer. */
+/** Returns whether a resource has a request that its status does not answer. Only a recovery needs no database. */
 export function isUnanswered(object: ExternalDatabase): boolean {
   const { transfer, endpoint, providerId } = object.status ?? {};
   const id = currentRequestId(object);
-  return id !== undefined && id !== transfer?.request && endpoint !== undefined && providerId !== undefined;
+  if (id === undefined || id === transfer?.request) return false;
+  return (endpoint !== undefined && providerId !== undefined) || requestOf(object)?.kind === "Recovery";
 }
 
 /** Returns the transfer that was accepted and has not ended. A scheduled one ends before a request is accepted. */

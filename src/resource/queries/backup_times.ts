@@ -4,7 +4,7 @@
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
-import { isSameDatabase } from "../../api/provider_id.ts";
+import { isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
 import { parseQuantity } from "../../api/quantity.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
@@ -25,10 +25,10 @@ export interface BackupTimes {
  */
 export function backupTimes(ctx: Context): BackupTimes | undefined {
   const { object, view } = ctx;
-  const { backups = [], providerId, endpoint } = object.status ?? {};
+  const { backups = [], endpoint } = object.status ?? {};
   if (view.backups === undefined || whyNoBackups(ctx) !== undefined) return undefined;
   if (endpoint === undefined || specOf(object).paused || isTerminating(object)) return undefined;
-  const own = backups.filter((each) => isSameDatabase(each.providerId, providerId));
+  const own = backups.filter((each) => isSameDatabase(each.providerId, recordedFirstId(object)));
   const last = (field: "dataTime" | "verifiedAt") =>
     own.flatMap((each) => each[field] ?? []).findLast((time) => hasPassed(time, view.wallNow));
   return {

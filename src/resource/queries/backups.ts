@@ -5,9 +5,11 @@
  */
 import { MAX_LISTED_BACKUPS } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
+import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import { type Backup, isVerified, newestFirst, type Trial } from "../../backups/manifest.ts";
+import { lastRecovery } from "../../providers/database.ts";
 import { isSameDatabase } from "../../providers/provider.ts";
 import { NEVER, rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
@@ -56,8 +58,11 @@ export interface BackupFacts {
 /** Returns `undefined` like {@linkcode backupsOf}. It ignores a backup that a wrong clock has dated in the future. */
 export function backupFacts(ctx: Context): BackupFacts | undefined {
   const { object, view: { backups, wallNow } } = ctx;
+  // A recovered database must prove its own backups.
+  const since = lastRecovery(presentDatabase(ctx))?.generation ?? 0;
   const own = backupsOf(ctx)?.filter(({ database, dataTime }) =>
-    isSameDatabase(database.id, object.status?.providerId) && hasPassed(dataTime, wallNow)
+    isSameDatabase(firstIdOf(database), recordedFirstId(object)) && database.generation >= since &&
+    hasPassed(dataTime, wallNow)
   );
   if (own === undefined || backups === undefined) return undefined;
   const { verifyIntervalMs, verifyMaxBytes } = backups.settings;
@@ -88,7 +93,7 @@ export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
     const purgeAt = Math.max(expiries.get(backup) ?? NEVER, Date.parse(dataTime));
     return {
       id,
-      providerId: database.id,
+      providerId: firstIdOf(database),
       dataTime: rfc3339(Date.parse(dataTime)),
       bytes: digests.dump.bytes,
       ...(purgeAt !== NEVER && { purgeAt: rfc3339(purgeAt) }),
@@ -101,7 +106,7 @@ export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
 /** Returns the earliest time at which each backup can expire. */
 function expiriesOf({ object, view }: Context, backups: readonly Backup[]): Map<Backup, number> {
   const { series = [], settings } = view.backups ?? {};
-  const ownKey = databaseKeyOf(object.status?.providerId ?? "");
+  const ownKey = databaseKeyOf(recordedFirstId(object) ?? "");
   return new Map([...Map.groupBy(backups, ({ databaseKey }) => databaseKey)].flatMap(([key, group]) => {
     const keepsLast = key === ownKey
       ? backupPolicyOf(object) === "Scheduled"
@@ -114,6 +119,6 @@ function expiriesOf({ object, view }: Context, backups: readonly Backup[]): Map<
 export function awaitsEndMarker({ object, view: { backups } }: Context): boolean {
   if (backups === undefined) return false;
   if (backups.series === undefined) return true;
-  const ownKey = databaseKeyOf(object.status?.providerId ?? "");
+  const ownKey = databaseKeyOf(recordedFirstId(object) ?? "");
   return backups.problem !== undefined && backups.series.some(({ databaseKey }) => databaseKey === ownKey);
 }

@@ -1,10 +1,10 @@
 /**
- * Decides whether a database may move, and to which servers.
+ * Decides whether a database may move, and which servers can take it in a move or a recovery.
  *
  * @module
  */
-import type { OpenTransfer } from "../../api/transfer.ts";
-import type { TransferIntent } from "../../api/transfer_request.ts";
+import { changesServer, type OpenTransfer } from "../../api/transfer.ts";
+import type { IntentOf } from "../../api/transfer_request.ts";
 import { type Database, idOnServer, serverOf } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
 import { hasVersionPrefix } from "../model/class.ts";
@@ -21,7 +21,10 @@ export interface Destination extends ServerView {
 }
 
 /** Where a database is to move. */
-export type MoveRequest = Extract<TransferIntent, { kind: "Move" }>;
+export type MoveRequest = IntentOf<"Move" | "Recovery">;
+
+/** A database that needs a server. */
+type Placed = Pick<Database, "id" | "version">;
 
 /** Returns why the resource cannot follow its database to another server, if it cannot. */
 export function moveObstacle(ctx: Context): string | undefined {
@@ -38,7 +41,7 @@ export function moveObstacle(ctx: Context): string | undefined {
 
 /** Returns the problem of the server that the open move fills. Waiting for it would keep the application down. */
 export function destinationOutage({ view }: Context, { kind, target }: OpenTransfer): string | undefined {
-  if (kind !== "Move" || view.servers === undefined) return undefined;
+  if (!changesServer(kind) || view.servers === undefined) return undefined;
   const server = serverView(view, target);
   return server === undefined
     ? "The new server is unavailable, or no longer listed."
@@ -46,9 +49,9 @@ export function destinationOutage({ view }: Context, { kind, target }: OpenTrans
 }
 
 /** Returns the servers that the database can move to, with the emptiest first. */
-export function destinationsOf(ctx: Context, database: Database, request: MoveRequest): Destination[] {
+export function destinationsOf(ctx: Context, database: Placed, request: MoveRequest): Destination[] {
   const major = Number.parseInt(request.version ?? database.version);
-  return otherOpenServers(ctx, database)
+  return otherOpenServers(ctx, database, request)
     .filter(({ id, version }) => Number.parseInt(version!) === major && (request.target ?? id) === id)
     .sort((a, b) => a.databases! - b.databases!);
 }
@@ -57,21 +60,28 @@ export function destinationsOf(ctx: Context, database: Database, request: MoveRe
 export function awaitsDestination(ctx: Context): boolean {
   const request = requestOf(ctx.object);
   const isUnread = ({ problem, databases }: ServerView) => problem === undefined && databases === undefined;
+  if (request?.kind === "Recovery") {
+    // Any server or class may turn out to have the database.
+    return ctx.view.servers?.some(isUnread) === true || ctx.view.awaitedClass !== undefined;
+  }
   if (request?.kind !== "Move" || !ctx.view.servers?.some(isUnread)) return false;
   const database = presentDatabase(ctx);
   return database === undefined || destinationsOf(ctx, database, request).length === 0;
 }
 
 /** Returns the cause and the fix if {@linkcode destinationsOf} finds no server. */
-export function noDestination(ctx: Context, database: Database, { version, target }: MoveRequest): string {
+export function noDestination(ctx: Context, database: Placed, request: MoveRequest): string {
+  const { version, target } = request;
   if (target !== undefined) {
-    return "The new server is no longer open. Check the status of the class, and move again.";
+    return "The new server is no longer open. Check the status of the class, and try again.";
   }
   const running = Number.parseInt(database.version);
   if (Number(version) < running) {
     return `The database runs PostgreSQL ${running}, and cannot move to an older version.`;
   }
-  const majors = new Set(otherOpenServers(ctx, database).map((server) => Number.parseInt(server.version!)));
+  const majors = new Set(
+    otherOpenServers(ctx, database, request).map((server) => Number.parseInt(server.version!)),
+  );
   const flags = [...majors].map((major) => `--version=${major}`).join(" or ");
   return `The class has no other open server with PostgreSQL ${
     version ?? running
@@ -81,19 +91,21 @@ export function noDestination(ctx: Context, database: Database, { version, targe
       : `Use ${flags}, or ask an administrator to add one.`);
 }
 
-function otherOpenServers(ctx: Context, database: Database): Destination[] {
+function otherOpenServers(ctx: Context, database: Placed, { kind }: MoveRequest): Destination[] {
   return (ctx.view.servers ?? []).flatMap((server) => {
     const { identity, version, spare, cordoned, fault, endpointProblem } = server;
-    if (identity === undefined || identity === serverOf(database.id) || version === undefined) return [];
-    if (spare || cordoned || fault || endpointProblem || refusalOf(ctx.view, identity) !== undefined) {
-      return [];
-    }
+    if (identity === undefined || version === undefined) return [];
+    const isOpen = refusalOf(ctx.view, identity) === undefined;
+    const takesIt = kind === "Move"
+      ? isOpen && identity !== serverOf(database.id)
+      : isOpen || server.takesRecoveries;
+    if (spare || cordoned || fault || endpointProblem || !takesIt) return [];
     return mayRun(ctx, database, version) ? { ...server, id: idOnServer(database.id, identity) } : [];
   });
 }
 
 /** Returns whether the database may run on a server of this version. */
-function mayRun({ object, view }: Context, database: Database, version: string): boolean {
+function mayRun({ object, view }: Context, database: Placed, version: string): boolean {
   const satisfiesSpec = (actual: string) => matchVersion(object.spec.version, actual) !== "older";
   if (satisfiesSpec(database.version) && !satisfiesSpec(version)) return false;
   const difference = Number.parseInt(version) - Number.parseInt(database.version);

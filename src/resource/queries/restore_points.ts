@@ -3,23 +3,39 @@
  *
  * @module
  */
-import { bestPoint, restoreCommand, restorePointsOf } from "../../api/restore_points.ts";
+import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
+import { bestPoint, restoreCommand, type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { MAX_KEPT_DATA } from "../../api/transfer_schema.ts";
+import { isLeftBehind } from "../../providers/database.ts";
 import { type Database, isSameDatabase } from "../../providers/provider.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
+import { belongsTo } from "../model/predecessors.ts";
 import { predatesRecreation, replacedWindowSeconds } from "../model/replaced.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { supportsRecovery } from "../view.ts";
 import { backupsStatus } from "./backups.ts";
+import { awaitsRecovery, lostBackups } from "./loss.ts";
 import { presentDatabase } from "./observation.ts";
+import { tenantOf } from "./recovery.ts";
 
 type LeftBehind = NonNullable<ExternalDatabaseStatus["leftBehind"]>;
 
+/** Returns the left-behind databases that are the resource's restore points. */
+export function oldDatabases(ctx: Context): readonly Database[] {
+  const [lost] = lostBackups(ctx);
+  if (lost === undefined) return ctx.view.leftBehind ?? [];
+  return (ctx.view.predecessors ?? [])
+    .filter((each) => each.className === ctx.view.class.name && belongsTo(tenantOf(ctx), each))
+    .flatMap(({ database }) => database ?? [])
+    .filter((old) => isLeftBehind(old) && isSameDatabase(firstIdOf(old), firstIdOf(lost.database)));
+}
+
 /** Returns `status.leftBehind`. Until every server has been listed, it keeps the entries that the operator has not seen. */
 export function leftBehindStatus(ctx: Context): LeftBehind | undefined {
-  const { object, view: { leftBehind = [], predecessors } } = ctx;
+  const { object, view: { predecessors } } = ctx;
+  const leftBehind = oldDatabases(ctx);
   if (isObserveOnly(object)) return undefined;
   const stored = predecessors === undefined ? object.status?.leftBehind ?? [] : [];
   const entries = [
@@ -42,7 +58,7 @@ function pointsIn(ctx: Context, old: Database): LeftBehind {
   });
   return [
     ...replaced.map(({ name, replacedAt }) => point(name, "Replaced", replacedAt)),
-    ...(left === undefined ? [] : [point(left.name, "Moved", left.time)]),
+    ...(left === undefined ? [] : [point(left.name, left.hasReturned ? "Returned" : "Moved", left.time)]),
   ];
 }
 
@@ -76,4 +92,17 @@ export function restoreAdvice(ctx: Context): string | undefined {
 export function restoreFirst(ctx: Context, otherwise: string): string {
   const advice = restoreAdvice(ctx);
   return advice === undefined ? otherwise : `${advice} Otherwise: ${otherwise}`;
+}
+
+/** Returns the newest of the lost database's backups and of what its moves left behind, if the resource awaits a recovery. */
+export function recoveryPoint(ctx: Context): RestorePoint | undefined {
+  if (!awaitsRecovery(ctx)) return undefined;
+  const [newest] = lostBackups(ctx);
+  const firstId = newest === undefined ? recordedFirstId(ctx.object) : firstIdOf(newest.database);
+  const isOfLost = ({ providerId }: { providerId: string }) => isSameDatabase(providerId, firstId);
+  const status = {
+    backups: backupsStatus(ctx)?.filter(isOfLost),
+    leftBehind: leftBehindStatus(ctx)?.filter((each) => each.kind === "Moved" && isOfLost(each)),
+  };
+  return bestPoint(restorePointsOf({ ...ctx.object, status }, []));
 }

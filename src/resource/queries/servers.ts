@@ -8,12 +8,14 @@ import { ANNOTATION } from "../../api/constants.ts";
 import { type CreateRequest, serverOf } from "../../providers/provider.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { type ConditionValue, no, normalize, unknown } from "../conditions/condition.ts";
+import { recoveryAdvice } from "../conditions/loss.ts";
 import { ACCOUNT_ADVICE, causeThen, readFailureReason } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
 import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly, observedId } from "../model/spec.ts";
 import type { ServerView, View } from "../view.ts";
 import { adoptionTarget } from "./discovery.ts";
+import { awaitsRecovery } from "./loss.ts";
 
 /** How long a server must be down before a message suggests abandoning a database, in milliseconds. */
 const LONG_OUTAGE_MS = 3_600_000;
@@ -48,6 +50,9 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const { problem, closed, reachable } = matches.find(({ spare }) => !spare) ??
     [...unidentified, ...servers].find((server) => server.endpoint === endpoint) ?? {};
   const cause = problem?.message ?? closed ?? notListed(own, endpoint, unidentified);
+  if (providerId !== undefined && awaitsRecovery(ctx)) {
+    return no("AwaitingRecovery", causeThen(normalize(cause), recoveryAdvice(ctx)));
+  }
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
   const mayReturnSoon = (problem !== undefined || unidentified.length > 0) &&
     now - serversChangedAt < LONG_OUTAGE_MS;

@@ -7,6 +7,7 @@ import { TAG } from "../../api/constants.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import { unsupportedField } from "../../api/provider_fields.ts";
 import { settingProblem } from "../../api/settings.ts";
+import type { TransferKind } from "../../api/transfer.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { quote, sentence } from "../../util/text.ts";
 import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
@@ -47,6 +48,15 @@ export function suspensionOf(ctx: Context): ConditionValue | undefined {
   const hides = object.status?.providerId === undefined && forbiddenDeletion(object) !== undefined;
   return resourceProblem(ctx) ?? providerProblem(ctx) ??
     (isObserveOnly(object) && (view.class.closed || hides) ? classLimit(ctx) : undefined);
+}
+
+/** Like {@linkcode suspensionOf}, for a transfer of this kind. The loss of the server does not suspend its cure. */
+export function transferSuspensionOf(
+  ctx: Context,
+  kind: TransferKind | undefined,
+): ConditionValue | undefined {
+  const suspension = suspensionOf(ctx);
+  return kind === "Recovery" && suspension?.reason === "AwaitingRecovery" ? undefined : suspension;
 }
 
 /** Returns the problem that suspends the cleanup of a terminating resource, if there is one. */

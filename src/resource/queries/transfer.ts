@@ -43,10 +43,14 @@ import {
 import { isOtherAccount } from "./account.ts";
 import { whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
+import { awaitsRecovery, isGone } from "./loss.ts";
 import { destinationOutage, moveObstacle } from "./move.ts";
 import { presentDatabase } from "./observation.ts";
 import { serverProblem } from "./servers.ts";
-import { suspensionOf } from "./suspension.ts";
+import { classLimit, suspensionOf, transferSuspensionOf } from "./suspension.ts";
+
+const NOT_GONE =
+  "The database's server may still be in the class. A recovery needs an administrator to remove it there first.";
 
 /** Why a transfer ends before its commit, and the result that it gets. */
 export interface Interruption {
@@ -97,7 +101,7 @@ export function strayTransfer(ctx: Context): OpenTransfer | undefined {
   const { object, view } = ctx;
   const database = presentDatabase(ctx);
   const { last, move } = database?.transfers ?? {};
-  if (database === undefined || last === undefined) return undefined;
+  if (database === undefined || last === undefined || isGone(view, database.id)) return undefined;
   const isUnfinished = last.outcome === "open" || move !== undefined;
   if (!isUnfinished || !mayEndStray(ctx, database) || awaitsAnswer(ctx, last)) return undefined;
   return {
@@ -174,6 +178,7 @@ function cancellationOf(ctx: Context, { kind, request, source, target }: OpenTra
   }
   const isWithdrawn = kind === "Copy" ? !wantsCopy(ctx.object) : currentRequestId(ctx.object) !== request;
   if (isWithdrawn) return "The request was withdrawn.";
+  if (kind === "Recovery") return obstacleTo(ctx, kind, requestOf(ctx.object)?.providerId);
   return obstacleTo(ctx, kind, kind === "Move" ? source.providerId : target);
 }
 
@@ -182,6 +187,7 @@ function cancellationOf(ctx: Context, { kind, request, source, target }: OpenTra
  * the resource. A Job's own load can make a probe fail. A move that keeps applications out does not wait.
  */
 export function outageWaitEndsAt(ctx: Context): number {
+  if (awaitsRecovery(ctx)) return NOW;
   const problem = serverProblem(ctx);
   if (problem === undefined || mayHaveStoppedLogins(ctx.object) || !equal(suspensionOf(ctx), problem)) {
     return NOW;
@@ -189,12 +195,16 @@ export function outageWaitEndsAt(ctx: Context): number {
   return (ctx.view.serversChangedAt ?? LONG_AGO) + OUTAGE_PATIENCE_MS;
 }
 
-function obstacleTo(ctx: Context, kind: TransferKind, providerId: string): string | undefined {
+function obstacleTo(ctx: Context, kind: TransferKind, providerId: string | undefined): string | undefined {
   const { object } = ctx;
-  const suspension = suspensionOf(ctx);
+  if (kind === "Recovery" && providerId !== undefined && ctx.view.servers && !isGone(ctx.view, providerId)) {
+    return NOT_GONE;
+  }
+  const suspension = transferSuspensionOf(ctx, kind);
   if (suspension !== undefined && ctx.view.now >= outageWaitEndsAt(ctx)) return suspension.message;
   if (isObserveOnly(object)) return "The resource is ObserveOnly. Set spec.managementPolicy to Full.";
   if (providerId !== object.status?.providerId) return "The resource now has another database.";
+  if (kind === "Recovery") return providerId === undefined ? classLimit(ctx)?.message : undefined;
   if (commitsInBucket(kind)) return whyNoBackups(ctx);
   return kind === "Move" ? moveObstacle(ctx) : undefined;
 }

@@ -27,6 +27,7 @@ import {
   predecessorsOf,
 } from "../../resource/queries/discovery.ts";
 import { missingEngine } from "../../resource/queries/engine.ts";
+import { awaitsBucket, lostSeries } from "../../resource/queries/loss.ts";
 import {
   blockingDatabases,
   needsAuthorization,
@@ -115,6 +116,7 @@ export function mayCreate(ctx: Context): boolean {
   const { object, cache, view } = ctx;
   if (!hasFinalizer(object) || !isManaged(object) || classLimit(ctx) !== undefined) return false;
   if (adoptionTarget(ctx) !== undefined || predecessorsOf(ctx)?.length !== 0 || isCopyGone(ctx)) return false;
+  if (awaitsBucket(ctx) || hasLostDatabase(ctx)) return false;
   if (foundTagged(ctx) || isCreatedElsewhere(ctx) || noOpenServer(view) !== undefined) return false;
   // Wait until a database from any earlier create request would be visible at the provider. The idempotency
   // token alone cannot prevent a duplicate, because the token can expire.
@@ -171,7 +173,13 @@ export function hasPredecessor(ctx: Context): boolean {
  */
 export function needsNamespaceUid(ctx: Context): boolean {
   if (ctx.resource.namespaceLabels === undefined && missingEngine(ctx) !== undefined) return true;
-  return ctx.resource.namespaceUid === undefined && isManaged(ctx.object) && hasPredecessor(ctx);
+  return ctx.resource.namespaceUid === undefined && isManaged(ctx.object) &&
+    (hasPredecessor(ctx) || hasLostDatabase(ctx));
+}
+
+/** An earlier database with the resource's name has backups and no end marker, and is on no listed server. */
+export function hasLostDatabase(ctx: Context): boolean {
+  return lostSeries(ctx).length > 0;
 }
 
 /** The resource is a copy that the plugin made and that was applied again, but its database no longer exists. */

@@ -4,6 +4,8 @@
  * @module
  */
 import type { Database } from "../../providers/provider.ts";
+import { awaitingBucket, backupsExist } from "../../resource/conditions/loss.ts";
+import { awaitsBucket } from "../../resource/queries/loss.ts";
 import { NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { quote, sentence } from "../../util/text.ts";
@@ -90,6 +92,7 @@ export const Pending: StateConfig = {
       [
         { guard: "foundObserved", target: "recordingObserved" },
         { guard: "observesOnly", target: "observing" },
+        { guard: "hasLostDatabase", target: "lost" },
         { guard: "isTokenSpent", target: "renewingToken" },
         { guard: "mayRecover", target: "unlocking" },
         { guard: "mayAdopt", target: "adopting" },
@@ -153,6 +156,16 @@ export const Pending: StateConfig = {
         "Reads the namespace's UID, to tell this tenant's earlier databases from those of an earlier namespace.",
       synced: () => unknown("Pending", "Reading the namespace."),
     }),
+    lost: choice("An earlier database with this namespace and name has only its backups left.", [
+      { guard: "needsNamespaceUid", target: "identifyingTenant" },
+      { target: "awaitingRecovery" },
+    ]),
+    awaitingRecovery: waiting({
+      description: "Reports the command that recovers the database, and how to start empty. Creates nothing.",
+      wakeAt: ({ view }) => view.now + PREDECESSOR_RECHECK_MS,
+      timing: `Checks the cached lists every ${formatDuration(PREDECESSOR_RECHECK_MS)}.`,
+      synced: backupsExist,
+    }),
     copyGone: waiting({
       description:
         "Reports that a copy from a cluster backup has no database. It is never filled with newer data.",
@@ -167,7 +180,7 @@ export const Pending: StateConfig = {
     }),
     blocked: waiting({
       description:
-        "Waits until each class has listed its databases or failed, the credentials are for the right account, the class allows the spec and a server can take the database.",
+        "Waits until each class has listed its databases or failed, the bucket has been listed, the credentials are for the right account, the class allows the spec and a server can take the database.",
       wakeAt: predecessorRecheckAt,
       synced: blockedCondition,
     }),
@@ -225,7 +238,8 @@ function taggedCondition(ctx: Context): ConditionValue {
 function blockedCondition(ctx: Context): ConditionValue {
   const { log, view } = ctx;
   if (isCreatedElsewhere(ctx)) return accountConflict(view, log.unrecorded?.account);
-  return classLimit(ctx) ?? blockingServer(ctx) ?? awaitingList(view);
+  return classLimit(ctx) ?? blockingServer(ctx) ??
+    (awaitsBucket(ctx) ? awaitingBucket(ctx) : awaitingList(view));
 }
 
 function blockingServer(ctx: Context): ConditionValue | undefined {

@@ -1,5 +1,5 @@
 /**
- * The child machine that runs every copy, restore, undo, move, backup and trial.
+ * The child machine that runs every copy, restore, undo, move, recovery, backup and trial.
  *
  * Each step records its result in `status.transfer`, and the event that describes the new phase leads to the next
  * step. The machine keeps nothing itself, so its parent can stop it whenever it waits, and start it again later.
@@ -8,7 +8,7 @@
  * @module
  */
 import { raise } from "xstate";
-import { isCommitted, isScheduled } from "../../api/transfer.ts";
+import { changesServer, isCommitted, isScheduled } from "../../api/transfer.ts";
 import { type ConditionValue, no } from "../../resource/conditions/condition.ts";
 import { polledReadiness } from "../../resource/conditions/readiness.ts";
 import {
@@ -37,7 +37,7 @@ import {
 import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../../resource/queries/deadlines.ts";
 import { awaitsDestination } from "../../resource/queries/move.ts";
 import { nextScheduled } from "../../resource/queries/schedule.ts";
-import { suspensionOf } from "../../resource/queries/suspension.ts";
+import { transferSuspensionOf } from "../../resource/queries/suspension.ts";
 import { nextAttemptAt, outageWaitEndsAt, transferOf } from "../../resource/queries/transfer.ts";
 import type { Operation } from "../../resource/vocabulary.ts";
 import { NEVER, NOW } from "../../util/clock.ts";
@@ -112,7 +112,7 @@ function forwardStep(name: Operation, { dueAt = () => NOW, synced, ...options }:
   return step(name, {
     ...options,
     dueAt: (ctx) => Math.max(dueAt(ctx), outageWaitEndsAt(ctx)),
-    synced: (ctx) => suspensionOf(ctx) ?? synced(ctx),
+    synced: (ctx) => transferSuspensionOf(ctx, kindOf(ctx)) ?? synced(ctx),
   });
 }
 
@@ -120,7 +120,7 @@ function forwardStep(name: Operation, { dueAt = () => NOW, synced, ...options }:
 export const transferMachine = chart.createMachine({
   id: TRANSFER,
   description:
-    "Copies, restores, moves or backs up data from a source to a target. Until the commit, the live data is unchanged and the transfer can be aborted. The transferring states run this child machine.",
+    "Copies, restores, moves, recovers or backs up data from a source to a target. Until the commit, the live data is unchanged and the transfer can be aborted. The transferring states run this child machine.",
   context: ({ input }) => input.context(),
   initial: "resuming",
   // A step is repeated, or someone else has changed the status.
@@ -135,7 +135,7 @@ export const transferMachine = chart.createMachine({
     refusing: step("refuseTransfer", {
       description: "Reports why the request cannot be accepted, without calling the provider.",
       timing: `A request expires after ${formatDuration(REQUEST_EXPIRY_MS)}.`,
-      synced: (ctx) => suspensionOf(ctx) ?? progress(ctx, "Refusing the request."),
+      synced: (ctx) => transferSuspensionOf(ctx, kindOf(ctx)) ?? progress(ctx, "Refusing the request."),
       on: followedBy("transfer.none"),
     }),
     checking: forwardStep("checkTransfer", {
@@ -212,7 +212,7 @@ export const transferMachine = chart.createMachine({
         "Makes sure that the attempt never commits, and lets stopped writers back in. If it has already committed, goes on with it.",
       // An interrupted request could otherwise create a login after its removal. No writer is stopped in that phase.
       dueAt: (ctx) => openTransfer(ctx.object)?.phase === "Preparing" ? consistentAt(ctx) : NOW,
-      synced: (ctx) => suspensionOf(ctx) ?? progress(ctx, "Aborting the attempt."),
+      synced: (ctx) => transferSuspensionOf(ctx, kindOf(ctx)) ?? progress(ctx, "Aborting the attempt."),
       ready: unlessStuck("abortTransfer"),
       on: followedBy("transfer.settled", "transfer.committed"),
     }),
@@ -228,7 +228,8 @@ export const transferMachine = chart.createMachine({
         "Removes the Job, the logins and a target that has not become live. Then records the result, or queues another attempt.",
       timing: `After ${formatDuration(CLEANUP_MS)} of failures, names what is left in a Warning.`,
       dueAt: (ctx) => isCommitted(transferOf(ctx)) ? NOW : updateSettlesAt(ctx),
-      synced: (ctx) => suspensionOf(ctx) ?? progress(ctx, "Removing the Job and its logins."),
+      synced: (ctx) =>
+        transferSuspensionOf(ctx, kindOf(ctx)) ?? progress(ctx, "Removing the Job and its logins."),
       on: followedBy("transfer.none", "transfer.due"),
     }),
     done: { description: "The parent evaluates the resource again.", type: "final" },
@@ -258,7 +259,7 @@ export function scheduledStepAt(ctx: Context): number {
 }
 
 function serversKnownAt(ctx: Context): number {
-  return kindOf(ctx) === "Move" && awaitsDestination(ctx) ? ctx.view.now + QUEUE_CHECK_MS : NOW;
+  return changesServer(kindOf(ctx)) && awaitsDestination(ctx) ? ctx.view.now + QUEUE_CHECK_MS : NOW;
 }
 
 function nextJobCheckAt(ctx: Context): number {

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { type OpenTransfer, requestIdOf } from "../../../api/transfer.ts";
+import { changesServer, type OpenTransfer, requestIdOf } from "../../../api/transfer.ts";
 import type { TransferRequest } from "../../../api/transfer_request.ts";
 import { BucketError } from "../../../backups/bucket.ts";
 import { ProviderError } from "../../../providers/provider.ts";
@@ -52,10 +52,10 @@ export function checkTransfer(run: OperationRun): Promise<void> {
     const refusals: string[] = [];
     for (const target of ends.targets) {
       const { attempt: _, ...described } = attemptTo(target);
-      const server = intent.kind === "Move" ? serverView(run.ctx.view, target) : undefined;
+      const server = changesServer(intent.kind) ? serverView(run.ctx.view, target) : undefined;
       const result = await guarded(
         run,
-        attemptTo(target),
+        { ...attemptTo(target), recovery: ends.recovery },
         (ctx) => classifyTransfer(ctx) === "request.check",
         (on) => on.target((target, options) => target.check(details, options)),
       ).catch((error: unknown) => {
@@ -84,7 +84,7 @@ export function checkTransfer(run: OperationRun): Promise<void> {
 function refuseUnreadableCopy({ ctx }: OperationRun, intent: TransferRequest): (error: unknown) => never {
   return (error) => {
     if (
-      intent.kind !== "Restore" || "backup" in intent || !(error instanceof ProviderError) ||
+      !("copy" in intent || "leftBehind" in intent) || !(error instanceof ProviderError) ||
       error.errorClass === "rejected"
     ) {
       throw error;

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
+import { recordedFirstId } from "../../../api/provider_id.ts";
 import type { OpenTransfer } from "../../../api/transfer.ts";
 import { type Catalog, hasFiles } from "../../../backups/catalog.ts";
 import { FILES, seriesOf } from "../../../backups/layout.ts";
@@ -27,7 +28,7 @@ import type { OperationRun } from "../../env.ts";
 type StreamerEnv = NonNullable<JobRequest["streamerEnv"]>;
 
 function folderOf({ ctx }: OperationRun, { target, backup }: OpenTransfer): string {
-  return `${seriesOf(ctx.object.metadata, target)}/${backup}`;
+  return `${seriesOf(ctx.object.metadata, recordedFirstId(ctx.object) ?? target)}/${backup}`;
 }
 
 async function readDescription(

@@ -5,6 +5,7 @@
  */
 import type { MutationCall, ProviderClient } from "../../../account/client.ts";
 import { type AcceptedTransfer, isRequested } from "../../../api/transfer.ts";
+import type { Database } from "../../../providers/database.ts";
 import {
   type CallOptions,
   deciderOf,
@@ -15,19 +16,23 @@ import {
 import type { Context } from "../../../resource/context.ts";
 import { ownership } from "../../../resource/model/ownership.ts";
 import { currentRequestId } from "../../../resource/model/transfer.ts";
+import { isGone } from "../../../resource/queries/loss.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
+import type { View } from "../../../resource/view.ts";
 import { contextFor, type OperationRun } from "../../env.ts";
 import { guardedMutation, type Mutation } from "../../guarded_mutation.ts";
 import { priorityOf, readRecorded } from "../../requests.ts";
 import type { Ends } from "./ends.ts";
 
 /** The fields that identify an attempt. */
-export type Attempt = Pick<AcceptedTransfer, "kind" | "request" | "attempt" | "source" | "target">;
+export type Attempt =
+  & Pick<AcceptedTransfer, "kind" | "request" | "attempt" | "source" | "target">
+  & Pick<TransferRef, "recovery">;
 
 /** Returns how the provider refers to an attempt. */
 export function refOf(
   { ctx }: OperationRun,
-  { kind, request, attempt, source, target }: Attempt,
+  { kind, request, attempt, source, target, recovery }: Attempt,
 ): TransferRef {
   const { providerId: id, uid, replaced } = source;
   return {
@@ -37,7 +42,20 @@ export function refOf(
     owner: ctx.object.metadata.uid,
     source: { id, owner: uid, replaced },
     target,
+    recovery,
+    gone: kind === "Move" ? goneEnd(ctx.view, id, target) : undefined,
   };
+}
+
+function goneEnd(view: View, source: string, target: string): TransferRef["gone"] {
+  if (isGone(view, target)) return "target";
+  return isGone(view, source) ? "source" : undefined;
+}
+
+/** Reads and caches the resource's database, unless it has none or its server is gone. */
+export async function readUnlessLost(run: OperationRun): Promise<Database | undefined> {
+  const id = run.ctx.object.status?.providerId;
+  return id === undefined || isGone(run.ctx.view, id) ? undefined : await readRecorded(run);
 }
 
 /** Returns the name of an attempt's Job. */
@@ -115,9 +133,10 @@ export function guarded<T>(
   const options = {
     priority: isRequested(attempt.kind) ? "urgent" : "create",
     isWanted: (ctx: Context) => isSameRequest(ctx) && isWanted(ctx),
+    transfer: attempt.kind,
   } as const;
   return guardedMutation(run, options, async (mutation) => {
-    const database = await readRecorded(run);
+    const database = await readUnlessLost(run);
     if (database !== undefined && ownership(run.ctx, database) !== "ours") {
       throw new OperationError("rejected", "The resource does not own its database. See its conditions.");
     }

@@ -5,9 +5,13 @@
  */
 import { TAG } from "../../../api/constants.ts";
 import { commitsInBucket, type OpenTransfer } from "../../../api/transfer.ts";
+import { deciderOf } from "../../../providers/capabilities/transfers.ts";
+import { isLiveSide } from "../../../providers/database.ts";
 import { ProviderError } from "../../../providers/provider.ts";
+import type { Observation } from "../../../resource/model/database.ts";
 import { replacedWindowSeconds } from "../../../resource/model/replaced.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";
+import { isGone } from "../../../resource/queries/loss.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
 import { classifyTransfer } from "../../../statechart/transfer/events.ts";
@@ -15,8 +19,9 @@ import type { OperationRun } from "../../env.ts";
 import { readById, storeRead } from "../../requests.ts";
 import { replacedStatus } from "../../status/replaced_status.ts";
 import { commitBackup, commitTrial } from "./bucket.ts";
-import { guarded, jobName, onTarget } from "./calls.ts";
+import { guarded, jobName, onTarget, refOf } from "./calls.ts";
 import { giveUpIfAbandoned } from "./end.ts";
+import { recoveredStatus, requireNoTwin } from "./recovery.ts";
 import { advance, failAttempt, failureOf } from "./status.ts";
 
 /** Commits, or records what is in the way. If the response is lost, a repeat or an abort reveals the outcome. */
@@ -43,6 +48,10 @@ async function commitOnServer(run: OperationRun, transfer: OpenTransfer): Promis
     if (transfer.kind === "Copy" && presentDatabase(stores.context())?.copy?.attempt === transfer.attempt) {
       await on.mutation.updateTags(transfer.target, { [TAG.copiedAt]: transfer.dataTime ?? null });
     }
+    if (transfer.kind === "Recovery") {
+      const read = await readById(run, transfer.target);
+      if (read.kind === "present" && !isLiveSide(read.database)) await requireNoTwin(run, read.database);
+    }
     await on.decider((target, options) => target.commit(windowSeconds, options));
   });
 }
@@ -62,21 +71,36 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   const { kind, source, target, dataTime } = transfer;
   const cleaningUp = { phase: "CleaningUp", next: "Complete" } as const;
   if (commitsInBucket(kind)) return void await advance(run, transfer, cleaningUp);
-  const hasMoved = kind === "Move" && object.status?.providerId === source.providerId;
-  const observation = await onTarget(run, transfer, (end, o) => end.finish(replacedWindowSeconds(object), o))
-    .then(() => readById(run, target, "urgent"))
-    .catch(giveUpIfAbandoned(run, transfer, "new database"));
+  const hasMoved = kind === "Recovery" ||
+    (kind === "Move" && object.status?.providerId === source.providerId);
+  const observation = await finishTarget(run, transfer).catch(
+    giveUpIfAbandoned(run, transfer, "new database"),
+  );
   if (observation === undefined || !(hasMoved || object.status?.providerId === target)) {
     return void await advance(run, transfer, cleaningUp);
   }
-  const record = observation.kind === "present" ? observation.database.transfers : undefined;
+  const database = observation.kind === "present" ? observation.database : undefined;
   await advance(run, transfer, cleaningUp, {
+    ...(kind === "Recovery" && database && recoveredStatus(stores.context(), database)),
     providerId: target,
-    replaced: replacedStatus(object, record),
+    replaced: replacedStatus(object, database?.transfers),
     ...(kind === "Copy" && { copiedFrom: { source, ...(dataTime && { time: dataTime }) } }),
   });
   if (hasMoved) stores.cache.putClones([]);
-  storeRead(run, observation);
+  if (observation.kind !== "gone") storeRead(run, observation);
   // The poll shows that the old database is out of use, and the next move is placed by the servers' counts.
   if (hasMoved) env.requestPoll();
+}
+
+/** If the target's server is gone, the resource records the target all the same, and then awaits its recovery. */
+async function finishTarget(
+  run: OperationRun,
+  transfer: OpenTransfer,
+): Promise<Observation | { kind: "gone" }> {
+  const { object, view } = run.ctx;
+  const reachable = [transfer.target, deciderOf(refOf(run, transfer))].find((id) => !isGone(view, id));
+  if (reachable !== undefined) {
+    await onTarget(run, transfer, (end, o) => end.finish(replacedWindowSeconds(object), o), reachable);
+  }
+  return reachable === transfer.target ? await readById(run, reachable, "urgent") : { kind: "gone" };
 }

@@ -18,6 +18,7 @@ import { oneLine } from "../../../resource/conditions/condition.ts";
 import { subjectOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
 import { CLEANUP_MS, openTransfer, phaseTime } from "../../../resource/model/transfer.ts";
 import { backupsOf, backupsStatus } from "../../../resource/queries/backups.ts";
+import { isGone } from "../../../resource/queries/loss.ts";
 import { leftBehindStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import {
@@ -30,10 +31,10 @@ import { isAbandoned } from "../../../statechart/guards/deletion.ts";
 import { messageOf, quote } from "../../../util/text.ts";
 import { type OperationRun, timestamp } from "../../env.ts";
 import { precondition } from "../../preconditions.ts";
-import { readById, readRecorded } from "../../requests.ts";
+import { readById } from "../../requests.ts";
 import { emit } from "../../status/events.ts";
 import { StatusWriter } from "../../status/status_writer.ts";
-import { ending, jobName, onSource, onTarget, refOf } from "./calls.ts";
+import { ending, jobName, onSource, onTarget, readUnlessLost, refOf } from "./calls.ts";
 import { advance, bounded, failAttempt, lasting, writeTransfer } from "./status.ts";
 
 /** Makes sure that the attempt never commits. If the database's record says that it already has, it goes on. */
@@ -53,6 +54,14 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
     );
   }
   const decider = deciderOf(refOf(run, transfer));
+  if (isGone(ctx.view, decider)) {
+    // If that server returns, its record shows a stray transfer, which then gets its true outcome.
+    return void await advance(run, transfer, {
+      phase: "CleaningUp",
+      next: next === "Queued" ? "Failed" : next,
+      message,
+    });
+  }
   const outcome = await onTarget(run, transfer, (target, o) => target.abort(next === "Queued", o), decider)
     .catch((error: unknown) => isAbsent(error) ? "aborted" : Promise.reject(error))
     .catch(giveUpIfAbandoned(run, transfer, "request"));
@@ -60,7 +69,7 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
   if (outcome === "committed") return void await advance(run, transfer, { phase: "Finishing" });
   const result = next === "Queued" && outcome !== "open" ? "Failed" : next;
   await advance(run, transfer, { phase: "CleaningUp", next: result, message });
-  if (ctx.object.status?.providerId !== undefined) await readRecorded(run); // This makes the database Ready again.
+  await readUnlessLost(run); // This makes the database Ready again.
 }
 
 /** Records the decision first, so that it stands if the cause goes away while the server is unreachable. */
@@ -132,6 +141,7 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
     [`login to database ${quote(source.providerId)}`]: async () => {
       if (source.backup !== undefined) return;
       const isOwn = source.className === env.client.databaseClass;
+      if (isOwn && isGone(ctx.view, source.providerId)) return;
       const client = isOwn ? env.client : (await env.accountNamed(source.className))?.client;
       if (client === undefined) {
         return warn(run, transfer, "login to its source", "Its class no longer exists");
@@ -142,7 +152,7 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
     },
     "Job": () => env.jobs?.delete(jobName(transfer), { signal }),
     [`login and incomplete data in ${quote(target)}`]: () =>
-      onTarget(run, transfer, (end, options) => end.discard(options)),
+      isGone(ctx.view, target) ? undefined : onTarget(run, transfer, (end, options) => end.discard(options)),
   };
   const mayGiveUp = isAbandoned(ctx) || Math.abs(env.clock.now() - phaseTime(transfer)) > CLEANUP_MS;
   const errors: unknown[] = [];

@@ -5,12 +5,9 @@
  * @module
  */
 import type { ProviderClient } from "../../../account/client.ts";
-import { TAG } from "../../../api/constants.ts";
 import type { TransferSource } from "../../../api/transfer.ts";
 import type { TransferIntent } from "../../../api/transfer_request.ts";
-import type { NamespaceInfo } from "../../../kube/port.ts";
-import { isTerminating } from "../../../resource/model/resource.ts";
-import { isObserveOnly } from "../../../resource/model/spec.ts";
+import type { RecoveryPlan } from "../../../providers/capabilities/transfers.ts";
 import {
   destinationsOf,
   moveObstacle,
@@ -24,10 +21,11 @@ import type { OperationRun } from "../../env.ts";
 import { precondition } from "../../preconditions.ts";
 import { readRecorded } from "../../requests.ts";
 import { authorizeNamespace } from "../authorize.ts";
-import { findBackup } from "../backup_source.ts";
-import { findResource, jobsOf, readSourceDatabase, recordOf } from "../copy_source.ts";
+import { jobsOf } from "../copy_source.ts";
 import { checkCopy } from "../origin.ts";
 import { openBackup, type OpenedBackup } from "./bucket.ts";
+import { findPoint } from "./point.ts";
+import { planRecovery } from "./recovery.ts";
 
 /** What a transfer can join. */
 export interface Ends {
@@ -38,8 +36,9 @@ export interface Ends {
   readonly isAuthorized: () => boolean;
   /** Set if the source is a backup. */
   readonly backup?: OpenedBackup | undefined;
-  /** The IDs of the possible targets, best first. Only a move has a choice. */
+  /** The IDs of the possible targets, best first. Only a move and a recovery have a choice. */
   readonly targets: readonly [string, ...string[]];
+  readonly recovery?: RecoveryPlan | undefined;
 }
 
 /** What a transfer is to do. */
@@ -55,8 +54,6 @@ export type Intent = TransferIntent | { readonly kind: "Copy" | "ScheduledBackup
  */
 export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends> {
   const { env, ctx: { object }, signal } = run;
-  const id = object.status?.providerId;
-  precondition("sameDatabase", id);
   if (!env.client.hasTransfers) {
     const instead = intent.kind === "Move"
       ? "move databases."
@@ -64,6 +61,12 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
     throw new OperationError("rejected", `Provider ${quote(env.client.name)} cannot ${instead}`);
   }
   const namespace = await authorizeNamespace(env, object, signal);
+  if (intent.kind === "Recovery") {
+    const point = await findPoint(run, namespace, intent);
+    return { ...point, ...await planRecovery(run, namespace, intent, point) };
+  }
+  const id = object.status?.providerId;
+  precondition("sameDatabase", id);
   const own: Ends = {
     source: asSource(object, id),
     client: env.client,
@@ -87,53 +90,12 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
       return own;
     case "Trial":
     case "Restore":
-      if ("backup" in intent) return { ...own, ...await fromBackup(run, namespace, intent.backup) };
-      if ("copy" in intent) return { ...own, ...await findCopy(run, intent.copy) };
-      return { ...own, source: { ...own.source, ...findLeftBehind(run, intent.leftBehind) } };
+      return { ...own, ...await findPoint(run, namespace, intent) };
     case "Undo":
       return { ...own, source: { ...own.source, replaced: intent.replaced } };
     case "Move":
       return { ...own, targets: await findDestinations(run, intent) };
   }
-}
-
-async function fromBackup(run: OperationRun, namespace: NamespaceInfo, id: string) {
-  const { record, backup, isAuthorized } = await findBackup(run, namespace, id);
-  return { source: record, isAuthorized, backup: await openBackup(run, backup) };
-}
-
-/** Reads the copy that a request names. Throws `rejected` unless it is that very resource, and is available. */
-async function findCopy(
-  run: OperationRun,
-  { name, uid }: { name: string; uid: string },
-): Promise<Pick<Ends, "source" | "client">> {
-  const { metadata } = run.ctx.object;
-  const refuse = (why: string) => new OperationError("rejected", `${name} ${why}. Choose another copy.`);
-  if (uid === metadata.uid) throw refuse("is the resource itself");
-  const copy = await findResource(run, { namespace: metadata.namespace, name });
-  if (copy?.metadata.uid !== uid || isTerminating(copy)) throw refuse("was deleted");
-  if (isObserveOnly(copy)) throw refuse("only observes its database");
-  try {
-    const source = recordOf(copy);
-    return { source, client: (await readSourceDatabase(run, source)).client };
-  } catch (error) {
-    throw error instanceof OperationError && error.errorClass === "busy" ? refuse("is not available") : error;
-  }
-}
-
-/** Finds the resource's data on an earlier server. Its owner tag is still that of the resource that moved it. */
-function findLeftBehind(
-  { stores }: OperationRun,
-  name: string,
-): Pick<TransferSource, "uid" | "providerId" | "replaced"> {
-  const old = stores.context().view.leftBehind?.find(({ transfers }) =>
-    [transfers?.left, ...transfers?.replaced ?? []].some((each) => each?.name === name)
-  );
-  if (old !== undefined) return { uid: old.tags[TAG.uid] ?? "", providerId: old.id, replaced: name };
-  throw new OperationError(
-    "rejected",
-    `The restore point ${name} no longer exists, or the operator cannot reach its server. Choose another.`,
-  );
 }
 
 async function findDestinations(run: OperationRun, request: MoveRequest): Promise<Ends["targets"]> {

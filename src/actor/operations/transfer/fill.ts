@@ -11,7 +11,7 @@ import { transferOf } from "../../../resource/queries/transfer.ts";
 import { classifyTransfer } from "../../../statechart/transfer/events.ts";
 import type { OperationRun } from "../../env.ts";
 import { readRecorded } from "../../requests.ts";
-import { guarded, jobName, onTarget } from "./calls.ts";
+import { guarded, jobName, onTarget, readUnlessLost } from "./calls.ts";
 import { advance, failAttempt, failureOf } from "./status.ts";
 
 /** `copiedBytes` is rewritten when it has changed by this share of the database's size. */
@@ -67,7 +67,7 @@ async function awaitStart(
 ): Promise<void> {
   if (Math.abs(run.env.clock.now() - phaseTime(transfer)) <= JOB_START_MS) {
     await advance(run, transfer, { phase: "Starting", message });
-    if (run.ctx.cache.invalid) await readRecorded(run);
+    if (run.ctx.cache.invalid) await readUnlessLost(run);
     return;
   }
   const cause = `The Job did not start within ${formatDuration(JOB_START_MS)}: ${
@@ -83,7 +83,7 @@ async function reportProgress(run: OperationRun, transfer: OpenTransfer): Promis
   const { copiedBytes = 0, sourceBytes = 0 } = transfer;
   let bytes;
   try {
-    await readRecorded(run); // This keeps Ready current.
+    await readUnlessLost(run); // This keeps Ready current.
     bytes = await onTarget(run, transfer, (target, options) => target.size(options));
   } catch (error) {
     // Without credentials, the transfer cannot commit, and applications must not wait until a person has acted.

@@ -85,7 +85,10 @@ async function findSameEnds(run: OperationRun, transfer: OpenTransfer): Promise<
   const { kind, source, target } = transfer;
   const request = intentOf(run, transfer);
   if (request?.kind !== kind) throw new OperationError("rejected", "Someone edited status.transfer.");
-  const ends = await findEnds(run, request.kind === "Move" ? { ...request, target } : request);
+  const ends = await findEnds(
+    run,
+    request.kind === "Move" || request.kind === "Recovery" ? { ...request, target } : request,
+  );
   // A copy has its own check, which lets its source move between attempts.
   if (kind === "Copy" || ends.source.providerId === source.providerId) return ends;
   throw new OperationError("rejected", `${source.name} now has another database.`);
@@ -115,7 +118,7 @@ async function openEnds(run: OperationRun, ends: Ends, transfer: OpenTransfer) {
   );
   const prepared = await guarded(
     run,
-    transfer,
+    { ...transfer, recovery: ends.recovery },
     isWanted,
     (on) => on.target((target, o) => target.prepare(details, newLogin(), o)),
   );

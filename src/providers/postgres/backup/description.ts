@@ -8,7 +8,7 @@ import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
 import { OPTIONAL_EXTENSIONS } from "../dump/fidelity.ts";
 import { fitsRecord } from "../dump/settings.ts";
-import type { Blueprint } from "../move/source.ts";
+import { type Blueprint, MAX_OTHER_LOGINS } from "../move/source.ts";
 import { recordSchema } from "../record.ts";
 import { NEVER_CARRIED } from "../server/tenant_settings.ts";
 import { PER_DATABASE } from "../settings.ts";
@@ -105,6 +105,7 @@ const schema = z.object({
   loadNotices: list(text, 20),
   locale,
   globals,
+  otherLogins: list(name, MAX_OTHER_LOGINS),
   record,
 });
 

@@ -62,9 +62,9 @@ export function ownDatabase(
 /** Implements `Transfers.backupSource`. */
 export function backupSource(description: unknown): Source<Description, OpenedDatabase> {
   const open = () =>
-    Promise.resolve(description).then(parseDescription).then(({ locale, ...described }) => ({
+    Promise.resolve(description).then(parseDescription).then((described) => ({
       bytes: described.contents.bytes,
-      details: { ...described, backup: { locale }, connection: STREAM, restoreWarnings: [] } as const,
+      details: { ...described, backup: true, connection: STREAM, restoreWarnings: [] } as const,
     }));
   return { describe: open, open, close: () => Promise.resolve() };
 }

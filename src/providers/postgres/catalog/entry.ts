@@ -124,7 +124,14 @@ function fromRecord(record: DatabaseRecord, { standing, row }: Facts, { endpoint
     ...(copy && standing !== "recordOutdated" && {
       copy: {
         attempt: copy.attempt,
-        ...(copy.move && { move: { from: copy.move.from, request: copy.move.request } }),
+        ...(copy.move &&
+          {
+            move: {
+              from: copy.move.from,
+              request: copy.move.request,
+              ...(copy.move.isRecovery && { isRecovery: true }),
+            },
+          }),
       },
     }),
     ...((record.transfers || row.siblings) && { transfers: transferRecordOf({ row, record }) }),

@@ -11,7 +11,7 @@ import type { TransferRecord } from "../../provider.ts";
 import { databaseName } from "../../sql/names.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { HALF_DROPPED } from "../statements.ts";
-import { type CatalogRow, isRecreated, type SiblingRow } from "./rows.ts";
+import { type CatalogRow, isCreated, isRecreated, type SiblingRow } from "./rows.ts";
 
 type Kind = "staging" | "replaced" | "moved";
 type Family = { readonly row: CatalogRow; readonly record: DatabaseRecord | undefined };
@@ -87,6 +87,8 @@ export function withRecreation({ row, record }: Family): DatabaseRecord["transfe
 export function transferRecordOf(family: Family): TransferRecord {
   const { generation = 0, last, staging, move, arrivals, recreatedAt } = withRecreation(family) ?? {};
   const left = leftDataOf(family);
+  // The owner of an import keeps its login, and loses only its access.
+  const isOpen = isCreated(family.row.key) && family.row.owner_can_log_in === true;
   const hasStaging = staging !== undefined || siblingsOf(family.row, "staging").length > 0;
   return {
     generation,
@@ -94,7 +96,9 @@ export function transferRecordOf(family: Family): TransferRecord {
     ...(hasStaging && { hasStaging: true }),
     ...(move && { move: { to: move.to, stage: move.stage, ...(move.address && { address: move.address }) } }),
     ...(left &&
-      { left: { name: left.point, time: left.time, isOpen: family.row.owner_can_log_in === true } }),
+      {
+        left: { name: left.point, time: left.time, isOpen, ...(move?.hasReturned && { hasReturned: true }) },
+      }),
     ...(arrivals && { arrivals }),
     ...(recreatedAt && { recreatedAt }),
     replaced: replacedOf(family).map(({ name, ageSeconds, windowSeconds }) => ({

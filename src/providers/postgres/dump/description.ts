@@ -14,6 +14,7 @@ export interface Description {
   /** The name of its owner role. */
   readonly owner: string;
   readonly contents: Contents;
+  readonly locale: LocaleOptions;
   readonly sharing: Sharing;
   /** The first few types that were created in it. */
   readonly types: readonly string[];
@@ -24,8 +25,8 @@ export interface Description {
   readonly notices: readonly string[];
   /** What loading its dump changes, in a restore too. */
   readonly loadNotices: readonly string[];
-  /** Set if the source is a backup, whose database had this `locale`. */
-  readonly backup?: { readonly locale: LocaleOptions };
+  /** Set if the source is a backup. */
+  readonly backup?: true;
 }
 
 /** Returns the source's settings for a target with this owner role. */

@@ -71,7 +71,7 @@ export async function release(
 
 /** Implements `Transfers.retire`. */
 export async function retire(step: Step, request: RetireRequest): Promise<void> {
-  const { arrival: { request: id, generation, time }, to, address } = request;
+  const { arrival: { request: id, generation, time, isRecovery }, to, address } = request;
   const found = await readOwned(step, request.owner);
   if (found.conflict !== undefined) throw cannotMove(found.conflict);
   if (generationOf(found.record) > generation || found.record.copy !== undefined || !found.exists) {
@@ -82,7 +82,7 @@ export async function retire(step: Step, request: RetireRequest): Promise<void> 
     ...found.record.transfers,
     generation,
     last: { request: id, outcome: "committed", attempt: 0 },
-    move: { to, stage: "switched", switchedAt: time, address },
+    move: { to, stage: "switched", switchedAt: time, address, hasReturned: isRecovery },
   });
   await release(step, request.windowSeconds);
 }

@@ -17,7 +17,7 @@ import { enabledIn, userAt } from "../../sql/logins.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
 import { withRecreation } from "../catalog/siblings.ts";
-import type { Description, LocaleOptions } from "../dump/description.ts";
+import type { Description } from "../dump/description.ts";
 import type { Noun } from "../dump/fidelity.ts";
 import type { Connection } from "../dump/program.ts";
 import type { DatabaseRecord } from "../record.ts";
@@ -34,10 +34,9 @@ import { closeSource, describeSource } from "../transfer/source.ts";
 import type { Recorded, Step, Steps } from "../transfer/step.ts";
 import { admit } from "../transfer/temporary_login.ts";
 import { withRequestEnded } from "../lifecycle/siblings.ts";
-import { readLocale } from "../transfer/staging.ts";
 import type { Session } from "../session.ts";
 import { allowLogin, endTenantSessions, identifier, literal, saveRecord } from "../statements.ts";
-import { force } from "../users/access.ts";
+import { force, otherLogins } from "../users/access.ts";
 import { refuseRenamed, regainRoles } from "../users/altered_users.ts";
 import { excessProblem } from "../users/privileges.ts";
 import { copyLoginName, ownRoles } from "../users/users.ts";
@@ -47,11 +46,15 @@ import { type Globals, loginNames, readGlobals } from "./globals.ts";
 import { closeOld } from "./old_database.ts";
 import { openWrite, requireNoWriters } from "./writers.ts";
 
+/** How many logins a {@linkcode Blueprint} names. */
+export const MAX_OTHER_LOGINS = 50;
+
 /** What the new server needs to make the same database, without its contents. */
 export interface Blueprint extends Description {
   readonly record: DatabaseRecord;
-  readonly locale: LocaleOptions;
   readonly globals: Globals;
+  /** The first logins with access that the operator did not create. */
+  readonly otherLogins: readonly string[];
 }
 
 /** A database whose temporary login waits until the SQL expression `mayStart` is true. */
@@ -97,7 +100,7 @@ export async function readBlueprint(session: Session, found: Recorded, noun: Nou
   return {
     ...await describeSource(session, found, noun),
     record: found.record,
-    locale: (await readLocale(session, found.name))!,
+    otherLogins: (await otherLogins(session, found)).slice(0, MAX_OTHER_LOGINS),
     globals: await readGlobals(session, found, await ownRoles(session, found.key)),
   };
 }

@@ -16,6 +16,8 @@ export function completed({ database: { id } }: CatalogEntry, record: DatabaseRe
     ...record,
     copy: undefined,
     server: serverOf(id),
-    tags: tags[TAG.original] === copy.move.from ? { ...tags, [TAG.original]: id } : tags,
+    tags: copy.move.isRecovery || tags[TAG.original] === copy.move.from
+      ? { ...tags, [TAG.original]: id }
+      : tags,
   };
 }

@@ -26,6 +26,7 @@ import { regainRoles } from "../users/altered_users.ts";
 import { copyLoginName, grantedUsers, ownRoles, roleExists } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
 import { cannotRestore, restoreWarnings } from "./checks.ts";
+import { readLocale } from "./staging.ts";
 import { requireState, type Step, type Steps } from "./step.ts";
 import { admit } from "./temporary_login.ts";
 
@@ -125,5 +126,6 @@ export async function describeSource(
   const settings = await readSettings(session, found);
   const users = grantedUsers(found.record!);
   const { major } = versionOf(found.row.version);
-  return { ...inspected, settings, users, namespace, major, owner: found.owner };
+  const locale = (await readLocale(session, found.name))!;
+  return { ...inspected, locale, settings, users, namespace, major, owner: found.owner };
 }

@@ -70,7 +70,7 @@ export async function makeStaging(
 ): Promise<Omit<CopyPlan, "source" | "target"> & Differences> {
   const { session } = step;
   const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, true);
-  const locale = moved ?? await readLocale(session, found.name) ?? source.backup?.locale;
+  const locale = moved ?? await readLocale(session, found.name) ?? (source.backup && source.locale);
   const staging = await createFitting(step, found, name, source.contents, locale);
   const missing = missingExtensions(source.contents, staging);
   if (missing.length > 0) throw cannotRestore(extensionProblem(missing));

@@ -225,7 +225,8 @@ export async function requireConfinedIfNew(session: Session, found: CatalogEntry
   if (!logins.some((role) => role.canLogIn)) await requireConfined(session, found);
 }
 
-function labelOf({ user = "", access }: Pick<Login, "user" | "access">): string {
+/** Returns a user as an entry of {@linkcode grantedUsers}. */
+export function labelOf({ user = "", access }: Pick<Login, "user" | "access">): string {
   return `${user}/${access}`;
 }
 

@@ -1,0 +1,207 @@
+/**
+ * Plans a recovery: which database is lost, whether it really is, where it can go, and whose it becomes.
+ *
+ * @module
+ */
+import { TAG } from "../../../api/constants.ts";
+import { originOf } from "../../../api/copy.ts";
+import {
+  firstIdOf,
+  idOnServer,
+  isSameDatabase,
+  lastingId,
+  recordedFirstId,
+} from "../../../api/provider_id.ts";
+import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
+import { mergeStatus } from "../../../api/status.ts";
+import type { IntentOf } from "../../../api/transfer_request.ts";
+import { databaseKeyOf } from "../../../backups/layout.ts";
+import type { NamespaceInfo } from "../../../kube/port.ts";
+import type { RecoveryPlan } from "../../../providers/capabilities/transfers.ts";
+import { type Database, isLiveSide, patched } from "../../../providers/database.ts";
+import type { Context } from "../../../resource/context.ts";
+import { desiredSpec } from "../../../resource/model/spec.ts";
+import { secretName, usersOf } from "../../../resource/model/users.ts";
+import { backupsOf } from "../../../resource/queries/backups.ts";
+import { awaitsRecovery, lostBackups } from "../../../resource/queries/loss.ts";
+import { destinationsOf, noDestination } from "../../../resource/queries/move.ts";
+import { presentDatabase } from "../../../resource/queries/observation.ts";
+import { oldDatabases } from "../../../resource/queries/restore_points.ts";
+import { OperationError } from "../../../resource/stores/backoff.ts";
+import { SecretClient } from "../../connection_secret/client.ts";
+import { decode } from "../../connection_secret/secret.ts";
+import type { OperationRun } from "../../env.ts";
+import { readById } from "../../requests.ts";
+import { earlierIds } from "../../status/desired_status.ts";
+import { ownerTags } from "../adopt.ts";
+import { tenancyIn } from "../authorize.ts";
+import { jobsOf } from "../copy_source.ts";
+import { statusWithId } from "../database_id.ts";
+import type { FoundPoint } from "./point.ts";
+
+/** A recovery's generation counts the seconds since this time, which fits the API's 32 bits until 2088. */
+const GENERATION_EPOCH = Date.UTC(2020, 0);
+
+/** A lost database, as it was last known. */
+type Lost = Pick<Database, "id" | "tags">;
+
+/** Returns the possible targets, best first, and what to make of one. Throws `rejected` if there is none. */
+export async function planRecovery(
+  run: OperationRun,
+  namespace: NamespaceInfo,
+  intent: IntentOf<"Recovery">,
+  point: FoundPoint,
+): Promise<{ targets: [string, ...string[]]; recovery: RecoveryPlan }> {
+  const ctx = run.stores.context();
+  const lost = lostDatabase(ctx, point);
+  await requireLost(run, lost);
+  const { sizeGb, username } = ctx.object.spec;
+  return {
+    targets: targetsFor(run, intent, lost, point),
+    recovery: {
+      from: lost.id,
+      generation: nextGeneration(ctx),
+      tags: recoveredTags(run, namespace, lost),
+      sizeGb,
+      username,
+      users: await readUsers(run),
+    },
+  };
+}
+
+function lostDatabase(ctx: Context, { database: source }: FoundPoint): Lost {
+  const { object } = ctx;
+  const id = object.status?.providerId;
+  if (id !== undefined && awaitsRecovery(ctx)) {
+    const firstId = recordedFirstId(object) ?? id;
+    const known = [...backupsOf(ctx)?.map(({ database }) => database) ?? [], source];
+    const { tags } = known.find((each) => isSameDatabase(firstIdOf(each), firstId)) ?? {};
+    return { id, tags: { ...tags, ...(firstId !== id && { [TAG.firstId]: firstId }) } };
+  }
+  const known = lostBackups(ctx).map(({ database }) => database);
+  const lost = known.find((each) => isSameDatabase(firstIdOf(each), firstIdOf(source))) ?? known[0];
+  if (lost !== undefined) return lost;
+  throw new OperationError(
+    "rejected",
+    "The resource has no lost database that it may recover. See its conditions.",
+  );
+}
+
+/** Throws `rejected` if the database is another resource's, or if a listed server has it or may have it. */
+async function requireLost(run: OperationRun, lost: Lost): Promise<void> {
+  const { object, view } = run.stores.context();
+  if (run.env.recordedBy(lost.id, false).some(({ metadata }) => metadata.uid !== object.metadata.uid)) {
+    throw new OperationError("rejected", "Another resource records the lost database. Recover that one.");
+  }
+  const unread = view.servers?.find(({ databases, spare }) => databases === undefined && !spare);
+  if (unread !== undefined) {
+    throw new OperationError(
+      "rejected",
+      `Server ${unread.address} has not been read, and may have the database. Wait for it, or ask an administrator to remove it from the class.`,
+    );
+  }
+  await requireNoTwin(run, lost);
+  if (view.isHeld?.(databaseKeyOf(firstIdOf(lost)))) throw alreadyHeld("A listed server");
+}
+
+/**
+ * Throws `rejected` if a server has the database in service. It reads them all, because another cluster can have
+ * recovered it since the last poll.
+ */
+export async function requireNoTwin(run: OperationRun, lost: Lost): Promise<void> {
+  for (const { identity, address, problem } of run.stores.context().view.servers ?? []) {
+    if (identity === undefined || problem !== undefined) continue;
+    const read = await readById(run, idOnServer(lost.id, identity));
+    if (read.kind === "absent" || !isLiveSide(read.database)) continue;
+    // Without a record, this is only a database with the same chosen name. The target's check reports that.
+    const isRecorded = TAG.uid in read.database.tags;
+    if (isRecorded && isSameDatabase(firstIdOf(read.database), firstIdOf(lost))) {
+      throw alreadyHeld(`Server ${address}`);
+    }
+  }
+}
+
+function alreadyHeld(server: string): OperationError {
+  return new OperationError(
+    "rejected",
+    `${server} already has this database, so it is not recovered again. Ask an administrator whether it was carried over, or another cluster has recovered it.`,
+  );
+}
+
+function targetsFor(
+  run: OperationRun,
+  intent: IntentOf<"Recovery">,
+  lost: Lost,
+  { source, database }: FoundPoint,
+): [string, ...string[]] {
+  const isOwnOld = source.replaced !== undefined && isSameDatabase(firstIdOf(database), firstIdOf(lost));
+  if (isOwnOld && source.replaced === database.transfers?.left?.name) return [database.id];
+  jobsOf(run); // Refuse before anything is created.
+  const ctx = run.stores.context();
+  const running = ctx.object.status?.observed?.version ?? database.version;
+  const placed = {
+    id: lost.id,
+    version: Number.parseInt(running) > Number.parseInt(database.version) ? running : database.version,
+  };
+  // Replaced data keeps the names of the roles on its own server.
+  const [best, ...others] = destinationsOf(ctx, placed, intent).map(({ id }) => id).filter((id) =>
+    !isOwnOld || id !== database.id
+  );
+  if (best === undefined) throw new OperationError("rejected", noDestination(ctx, placed, intent));
+  return [best, ...others];
+}
+
+/** Nobody knows how many requests the lost database accepted after its last backup, but it was under one a second. */
+function nextGeneration(ctx: Context): number {
+  const known = [
+    ...backupsOf(ctx)?.map(({ database }) => database) ?? [],
+    ...[presentDatabase(ctx), ...oldDatabases(ctx)].flatMap((each) => each?.transfers ?? []),
+  ];
+  return Math.max(
+    Math.floor((ctx.view.wallNow - GENERATION_EPOCH) / 1_000),
+    ...known.map(({ generation }) => generation + 1),
+  );
+}
+
+/** Returns the tags that a take-back would leave. */
+function recoveredTags(
+  run: OperationRun,
+  { uid: namespaceUid }: NamespaceInfo,
+  lost: Lost,
+): Database["tags"] {
+  const { object, view } = run.stores.context();
+  const { restoreFrom } = desiredSpec(object);
+  const inherited = tenancyIn(view, object, namespaceUid, lost, true) === "inherited";
+  // A database without backups has left no tags, and another origin than the spec's would be drift.
+  const before = TAG.uid in lost.tags || restoreFrom === undefined
+    ? lost.tags
+    : { ...lost.tags, [TAG.restoredFrom]: originOf(restoreFrom) };
+  return patched(before, {
+    ...ownerTags(run, { database: lost, namespaceUid }, { returns: true, inherited }),
+    ...(lastingId(lost.id) === lost.id && { [TAG.firstId]: firstIdOf(lost) }),
+  });
+}
+
+function readUsers({ env, ctx: { object }, signal }: OperationRun): Promise<RecoveryPlan["users"]> {
+  const client = new SecretClient(env, object.metadata.namespace, signal);
+  return Promise.all(
+    usersOf(object).map(async ({ name, access }) => {
+      const secret = secretName(object, name);
+      const stored = secret === undefined ? undefined : await client.get(secret);
+      return { name, access, username: decode(stored?.data?.["username"]) };
+    }),
+  );
+}
+
+/** Returns the fields with which the status records a recovered database. */
+export function recoveredStatus(ctx: Context, database: Database): ExternalDatabaseStatus {
+  const { object, view } = ctx;
+  const first = object.status?.providerId === undefined
+    ? statusWithId(ctx, database, view.provider?.account)
+    : {};
+  return mergeStatus(first, {
+    endpoint: database.endpoint,
+    recoveryPoint: undefined,
+    internal: earlierIds(object, database),
+  });
+}

@@ -1,0 +1,323 @@
+/**
+ * The database that a move or a recovery makes on another server.
+ *
+ * Until it is opened, it is an incomplete copy whose record names the old server. The rest of the operator therefore
+ * takes it for a clone, and leaves it alone.
+ *
+ * @module
+ */
+import { randomUUID } from "node:crypto";
+import { firstIdOf } from "../../../api/provider_id.ts";
+import type { Arrival } from "../../capabilities/transfers.ts";
+import { isLeftBehind, type TemporaryLogin, type TransferRef } from "../../provider.ts";
+import { enabledIn } from "../../sql/logins.ts";
+import { loginName } from "../../sql/names.ts";
+import { askToRun } from "../../sql/servers.ts";
+import type { CatalogEntry } from "../catalog/entry.ts";
+import { isCreated, keyOf, NAME_IN_USE, usernameOf } from "../catalog/rows.ts";
+import { allSiblings } from "../catalog/siblings.ts";
+import { raiseStamp, STEP } from "../catalog/stamp.ts";
+import { dropLogin } from "../dump/access.ts";
+import { copyProgram } from "../dump/program.ts";
+import { setSettings } from "../dump/settings.ts";
+import { readExtensions } from "../lifecycle/extensions.ts";
+import { destroy } from "../lifecycle/remove.ts";
+import type { DatabaseRecord } from "../record.ts";
+import { completed } from "../transfer/completion.ts";
+import { generationOf, type Ledger } from "../transfer/request.ts";
+import type { OpenedDatabase } from "../transfer/source.ts";
+import { makeStaging } from "../transfer/staging.ts";
+import type { Recorded, Step } from "../transfer/step.ts";
+import { admit, FILLER } from "../transfer/temporary_login.ts";
+import { identifier, reopenDatabase, retireRole, saveRecord, setPassword } from "../statements.ts";
+import { force } from "../users/access.ts";
+import { regainRoles } from "../users/altered_users.ts";
+import { admitRoles } from "../connect_roles.ts";
+import { copyLoginName, creatorGrants, isNameInUse, ownerLogins, ownRoles } from "../users/users.ts";
+import { visit } from "../users/visit.ts";
+import { cannotMove } from "./errors.ts";
+import { applyGlobals, createRoles, lostGlobals } from "./globals.ts";
+import { giveUpName } from "./old_database.ts";
+import type { Blueprint } from "./source.ts";
+
+/** How many earlier servers a record remembers, in case one of them is restored from a backup. */
+const MAX_ARRIVALS = 8;
+
+/** A target that no application has used. */
+export interface Unopened extends Recorded {
+  readonly record: DatabaseRecord & { readonly copy: Copy & { readonly move: NonNullable<Copy["move"]> } };
+}
+
+type Copy = NonNullable<DatabaseRecord["copy"]>;
+
+/** Only making the database shows what the server accepts. */
+export async function check(step: Step, transfer: TransferRef, source: Blueprint) {
+  try {
+    const { found, notices } = await makeEmpty(step, transfer, source);
+    await step.session.mutate(setSettings(found, found.record.copy?.settings));
+    return { generation: generationOf(source.record), notices };
+  } finally {
+    await discard(step, transfer);
+  }
+}
+
+/** Implements `Target.prepare`. */
+export async function prepare(
+  step: Step,
+  transfer: TransferRef,
+  login: TemporaryLogin,
+  source: Blueprint & Pick<OpenedDatabase, "connection"> & { readonly mayStart?: string },
+) {
+  const { found, plan, notices } = await makeEmpty(step, transfer, source);
+  const [record, grants] = admitRoles(found, found.record, found.row.connect_roles);
+  const save = saveRecord(found, { ...record, instance: found.row.instance! });
+  const target = await admit(step, found, FILLER, login, ...grants, save);
+  const { connection, mayStart } = source;
+  return {
+    program: copyProgram(
+      { ...plan, source: connection, target, ...(mayStart && { mayStart }) },
+      step.server.parameters.copyImage,
+    ),
+    notices,
+  };
+}
+
+async function makeEmpty(step: Step, transfer: TransferRef, source: Blueprint) {
+  const { server, session, id, readRecord } = step;
+  await clearNames(step, transfer, source);
+  const names = { key: keyOf(id), name: id.name, owner: source.owner };
+  const roles = createRoles(source.globals, names.key, server.info!.version.major);
+  await session.mutate([...roles, saveRecord(names, firstRecord(step, transfer, source))].join("; "));
+  const { notices, ...plan } = await makeStaging(step, await readRecord(), id.name, source, source.locale);
+  requireAllRows(source, plan.skip);
+  await session.mutate(reopenDatabase(id.name, source.owner, null));
+  const found = await readRecord();
+  await applyGlobals(session, found, source.globals);
+  const lost = await lostGlobals(session, found, source.globals);
+  return { found, plan, notices: [...source.notices, ...notices, ...lost] };
+}
+
+/** Returns the old record, without what is true only of the old server. Replaced data stays there. */
+function firstRecord(
+  { server }: Step,
+  { source, request, attempt, recovery }: TransferRef,
+  { record, settings }: Blueprint,
+): DatabaseRecord {
+  const { transfers } = record;
+  return {
+    ...record,
+    address: server.label,
+    instance: undefined,
+    stamp: undefined,
+    connectRoles: undefined,
+    transfers: transfers &&
+      {
+        generation: transfers.generation,
+        last: transfers.last,
+        arrivals: transfers.arrivals,
+        recreatedAt: transfers.recreatedAt,
+      },
+    copy: {
+      attempt,
+      stage: "opened",
+      move: {
+        from: recovery?.from ?? source.id,
+        request,
+        boot: server.info!.boot!,
+        isRecovery: recovery && true,
+      },
+      settings: { database: settings.wanted.database, owner: recovery ? settings.wanted.owner : {} },
+    },
+  };
+}
+
+/** Removes what earlier moves have left without any data of value. Throws `rejected` if a name is still taken. */
+async function clearNames(step: Step, transfer: TransferRef, source: Blueprint): Promise<void> {
+  const { session, id } = step;
+  const earlier = await step.readAny();
+  // Two imports can have the same key.
+  const firstId = firstIdOf({ id: transfer.source.id, tags: source.record.tags });
+  if (earlier !== undefined && (isCreated(earlier.key) || firstIdOf(earlier.database) === firstId)) {
+    if (isLeftBehind(earlier.database)) await clearLeftBehind(step, transfer, earlier);
+    else if (isUnopened(earlier)) await clearUnopened(step, transfer, earlier, source);
+  }
+  const taken = (what: string) =>
+    cannotMove(`The ${what} is taken on the server. Ask an administrator to add another server.`);
+  if ((await session.query(NAME_IN_USE, [id.name])).length > 0) throw taken(`database name ${id.name}`);
+  // Any tenant can keep a role from being dropped, by granting it something.
+  for (const { name, canLogIn, owns } of await ownRoles(session, keyOf(id))) {
+    if (canLogIn || owns.length > 0) throw taken(`username ${name}`);
+    await force(session, [name], retireRole(name, loginName(randomUUID(), "old")));
+  }
+  for (const { name } of source.globals.roles) {
+    if (await isNameInUse(session, name)) throw taken(`username ${name}`);
+  }
+}
+
+async function clearLeftBehind(step: Step, { recovery }: TransferRef, earlier: CatalogEntry): Promise<void> {
+  const left = await giveUpName(step.session, earlier);
+  const kept = left ?? allSiblings(earlier)[0]?.name;
+  if (kept !== undefined) {
+    const instead = recovery && left
+      ? `You can restore from ${left} first, and then from newer data. Otherwise: `
+      : "";
+    throw cannotMove(
+      `The server still keeps a restore point from before an earlier move of this database. ${instead}${
+        askToDrop(step, kept)
+      }`,
+    );
+  }
+  // A database that someone else has put in its place keeps the name.
+  if (!earlier.exists) await remove(step, earlier);
+}
+
+async function clearUnopened(
+  step: Step,
+  transfer: TransferRef,
+  earlier: Unopened,
+  source: Blueprint,
+): Promise<void> {
+  const { attempt, move } = earlier.record.copy;
+  // After the old server was lost or restored from a backup, a move's database may have the latest data.
+  const mayBeNewer = transfer.recovery
+    ? move.isFilled
+    : generationOf(earlier.record) > generationOf(source.record);
+  const isLate = move.request === transfer.request
+    ? attempt > 0 && attempt >= transfer.attempt
+    : mayBeNewer && !move.isRecovery;
+  if (isLate && earlier.exists) {
+    throw cannotMove(
+      `The server has the database of a later move than the old server knows of, which may hold newer data. ${
+        askToDrop(step, earlier.name)
+      }`,
+    );
+  }
+  await remove(step, earlier);
+}
+
+function askToDrop({ server }: Step, name: string): string {
+  return askToRun(`DROP DATABASE ${identifier(name)}`, `on ${server.label} only, to discard it for good`);
+}
+
+/**
+ * Throws `rejected` if the move would lose rows of an extension's tables. The owner cannot write to those tables if
+ * the extension comes from the class's template, so the Job skips them.
+ */
+function requireAllRows({ contents }: Blueprint, skip: readonly string[]): void {
+  const extension = contents.extensions.find(({ hasRows, tables }) =>
+    hasRows && tables.some((table) => skip.includes(`TABLE DATA ${table}`))
+  );
+  if (extension === undefined) return;
+  throw cannotMove(
+    `Only an administrator can copy the rows that were added to the tables of the extension ${extension.name}.`,
+  );
+}
+
+/**
+ * Checks the filled database, and gives it its default privileges and settings. These steps run before the switch,
+ * because a failure can then still reopen the old database.
+ */
+export async function complete(step: Step, transfer: TransferRef): Promise<void> {
+  const { session } = step;
+  const found = await readUnopened(step, transfer);
+  const noun = transfer.kind.toLowerCase();
+  if (found?.record.copy.attempt !== transfer.attempt || found.record.instance !== found.row.instance) {
+    throw cannotMove(`Someone dropped or changed the new database during the ${noun}. Try again.`);
+  }
+  const { record } = found;
+  if (record.copy.stage === "aborted") throw cannotMove("The attempt was aborted. Try again.");
+  // A crash empties unlogged tables, and a failover can lose the last transactions.
+  if (record.copy.move.boot !== found.row.boot) {
+    throw cannotMove(`The new server restarted during the ${noun}. Try again.`);
+  }
+  await regainRoles(session, found);
+  // Unlike a copy for another tenant, this one keeps the access of its users.
+  const shared = { ...found, database: { ...found.database, copy: undefined } };
+  await dropLogin(session, shared, copyLoginName(found.key, FILLER));
+  const roles = await ownRoles(session, found.key);
+  const extensions = await visit(session, found, async (inner) => {
+    if (record.users !== undefined) await inner.mutate(creatorGrants(found, record, roles).join("; "));
+    return await readExtensions(inner);
+  }, { others: ownerLogins(found, roles).map(({ name }) => name) });
+  const copy = { ...record.copy, move: { ...record.copy.move, isFilled: true } };
+  await session.mutate(
+    `${setSettings(found, record.copy.settings)}; ${saveRecord(found, { ...record, copy, extensions })}`,
+  );
+}
+
+/** Makes the database the resource's own, and gives its logins their passwords. There is no `old` if its server is gone. */
+export async function open({ session, read }: Step, old?: Recorded): Promise<void> {
+  const found = await read();
+  if (found.conflict !== undefined) throw cannotMove(found.conflict);
+  const record = found.record!;
+  if (record.copy?.move === undefined) return;
+  const { from, isFilled, isRecovery } = record.copy.move;
+  if (old === undefined && !isFilled) throw cannotMove("The new database is incomplete.");
+  const roles = (await ownRoles(session, found.key)).map(({ name }) => name);
+  const verifierOf = (n: number) => n === 0 ? record.verifier : record.verifiers?.[n];
+  // A rebuilt record has no verifiers. Such a login gets its password from its Secret in a moment.
+  const logins = enabledIn(record).filter((n) =>
+    verifierOf(n) !== undefined && roles.includes(usernameOf(found.row, n))
+  );
+  const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
+  const transfers = record.transfers!;
+  const { generation, last } = transfers;
+  const time = old?.record.transfers?.move?.switchedAt ?? found.row.now.toISOString();
+  const arrival = { from, request: last.request, generation, time, isRecovery };
+  const save = saveRecord(found, {
+    ...completed(found, { ...record, tags: (old?.record ?? record).tags }),
+    transfers: {
+      ...transfers,
+      last: { ...last, outcome: "committed" },
+      arrivals: withArrival(transfers, arrival),
+    },
+    logins,
+    stamp,
+  });
+  const passwords = logins.map((n) => setPassword(usernameOf(found.row, n), verifierOf(n)!));
+  await force(session, roles, [save, ...stamping, ...passwords].join("; "));
+}
+
+/** Returns a ledger's arrivals with one more. */
+export function withArrival({ arrivals = [] }: Ledger, arrival: Arrival): Ledger["arrivals"] {
+  return [...arrivals.filter(({ from }) => from !== arrival.from), { ...arrival }].slice(-MAX_ARRIVALS);
+}
+
+/** Drops the database and its roles, if this attempt or an earlier one made them and no application has used them. */
+export async function discard(step: Step, transfer: TransferRef): Promise<void> {
+  const found = await readUnopened(step, transfer);
+  if (found !== undefined) await remove(step, found);
+}
+
+/** Returns the unopened database of this attempt or an earlier one of the same request, if there is one. */
+export async function readUnopened(
+  { readAny }: Step,
+  { request, attempt }: TransferRef,
+): Promise<Unopened | undefined> {
+  const found = await readAny();
+  if (!isUnopened(found)) return undefined;
+  const { copy } = found.record;
+  return copy.move.request === request && copy.attempt <= attempt ? found : undefined;
+}
+
+/** A record from an older backup could call a live database unopened, but that is a conflict. */
+function isUnopened(found: CatalogEntry | undefined): found is Unopened {
+  return found?.record?.copy?.move !== undefined && found.conflict === undefined;
+}
+
+async function remove({ session }: Step, found: CatalogEntry): Promise<void> {
+  await regainRoles(session, found);
+  const roles = await ownRoles(session, found.key);
+  if (isCreated(found.key) || !isUnopened(found)) return await destroy(session, found, found.record!, roles);
+  // The recovery of an import has created both this database and its owner role.
+  const owner = {
+    name: found.owner,
+    canLogIn: false,
+    memberships: [],
+    unmanaged: [],
+    owns: [],
+    hasObjects: true,
+  };
+  const created = { ...found, database: { ...found.database, dropStatement: undefined } };
+  await destroy(session, created, found.record, found.row.has_role ? [...roles, owner] : roles);
+}

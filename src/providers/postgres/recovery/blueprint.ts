@@ -1,0 +1,92 @@
+/**
+ * Describes the database that a recovery makes: the source's contents, with the resource's present owner and users.
+ *
+ * @module
+ */
+import { TAG } from "../../../api/constants.ts";
+import { shortChecksum } from "../../../util/checksum.ts";
+import type { RecoveryPlan, TransferRef } from "../../capabilities/transfers.ts";
+import { printable } from "../../classify.ts";
+import { loginName } from "../../sql/names.ts";
+import { checkUsername } from "../../sql/usernames.ts";
+import { GROUPS, isCreated, keyOf } from "../catalog/rows.ts";
+import { type Description, settingsFor } from "../dump/description.ts";
+import type { Blueprint } from "../move/source.ts";
+import { cannotRestore } from "../transfer/checks.ts";
+import { Step } from "../transfer/step.ts";
+import { planOf, presentUsers } from "./plan.ts";
+
+/** Returns what to make on the step's server. Throws `rejected` if the source does not fit there. */
+export function blueprintFor(step: Step, transfer: TransferRef, source: Description): Blueprint {
+  const { request, attempt } = transfer;
+  const [plan, key] = [planOf(transfer), keyOf(step.id)];
+  if (source.namespace !== plan.tags[TAG.namespace]) {
+    throw cannotRestore("The restore point belongs to another namespace. Choose another.");
+  }
+  if (source.major > step.server.info!.version.major) {
+    throw cannotRestore(
+      `The data is from PostgreSQL ${source.major}, and needs a server with at least that version.`,
+    );
+  }
+  const base = isOwnBackup(source, key) ? source : withNewRoles(step, plan, source);
+  const { owner, globals, otherLogins } = base;
+  // A backup lists only the roles that the operator created, which excludes the owner of an import.
+  const roles = globals.roles.some(({ name }) => name === owner)
+    ? globals.roles
+    : [{ name: owner, limit: -1 }, ...globals.roles];
+  const lostLogins = `These logins do not return, because the operator did not create them: ${
+    otherLogins.map((name) => printable(name)).join(", ")
+  }. Give their applications a connection Secret, or ask an administrator to restore their access.`;
+  return {
+    ...base,
+    globals: { ...globals, roles },
+    notices: otherLogins.length === 0 ? base.notices : [lostLogins, ...base.notices],
+    record: {
+      ...base.record,
+      ...presentUsers(key, base.record, plan),
+      // No ID matches this tag, so the database counts as a clone until it is opened.
+      tags: { ...plan.tags, [TAG.original]: "none" },
+      transfers: { generation: plan.generation, last: { request, outcome: "open", attempt } },
+    },
+  };
+}
+
+function isOwnBackup(source: Description, key: string): source is Blueprint {
+  return source.backup === true && source.sharing.groups[0] === loginName(key, GROUPS.ReadWrite);
+}
+
+/** Another database knows nothing of the lost one's roles. They follow from the key and the spec. */
+function withNewRoles(
+  { id, server }: Step,
+  { username, sizeGb, tags }: RecoveryPlan,
+  source: Description,
+): Blueprint {
+  const key = keyOf(id);
+  const chosen = isCreated(key) ? username : undefined;
+  if (chosen !== undefined) checkUsername({ username: chosen }, server.parameters);
+  const owner = chosen ?? (isCreated(key) ? key : `edb_${shortChecksum(key)}_owner`);
+  const roles = [
+    { name: owner, limit: -1, chosen: chosen === undefined ? undefined : 0 },
+    ...Object.values(GROUPS).map((label) => ({ name: loginName(key, label), limit: -1 })),
+  ];
+  const createdAt = new Date(0).toISOString(); // It is unknown, as for an import.
+  return {
+    ...source,
+    owner,
+    settings: settingsFor(source, owner),
+    globals: { roles, grants: [], roleSettings: [], limit: -1, inventory: [] },
+    otherLogins: [],
+    notices: [
+      ...source.notices,
+      "The restore point lacks the settings of the users' roles, and all logins that the operator did not create.",
+    ],
+    record: {
+      name: tags[TAG.crName] ?? "",
+      sizeGb,
+      tags,
+      createdAt,
+      ready: true,
+      grantedUsers: source.users,
+    },
+  };
+}

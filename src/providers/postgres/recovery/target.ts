@@ -1,0 +1,68 @@
+/**
+ * The target of a recovery from a backup or a copy. It is made like a move's, but its own record decides.
+ *
+ * @module
+ */
+import type { Target, TransferRef } from "../../capabilities/transfers.ts";
+import type { Description } from "../dump/description.ts";
+import { check, complete, discard, open, prepare, readUnopened } from "../move/new_database.ts";
+import { saveRecord } from "../statements.ts";
+import { outcomeOf } from "../transfer/request.ts";
+import type { OpenedDatabase } from "../transfer/source.ts";
+import { hasRecord, sizeOf, Step, type Steps } from "../transfer/step.ts";
+import { blueprintFor } from "./blueprint.ts";
+
+/** Returns the target that rebuilds a lost database. */
+export function recoveryTarget(
+  { read, change }: Steps,
+  transfer: TransferRef,
+): Target<Description, OpenedDatabase> {
+  const { target: id } = transfer;
+  return {
+    check: (source, options) =>
+      change(id, options, (step) => check(step, transfer, blueprintFor(step, transfer, source))),
+    // There is no record to write yet. Once a request has committed, its database refuses every other.
+    accept: (_, options) =>
+      read(id, options, async (step) => {
+        const last = (await step.readAny())?.record?.transfers?.last;
+        return last?.request === transfer.request ? last : { outcome: "open", attempt: 0 };
+      }),
+    prepare: (source, login, options) =>
+      change(
+        id,
+        options,
+        (step) =>
+          prepare(step, transfer, login, {
+            ...blueprintFor(step, transfer, source),
+            connection: source.connection,
+          }),
+      ),
+    size: (options) => read(id, options, (step) => sizeOf(step, [step.id.name])),
+    commit: (_, options) =>
+      change(id, options, async (step) => {
+        if (await hasCommitted(step, transfer)) return;
+        await complete(step, transfer);
+        await open(step);
+      }),
+    abort: (mayRetry, options) =>
+      change(id, options, async (step) => {
+        if (await hasCommitted(step, transfer)) return "committed";
+        await preventCommit(step, transfer);
+        return mayRetry ? "open" : "aborted";
+      }),
+    finish: () => Promise.resolve(),
+    discard: (options) => change(id, options, (step) => discard(step, transfer)),
+  };
+}
+
+async function hasCommitted({ readAny }: Step, transfer: TransferRef): Promise<boolean> {
+  const found = await readAny();
+  return hasRecord(found) && outcomeOf(found.record, transfer) === "committed";
+}
+
+async function preventCommit(step: Step, transfer: TransferRef): Promise<void> {
+  const found = await readUnopened(step, transfer);
+  if (found === undefined) return;
+  const { record } = found;
+  await step.session.mutate(saveRecord(found, { ...record, copy: { ...record.copy, stage: "aborted" } }));
+}

@@ -1,0 +1,70 @@
+/**
+ * Decides whether a resource has lost its database together with a server, so that only a recovery brings it back.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { databaseNameIn, firstIdOf, isSameDatabase, serverOf } from "../../api/provider_id.ts";
+import type { SeriesContents } from "../../backups/catalog.ts";
+import type { Backup } from "../../backups/manifest.ts";
+import type { Context } from "../context.ts";
+import { hasSkipped } from "../model/predecessors.ts";
+import { incarnationOf, isTerminating } from "../model/resource.ts";
+import { isObserveOnly, requestedId } from "../model/spec.ts";
+import type { View } from "../view.ts";
+import { backupsOf } from "./backups.ts";
+import { mayBeUndo } from "./discovery.ts";
+import { recoveryTarget } from "./recovery.ts";
+
+/** Returns whether the server of the database with this ID is gone: it is not listed, and no silent server may be it. */
+export function isGone({ servers }: View, id: string | undefined): boolean {
+  if (id === undefined || servers === undefined) return false;
+  return servers.every(({ identity, spare }) => identity === undefined ? spare : identity !== serverOf(id));
+}
+
+/** Returns whether the resource's server is gone, or it is new and expects the data of a lost database. */
+export function awaitsRecovery(ctx: Context): boolean {
+  const { object, view } = ctx;
+  const { providerId, internal } = object.status ?? {};
+  if (providerId === undefined) return lostSeries(ctx).length > 0;
+  return isGone(view, providerId) && view.provider?.fields?.includes("restoreFrom.database") === true &&
+    !isObserveOnly(object) && !internal?.observeOnly && !isTerminating(object);
+}
+
+/** Returns whether a new resource cannot tell yet if the bucket has its data. */
+export function awaitsBucket(ctx: Context): boolean {
+  return mayExpectBackups(ctx) && ctx.view.backups?.series === undefined;
+}
+
+/** Returns the series, of any tenant, that have a new resource's name, no end marker and no database on a listed server. */
+export function lostSeries(ctx: Context): readonly SeriesContents[] {
+  const { backups, predecessors, isHeld } = ctx.view;
+  if (!mayExpectBackups(ctx) || predecessors === undefined) return [];
+  return backups?.unended?.filter((series) => !isHeld?.(series.databaseKey) && isExpected(ctx, series)) ?? [];
+}
+
+/** Returns the backups in {@linkcode lostSeries} that the resource may recover, newest first. */
+export function lostBackups(ctx: Context): Backup[] {
+  const lost = lostSeries(ctx).flatMap(({ backups }) => backups);
+  if (lost.length === 0) return [];
+  // As in a take-back, another class could have other limits.
+  return backupsOf(ctx)?.filter((each) =>
+    lost.includes(each) && each.database.tags[TAG.className] === ctx.view.class.name
+  ) ?? [];
+}
+
+function mayExpectBackups(ctx: Context): boolean {
+  const { object, view } = ctx;
+  return view.backups !== undefined && object.status?.providerId === undefined && !isObserveOnly(object) &&
+    incarnationOf(object) === 1 && mayBeUndo(ctx);
+}
+
+/** The resource may want another database: the one that its spec names, or one that was created in the lost one's place. */
+function isExpected(ctx: Context, { backups: [newest] }: SeriesContents): boolean {
+  const [requested, returning] = [requestedId(ctx.object), recoveryTarget(ctx)];
+  if (newest === undefined) return returning === undefined;
+  const { database } = newest;
+  if (requested === undefined) return returning === undefined || hasSkipped(database, returning);
+  return [database.id, databaseNameIn(database.id)].includes(requested) ||
+    isSameDatabase(firstIdOf(database), requested);
+}
