@@ -15,7 +15,7 @@ const [BAD_DATA, PEER_FAILED] = [65, 75];
 /** Compressed, it is still larger than a pipe's buffer. */
 const LARGE = "CREATE TABLE large AS SELECT md5(n::text) FROM generate_series(1, 80000) n";
 const DUMPING = "FROM pg_stat_activity WHERE application_name = 'pg_dump' AND query ^@ 'COPY public.large'";
-const GATED = "FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname ^@ 'db_staging_'";
+const GATED = "FROM pg_stat_activity WHERE query ^@ 'COPY public.gated' AND datname ^@ 'db_staging_'";
 
 type Body = (
   db: ReturnType<typeof backingUp>,

@@ -1,0 +1,119 @@
+/** An operator process whose class has a bucket, and an application whose database is backed up there. @module */
+import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { requestIdOf } from "../../../src/api/transfer.ts";
+import { FILES, newBackupId, seriesOf } from "../../../src/backups/layout.ts";
+import { processes } from "../../support/jobs.ts";
+import { App, startRig } from "../move/rig.ts";
+import { sql } from "../postgres/support.ts";
+import { applyAll, succeeds } from "../support/helm.ts";
+import { classReaches, until } from "../support/namespace.ts";
+import { startS3 } from "../support/s3.ts";
+
+export type World = Awaited<ReturnType<typeof startWorld>>;
+
+/** Starts everything. The class has no backups until `configure` is called. */
+export async function startWorld(stack: AsyncDisposableStack) {
+  const s3 = stack.use(await startS3());
+  const [rig, bucket] = [await startRig(stack), await s3.newBucket()];
+  const app = await App.create(rig);
+  const { ns } = app;
+  const secretRef = { namespace: "default", name: "bucket" };
+  let settings = {};
+  let days = 0;
+  const world = {
+    s3,
+    rig,
+    bucket,
+    app,
+    ns,
+    /** Changes the class's `spec.backups`. Each edit makes the operator list the bucket, and ends every backoff. */
+    configure(change: object = {}): Promise<void> {
+      settings = { ...settings, interval: `${++days}d`, ...change };
+      return rig.configure(undefined, { backups: { url: bucket.url, secretRef, ...settings } });
+    },
+    async useKeys(...identities: string[]): Promise<void> {
+      const stringData = { ...bucket.secret, ageIdentity: identities.join("\n") };
+      await applyAll(rig.kube, [{ apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData }]);
+    },
+    classIs: (expected: string) => classReaches(rig.kube, "shared", "BackupsReady", expected),
+    edb: (line: string) => succeeds(app.shell(`kubectl edb ${line}`)),
+    rows: async (name = "db") =>
+      (await app.query("TABLE orders", await app.secret(`${name}-connection`))).length,
+    async series(): Promise<string> {
+      const { metadata, status } = (await ns.get("db"))!;
+      return seriesOf(metadata, status!.providerId!);
+    },
+    /** Returns the IDs in the status, oldest first. */
+    listed: async () => (await ns.get("db"))!.status?.backups?.map(({ id }) => id) ?? [],
+    lists: (ids: readonly string[]) =>
+      ns.waitFor(
+        "db",
+        ({ status }) => `${status?.backups?.map(({ id }) => id) ?? ""}` === `${ids}`,
+        `backups ${ids}`,
+      ),
+    /** Returns the IDs of the folders that have this file. */
+    async stored(file: string = FILES.manifest): Promise<string[]> {
+      const keys = await bucket.list(await world.series());
+      return keys.filter((key) => key.endsWith(file)).map((key) => key.split("/").at(-2)!);
+    },
+    /** Runs `work`, and returns the ID of the backup that follows from it. */
+    async backupAfter(work: () => Promise<unknown>): Promise<string> {
+      const before = await world.listed();
+      await work();
+      const { status } = await ns.waitFor(
+        "db",
+        ({ status }) =>
+          status?.scheduledTransfer === undefined &&
+          status?.backups?.some(({ id }) => !before.includes(id)) === true,
+      );
+      return status!.backups!.at(-1)!.id;
+    },
+    verified: (id: string) =>
+      ns.waitFor("db", ({ status }) =>
+        status?.scheduledTransfer === undefined &&
+        status?.backups?.find((each) => each.id === id)?.verifiedAt !== undefined),
+    /** Makes a request without the plugin and its own checks. Returns the function that expects the final answer. */
+    async ask(intent: object) {
+      const { metadata: { uid }, status } = (await ns.get("db"))!;
+      const text = JSON.stringify({ ...intent, uid, providerId: status!.providerId, time: new Date() });
+      await ns.annotate("db", ANNOTATION.transfer, text);
+      return async (expected: string) => {
+        const { status } = await ns.waitFor(
+          "db",
+          ({ status }) =>
+            status?.transfer?.request === requestIdOf(text) &&
+            /Checked|Refused|Complete|Failed|Canceled/.test(status.transfer.phase),
+        );
+        assertEquals(status!.transfer!.phase, expected, status!.transfer!.message);
+        return status!.transfer!;
+      };
+    },
+    backUp: () => world.backupAfter(async () => await (await world.ask({ kind: "Backup" }))("Complete")),
+    /** Waits for a whole sweep. The removal of a second leftover shows that the sweep of the first has ended. */
+    async swept(): Promise<void> {
+      for (const unique of ["first", "second"]) {
+        const key = `${await world.series()}/${newBackupId(0, crypto.randomUUID())}/${FILES.dump}`;
+        await bucket.put(key, new Uint8Array(1));
+        await world.configure();
+        await until(`the ${unique} leftover is removed`, async () => (await bucket.list(key)).length === 0);
+      }
+    },
+    /** Waits for a process of this rig whose command matches. */
+    async process(pattern: RegExp) {
+      const find = async () =>
+        (await processes()).find(({ command }) => command.includes(rig.kube.dir) && pattern.test(command));
+      await until(`a process matches ${pattern}`, async () => await find() !== undefined);
+      const found = await find();
+      assert(found);
+      return found;
+    },
+    /** Holds every load on the first server until the result is disposed. */
+    async closeGate(): Promise<AsyncDisposable> {
+      await sql(rig.from, "CREATE ROLE hold");
+      return { [Symbol.asyncDispose]: async () => void await sql(rig.from, "DROP ROLE hold") };
+    },
+  };
+  await world.useKeys(bucket.secret.ageIdentity);
+  return world;
+}

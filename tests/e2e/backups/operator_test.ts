@@ -1,0 +1,289 @@
+/** The life of one database's backups, with a real API server, PostgreSQL, MinIO, the operator and the plugin. @module */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { generateX25519Identity } from "age-encryption";
+import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
+import { END_MARKER, FILES, newBackupId } from "../../../src/backups/layout.ts";
+import { manifestSchema } from "../../../src/backups/manifest.ts";
+import { processes } from "../../support/jobs.ts";
+import { App, isSleeping } from "../move/rig.ts";
+import { leftovers, sql } from "../postgres/support.ts";
+import { classWarns, dataOn } from "../restore_points/support.ts";
+import { until } from "../support/namespace.ts";
+import { messageOf } from "../support/operator.ts";
+import { openBucket } from "../support/s3.ts";
+import { inOrder } from "../support/steps.ts";
+import { startWorld, type World } from "./operator_rig.ts";
+
+const STALLED = /stalled-clients\/psql --dbname/;
+const STREAMER = /^\S*deno run .*externaldatabase-streamer-/;
+const OPERATOR = /^\S*deno run .* start --kubeconfig/;
+
+async function firstBackup({ rig, bucket, ns, ...w }: World) {
+  const before = await leftovers(rig.from);
+  const id = await w.backupAfter(() => w.configure());
+  const { metadata, status } = await w.verified(id);
+  await ns.reaches("db", "BackedUp", "True/BackedUp");
+  await w.classIs("True/Available");
+  assertEquals(await leftovers(rig.from), before);
+  assertEquals(
+    metadata.annotations?.[ANNOTATION.transfer] ?? status!.transfer ?? status!.transferHistory,
+    undefined,
+  );
+
+  const sent = bucket.requests.length;
+  await rig.restart(() => ns.patch("db/status", { status: { backups: null } }));
+  await w.verified(id);
+  await w.swept();
+  assertEquals(bucket.requests.slice(sent).filter((line) => /^(PUT|GET) .*description/.test(line)), []);
+}
+
+async function plugin({ app, ns, ...w }: World) {
+  await app.write();
+  const id = await w.backupAfter(() => w.edb("backup db"));
+  await app.write();
+  await w.backupAfter(() => w.edb("restore db --from backup/latest --yes"));
+  assertEquals(await w.rows(), 2);
+  await w.backupAfter(() => w.edb("restore db --undo --yes"));
+  await w.edb(`copy db saved --from backup/${id}`);
+  assertEquals([await w.rows(), await w.rows("saved")], [3, 2]);
+  await ns.reaches("saved", "BackedUp", "False/BackupsDisabled");
+}
+
+async function dropped({ rig, app, ns, ...w }: World) {
+  for (const name of await dataOn(rig.from, await ns.ready("db"))) {
+    await sql(rig.from, `DROP DATABASE ${name} WITH (FORCE)`);
+  }
+  await ns.annotate("db", ANNOTATION.reconcile, "dropped");
+  await ns.reaches("db", "Ready", "False/");
+  await w.backupAfter(() => w.edb("restore db --from backup/latest --yes"));
+  await app.assertOn(rig.from);
+}
+
+async function damaged({ rig, app, bucket, ...w }: World) {
+  const [series, ids] = [await w.series(), await w.listed()];
+  const key = (n: number, file: string) => `${series}/${ids[n]}/${file}`;
+  const originals = new Map<string, Uint8Array>();
+  const replace = async (key: string, change: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>) => {
+    originals.set(key, await bucket.get(key));
+    await bucket.put(key, await change(originals.get(key)!));
+  };
+  await replace(key(1, FILES.dump), (bytes) => bytes.with(-1, bytes.at(-1)! ^ 1));
+  await replace(key(2, FILES.dump), (bytes) => bytes.slice(0, -1));
+  await replace(key(3, FILES.manifest), () => bucket.get(key(0, FILES.manifest)));
+  await w.configure();
+  await w.classIs("False/UnreadableBackups");
+  await w.lists(ids.toSpliced(2, 2));
+  await (await w.ask({ kind: "Restore", backup: ids[2] }))("Refused");
+  // The generation has risen, so even a failed restore makes a backup due.
+  const next = await w.backupAfter(async () => {
+    assertEquals((await app.shell(`kubectl edb restore db --from backup/${ids[1]} --yes`)).code, 1);
+  });
+  await app.assertOn(rig.from);
+  for (const [key, bytes] of originals) await bucket.put(key, bytes);
+  await w.configure();
+  await w.lists([...ids, next]);
+}
+
+async function killed({ rig, ...w }: World) {
+  const before = await w.stored();
+  for (const victim of [STREAMER, STALLED]) {
+    using _ = rig.jobs.stall(15);
+    const answer = await w.ask({ kind: "Backup" });
+    const groups = [(await w.process(STALLED)).group, (await w.process(STREAMER)).group];
+    Deno.kill((await w.process(victim)).group, "SIGKILL");
+    await answer("Failed");
+    await until(
+      "both programs end",
+      async () => !(await processes()).some(({ group }) => groups.includes(group)),
+    );
+  }
+  const next = await w.backupAfter(async () => {
+    using stack = new DisposableStack();
+    stack.use(rig.jobs.stall(15));
+    const answer = await w.ask({ kind: "Backup" });
+    await w.process(STALLED);
+    const { pid } = await w.process(OPERATOR);
+    Deno.kill(pid, "SIGSTOP");
+    stack.dispose();
+    await until("the upload", async () => (await w.stored(FILES.dump)).length > before.length);
+    await rig.restart(async () => assertEquals(await w.stored(), before));
+    await answer("Complete");
+  });
+  await w.swept();
+  assertEquals(await w.stored(FILES.description), [...before, next]);
+}
+
+async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
+  const ids = await w.listed();
+  const intent = { kind: "Restore", backup: ids[1] };
+  const checked = await (await w.ask(intent))("Checked");
+  assert(checked.phase === "Checked");
+  const next = await w.backupAfter(async () => {
+    await using stack = new AsyncDisposableStack();
+    stack.use(await w.closeGate());
+    await bucket.delete(`${await w.series()}/${ids[0]}/${FILES.trial}`);
+    await w.configure();
+    await until("the trial waits", () => isSleeping(rig.from));
+    const answer = await w.ask({ ...intent, generation: checked.generation });
+    await ns.waitFor("db", ({ status }) => status?.transfer?.phase === "Filling");
+    await w.configure({ keep: "1s", verifyInterval: "0s" });
+    await w.swept();
+    assertEquals(await w.stored(), [ids[1], ids.at(-1)]);
+    await stack.disposeAsync();
+    await answer("Complete");
+  });
+  assertEquals(await w.rows(), 2);
+  await w.swept();
+  const { status } = await ns.reaches("db", "BackedUp", "True/BackedUp");
+  assertEquals([await w.stored(), await w.stored(FILES.trial), status!.scheduledTransfer], [
+    [next],
+    [],
+    undefined,
+  ]);
+}
+
+async function unloadable({ app, bucket, ns, ...w }: World) {
+  await app.query(
+    `CREATE FUNCTION ok() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN PERFORM FROM orders; RETURN true; END';
+    CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1)`,
+  );
+  {
+    using _ = bucket.deny("DELETE");
+    await w.backUp();
+    await w.configure({ verifyInterval: "7d" });
+    await w.classIs("False/ExpiryFailed");
+  }
+  const message = messageOf(await ns.reaches("db", "BackedUp", "False/TrialFailed"), "BackedUp");
+  await app.query(/ALTER FUNCTION .*;/.exec(message)![0].replace("name", "ok"));
+  const cured = await w.backupAfter(() => w.edb(/"kubectl edb (.*?)"/.exec(message)![1]!));
+  await w.verified(cured);
+  await w.configure();
+  await w.lists([cured]);
+  await w.classIs("True/Available");
+}
+
+async function undumpable({ app, ns, ...w }: World) {
+  const before = await w.listed();
+  await app.admin("CREATE TABLE hidden ()");
+  await w.configure({ interval: "1s" });
+  assertStringIncludes(
+    messageOf(await ns.reaches("db", "BackedUp", "False/BackupFailed"), "BackedUp"),
+    "hidden",
+  );
+  await w.swept();
+  await ns.ready("db");
+  await ns.waitFor("db", ({ status }) => status?.scheduledTransfer === undefined);
+  assertEquals(await w.stored(), before);
+  await app.admin("DROP TABLE hidden");
+}
+
+async function keys({ bucket, ns, ...w }: World) {
+  const [[old], key] = [await w.listed(), await generateX25519Identity()];
+  const next = await w.backupAfter(() => w.useKeys(key));
+  await w.verified(next);
+  await w.classIs("False/UnreadableBackups");
+  await w.swept();
+  assertEquals([await w.listed(), await w.stored()], [[next], [old, next]]);
+  await w.configure({ keep: "14d" });
+  await w.useKeys(key, bucket.secret.ageIdentity);
+  await w.lists([old!, next]);
+  await ns.provision("older", { ...w.app.spec, restoreFrom: { database: { name: "db" }, backup: old } });
+  assertEquals(await w.rows("older"), 2);
+}
+
+async function otherCluster({ bucket, ...w }: World) {
+  const [series, [own]] = [await w.series(), await w.listed()];
+  const foreign = newBackupId(0, "foreign");
+  const signal = AbortSignal.timeout(120_000);
+  using stack = new DisposableStack();
+  const documents = stack.adopt(await openBucket(bucket.url, bucket.secret), (each) => each.close());
+  const manifest = manifestSchema.parse(await documents.read(`${series}/${own}/${FILES.manifest}`, signal));
+  manifest.database.tags[TAG.cluster] = "other";
+  manifest.dataTime = new Date(0).toISOString();
+  // The manifest comes first, because the operator removes a folder that has none.
+  await documents.write(`${series}/${foreign}/${FILES.manifest}`, manifest, signal);
+  const description = await documents.read(`${series}/${own}/${FILES.description}`, signal);
+  await documents.write(`${series}/${foreign}/${FILES.description}`, description, signal);
+  for (const file of [FILES.dump, FILES.privileges]) {
+    await bucket.put(`${series}/${foreign}/${file}`, await bucket.get(`${series}/${own}/${file}`));
+  }
+  await w.swept();
+  await w.classIs("True/Available");
+  await (await w.ask({ kind: "Restore", backup: foreign }))("Refused");
+  assertEquals([await w.listed(), await w.stored()], [[own], [foreign, own]]);
+  await bucket.delete(`${series}/${foreign}/${FILES.manifest}`);
+}
+
+async function outage({ rig, s3, app, ns, ...w }: World) {
+  await app.write();
+  s3.stop();
+  await w.configure();
+  await w.classIs("False/BucketUnavailable");
+  await ns.reaches("db", "BackedUp", "False/BucketUnavailable");
+  await w.edb("restore db --from saved --yes");
+  await ns.ready("db");
+  assertEquals(await w.rows(), 2);
+
+  using _ = rig.jobs.stall(15);
+  s3.start();
+  await w.process(STALLED);
+  await w.backupAfter(() => w.edb("move db --version=18 --yes"));
+  assertEquals([(await app.secret()).port, await w.rows()], [`${rig.to.port}`, 2]);
+}
+
+async function otherTeam({ rig, bucket, ns, ...w }: World) {
+  const [series, ids] = [await w.series(), await w.listed()];
+  await ns.deleteAll();
+  await ns.kubectl(`delete namespace ${ns.name} --wait=false`);
+  await until(
+    "the namespace is free",
+    async () => (await rig.kube.kubectl("create", "namespace", ns.name)).code === 0,
+  );
+  await App.create(rig, { ifExists: "Create", backupPolicy: "None", recoveryWindow: "0s" }, ns);
+  await w.configure({ keep: "1s", verifyInterval: "0s" });
+  const own = await w.backupAfter(() => ns.patch("db", { spec: { backupPolicy: "Scheduled" } }));
+  await (await w.ask({ kind: "Restore", backup: ids.at(-1) }))("Refused");
+  await w.swept();
+  assertEquals(await w.listed(), [own]);
+  assertEquals((await bucket.list(`${series}/${ids.at(-1)}/${FILES.manifest}`)).length, 1);
+}
+
+async function deletion({ rig, s3, bucket, ns, ...w }: World) {
+  const [resource, series] = [await ns.ready("db"), await w.series()];
+  await using _ = await w.closeGate();
+  await w.configure({ keep: "14d", verifyInterval: "7d" });
+  await until("the trial waits", () => isSleeping(rig.from));
+  const before = await bucket.list(series);
+  s3.stop();
+  await ns.deleteAll();
+  await classWarns(rig, "PurgeBlocked", resource);
+  assertEquals((await dataOn(rig.from, resource)).length, 1);
+  s3.start();
+  await until("the purge", async () => (await dataOn(rig.from, resource)).length === 0);
+  assertEquals(await bucket.list(series), [...before, `${series}/${END_MARKER}`]);
+  await w.configure({ keep: "1s" });
+  await until("every object has expired", async () => (await bucket.list(series)).length === 0);
+}
+
+/** Each step starts with the backups that the one before it has left. */
+const STEPS = {
+  "the first backup is tried, and a restart starts no other": firstBackup,
+  "the plugin backs up, restores, undoes and copies": plugin,
+  "a dropped database is restored": dropped,
+  "a damaged backup is refused, and the others stay listed": damaged,
+  "a killed program or operator leaves no backup": killed,
+  "a restore ends a trial and keeps its backup from expiring, and 0s turns trials off": restoreDuringTrial,
+  "a failed trial gives the cure, and denied deletes stop only the expiry": unloadable,
+  "the last good backup stays while backups fail": undumpable,
+  "another cluster's backup is neither read nor expired": otherCluster,
+  "a backup outlasts a wrong key, and is read with an older one": keys,
+  "an outage stops no restore from a copy, and a move ends the backup that follows": outage,
+  "a namespace's next team neither reads nor expires its backups": otherTeam,
+  "a deletion ends a trial, and only the purge waits for the bucket": deletion,
+};
+
+Deno.test("backups with an operator", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const world = await startWorld(stack);
+  for (const [name, step] of Object.entries(STEPS)) await inOrder(t)(name, () => step(world));
+});
