@@ -101,7 +101,12 @@ function momentOf(copy: ExternalDatabase): string {
 
 /** Returns the point with the newest data that can be restored now. */
 export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
-  return points.find(({ unready, backup }) => unready === undefined && backup?.trialFailedAt === undefined);
+  return points.find(isRestorable);
+}
+
+/** Returns whether nothing is known to keep a point from being restored now. */
+export function isRestorable({ unready, backup }: Pick<RestorePoint, "unready" | "backup">): boolean {
+  return unready === undefined && backup?.trialFailedAt === undefined;
 }
 
 /** Returns the command that restores a point. */

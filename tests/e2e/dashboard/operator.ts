@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { noBuckets } from "../../../src/backups/open_bucket.ts";
+import { bucketOpener } from "../../../src/backups/open_bucket.ts";
 import { hostOperator } from "../../../src/cli/runtime/host.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
 import { systemRandom as random } from "../../../src/util/random.ts";
@@ -28,8 +28,8 @@ const SPECS = {
 /** The API path of the resources in the `default` namespace. */
 export const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
 
-/** Starts the operator with three databases and waits until they are Ready. */
-export async function startOperator(jobs?: Jobs) {
+/** Starts the operator with simulated databases, by default three, and waits until they are Ready. */
+export async function startOperator(jobs?: Jobs, specs: Record<string, object> = SPECS) {
   const cluster = await TestCluster.open();
   const stop = new AbortController();
   const cloud = new SimulatedCloud({ clock, random, provisionMs: 500, modifyMs: 3_000, account: "demo" });
@@ -39,7 +39,7 @@ export async function startOperator(jobs?: Jobs) {
     provider: createSimulatedProvider(cloud, { clock, timeoutMs: 10_000 }),
     classes: {
       ownNamespace: "default",
-      openBucket: noBuckets,
+      openBucket: bucketOpener({ localJobs: true }, clock),
       createProvider: (request) =>
         createProvider(request, { clock, random, timeoutMs: 10_000, caller: "page-test" }),
     },
@@ -63,7 +63,7 @@ export async function startOperator(jobs?: Jobs) {
   const [url, { supervisor }] = await listening.promise;
   const get = async (path: string) => await (await fetch(`${url}${path}`)).json();
   await Promise.all(
-    Object.entries(SPECS).map(([name, spec]) =>
+    Object.entries(specs).map(([name, spec]) =>
       cluster.create(name, { ...spec, connectionSecretRef: undefined })
     ),
   );

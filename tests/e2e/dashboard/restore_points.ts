@@ -2,9 +2,11 @@
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { generateX25519Identity } from "age-encryption";
 import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { shellEnv } from "../../docs/run.ts";
+import { eventually } from "../../support/eventually.ts";
 import { tempDirectory } from "../../unit/cli/support.ts";
 import { Reader } from "../docs/reader.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
@@ -68,6 +70,29 @@ browserTest("a database's page lists its restore points, and offers the best", a
     assertNotMatch((await textsOf(".command")).join(), /Recreate/);
     await reader.run(`${command} --yes`);
     await reader.assertHasRow("shop");
+  });
+
+  await step("with a bucket, it shows the backup and both ages, and the class shows the bucket", async () => {
+    const data = { ageIdentity: btoa(await generateX25519Identity()) };
+    await operator.kube("POST", SECRETS, {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name: "key" },
+      data,
+    });
+    await Deno.mkdir(`${directory}/bucket`);
+    const backups = { url: `file://${directory}/bucket`, secretRef: { name: "key" } };
+    await operator.kube("PATCH", `${CLASSES}/postgres`, { spec: { backups } });
+    await eventually(
+      "both ages",
+      async () => (await textsOf(".restore-points .stats time")).length === 2,
+      240_000,
+      500,
+    );
+    assertMatch(await textOf(page, ".restore-points"), /backup\/.*Ki · verified/s);
+    assertMatch((await textsOf(".conditions li.True")).join(), /BackedUp/);
+    await page.goto(`${operator.url}/classes`);
+    await waitForText(page, backups.url, "main");
   });
   assertEquals(errors, []);
 });

@@ -10,6 +10,7 @@
 import type { RestorePoint } from "../../../api/restore_points.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { ClassStatus } from "../../../api/class_schema.ts";
+import type { BackupTimes } from "../../../resource/queries/backup_times.ts";
 import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
 import type { Health } from "../health.ts";
 
@@ -118,6 +119,8 @@ export interface AccountSummary {
   readonly problem?: { readonly reason: string; readonly message: string } | undefined;
   /** Advice about the configuration, which stops no work. */
   readonly warnings: readonly string[];
+  /** The message of `BackupsReady` if that is True. Otherwise, it is among the warnings. */
+  readonly backups?: string | undefined;
   /** As in a class's `status.servers`. */
   readonly servers: NonNullable<ClassStatus["servers"]>;
   /** The number of locked databases whose purge is due but cannot proceed. */
@@ -176,6 +179,8 @@ export interface DatabaseDetail {
   readonly actor: ActorActivity;
   /** The data that the operator can put back, newest first. */
   readonly restorePoints?: Excerpt<RestorePointView>;
+  /** Set if the database should get backups. */
+  readonly backups?: BackupTimes | undefined;
   /** The resources whose databases are copies of this one, apart from the restore points. */
   readonly copiedTo?: Excerpt<FleetRow>;
   /** The connection Secrets that have been written. `user` is a name in `spec.users`, or absent for the main user. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { isDuration } from "../../../api/duration.ts";
+import { backupTimes } from "../../../resource/queries/backup_times.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
@@ -27,7 +28,7 @@ import {
 } from "./rows.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { deletionEffect } from "../../../api/deletion_effect.ts";
-import { restoreCommand, restorePointsOf } from "../../../api/restore_points.ts";
+import { isRestorable, restoreCommand, restorePointsOf } from "../../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../../api/schema.ts";
 import { restoresInPlace } from "../../../resource/queries/restore_points.ts";
 import { excerptOf } from "../api/snapshot.ts";
@@ -58,17 +59,20 @@ export function detailOf(
         : [];
     }),
     fields: fieldsOf(runner),
-    conditions: (["Ready", "Synced", "WithinQuota"] as const).flatMap((type) => conditionOf(runner, type)),
+    conditions: (["Ready", "Synced", "WithinQuota", "BackedUp"] as const).flatMap((type) =>
+      conditionOf(runner, type)
+    ),
     generation: object.metadata.generation,
     observedGeneration: object.status?.observedGeneration || undefined,
     deletionRequestedAt: object.metadata.deletionTimestamp,
     deletion: deletionEffect(object, points, clock.now()),
     restorePoints: excerptOf(points.map(({ intent: _, ...point }) => ({
       ...point,
-      command: point.unready === undefined && restoresInPlace(stores.context())
+      command: isRestorable(point) && restoresInPlace(stores.context())
         ? restoreCommand(object, point)
         : undefined,
     }))),
+    backups: backupTimes(stores.context()),
     policies: effectivePolicies(runner),
     copies: Array.isArray(object.status?.observed?.related) ? object.status.observed?.related : undefined,
     failures: stores.failures.map((f) => ({

@@ -102,7 +102,8 @@ function accountOf(
   const { limiter: scheduler, client: gateway, identity: account, poller: observer, name } = providerAccount;
   if (!classes.has(name)) return undefined;
   const state = classes.stateOf(name);
-  const unmet = classConditions(state).filter(({ status }) => status !== "True");
+  const conditions = classConditions(state);
+  const unmet = conditions.filter(({ status }) => status !== "True");
   const problem = unmet.find(({ type }) => type === "Accepted" || type === "Ready");
   const tally = history.tally(name);
   const now = clock.monotonic();
@@ -112,6 +113,7 @@ function accountOf(
     provider: String(classes.get(name)?.spec?.provider ?? gateway.name),
     problem: problem && { reason: problem.reason, message: maskUrls(problem.message) },
     warnings: unmet.filter(({ type }) => type !== "Accepted" && type !== "Ready").map((c) => c.message),
+    backups: conditions.find(({ type, status }) => type === "BackupsReady" && status === "True")?.message,
     servers: (state.servers ?? []).map(({ address, version, reachable, databases, problem, closed }) => (
       { address, version, reachable, databases, message: maskUrls(problem?.message ?? closed ?? "") }
     )),

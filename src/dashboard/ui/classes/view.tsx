@@ -27,7 +27,7 @@ export function ClassesView(): JSX.Element {
 }
 
 function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
-  const { class: name, isDefault, provider, identity, problem, warnings, servers } = account;
+  const { class: name, isDefault, provider, identity, problem, warnings, backups, servers } = account;
   return (
     <article class="panel class">
       <header>
@@ -45,6 +45,7 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
       {[throttling(account), ...warnings].map((text) =>
         text && <p key={text} class="note warning">{displayText(text)}</p>
       )}
+      {backups && <p class="note">{displayText(backups)}</p>}
       <div class="parts">
         {servers.length > 0 && (
           <section class="servers">

@@ -1,14 +1,16 @@
 /** The data that the operator can put back into a database. @module */
 import type { JSX } from "preact";
+import { formatQuantity } from "../../../api/quantity.ts";
 import type { DatabaseDetail, RestorePointView } from "../../server/api/types.ts";
 import { CopyButton } from "../copy.tsx";
 import { Link } from "../link.tsx";
 import { Command } from "../reasons/help.tsx";
 import { databasePath } from "../route.ts";
+import { Stat } from "../stat.tsx";
 import { displayText } from "../text/safe.ts";
 import { RelativeTime } from "../timestamps.tsx";
 
-type Props = Pick<DatabaseDetail, "row" | "restorePoints">;
+type Props = Pick<DatabaseDetail, "row" | "restorePoints" | "backups">;
 
 const KINDS: Readonly<Record<RestorePointView["kind"], string>> = {
   Copy: "Copy",
@@ -17,35 +19,68 @@ const KINDS: Readonly<Record<RestorePointView["kind"], string>> = {
   Backup: "Backup",
 };
 
-/** Lists the restore points, if there are any. */
-export function RestorePoints({ row, restorePoints }: Props): JSX.Element | null {
-  if (!restorePoints?.total) return null;
-  const { total, items } = restorePoints;
+/** Lists the restore points, if there are any or should be. */
+export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Element | null {
+  const { total = 0, items = [] } = restorePoints ?? {};
+  if (total === 0 && backups === undefined) return null;
   return (
     <section class="panel restore-points" aria-labelledby="restore-points-heading">
       <h2 id="restore-points-heading">Restore points</h2>
+      {backups && <BackupAges {...backups} />}
       <ul class="long-list">
-        {items.map(({ name, kind, dataTime, purgeAt, unready, command }) => (
+        {items.map(({ name, kind, dataTime, purgeAt, unready, command, backup, isOfEarlierDatabase }) => (
           <li key={name}>
             {kind === "Copy"
               ? <Link href={databasePath(row.namespace, name)}>{displayText(name)}</Link>
               : <code>{displayText(name)}</code>}
-            {command && <CopyButton text={() => displayText(command)} label="Copy restore command" />}
+            {command && (
+              <CopyButton text={() => displayText(command)} label="Copy restore command" />
+            )}
             <p class="muted">
               {KINDS[kind]}
+              {isOfEarlierDatabase && " of an earlier database"}
               {unready && ` (${displayText(unready)})`} · data from{" "}
               <RelativeTime at={displayText(dataTime)} /> · {purgeAt === undefined ? "no expiry" : (
                 <>
                   expires <RelativeTime at={purgeAt} />
                 </>
               )}
-              {purgeAt !== undefined && row.ready !== "True" && ", but not while the database is not ready"}
+              {purgeAt !== undefined && !backup && row.ready !== "True" &&
+                ", but not while the database is not ready"}
+              {backup && ` · ${formatQuantity(backup.bytes)} · `}
+              {backup && <Verification {...backup} />}
             </p>
           </li>
         ))}
         {total > items.length && <li class="muted">and {total - items.length} more</li>}
       </ul>
     </section>
+  );
+}
+
+function BackupAges({ backedUpAt, verifiedAt, getsTrials }: NonNullable<Props["backups"]>): JSX.Element {
+  const unverified = getsTrials ? "never" : "no trials";
+  return (
+    <dl class="stats">
+      <Stat name="Last backup">{backedUpAt ? <RelativeTime at={backedUpAt} /> : "never"}</Stat>
+      <Stat name="Last verified">{verifiedAt ? <RelativeTime at={verifiedAt} /> : unverified}</Stat>
+    </dl>
+  );
+}
+
+function Verification({ verifiedAt, trialFailedAt }: NonNullable<RestorePointView["backup"]>): JSX.Element {
+  if (trialFailedAt !== undefined) {
+    return (
+      <span class="danger">
+        trial failed <RelativeTime at={trialFailedAt} />
+      </span>
+    );
+  }
+  if (verifiedAt === undefined) return <span>not verified</span>;
+  return (
+    <span>
+      verified <RelativeTime at={verifiedAt} />
+    </span>
   );
 }
 
