@@ -102,9 +102,12 @@ function momentOf(copy: ExternalDatabase): string {
 
 /** Returns the point with the newest data that can be restored now. Nobody knows how new a returned database is. */
 export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
-  return points.find(({ kind, unready, backup }) =>
-    kind !== "Returned" && unready === undefined && backup?.trialFailedAt === undefined
-  );
+  return points.find((point) => point.kind !== "Returned" && isRestorable(point));
+}
+
+/** Returns whether nothing is known to keep a point from being restored now. */
+export function isRestorable({ unready, backup }: Pick<RestorePoint, "unready" | "backup">): boolean {
+  return unready === undefined && backup?.trialFailedAt === undefined;
 }
 
 /** Returns the command that restores a point. */

@@ -11,7 +11,7 @@ import type { Context } from "../context.ts";
 import { newDatabaseText, specOf } from "../model/spec.ts";
 import { lostBackups, lostSeries } from "../queries/loss.ts";
 import { recoveryPoint } from "../queries/restore_points.ts";
-import { type ConditionValue, no, transient } from "./condition.ts";
+import { type ConditionValue, no, transient, unknown } from "./condition.ts";
 import { otherTenant } from "./predecessors.ts";
 import { causeThen } from "./provider_failure.ts";
 
