@@ -7,18 +7,18 @@
 import { assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { type OpenTransfer, TRANSFER_KINDS, type TransferKind } from "../../../src/api/transfer.ts";
+import type { OpenTransfer } from "../../../src/api/transfer.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { withdraw } from "../../support/transfers/requests.ts";
-import { type TransferRig, transferTest } from "./transfer_rig.ts";
+import { SERVER_KINDS, type ServerKind, type TransferRig, transferTest } from "./transfer_rig.ts";
 
 type Phase = OpenTransfer["phase"];
 
 interface Cause {
   /** Starts the suspension, and returns the function that ends it. A deletion has no end. */
-  readonly begin: (rig: TransferRig, kind: TransferKind) => (() => unknown) | undefined;
+  readonly begin: (rig: TransferRig, kind: ServerKind) => (() => unknown) | undefined;
   /** Set if the operator cannot reach the database meanwhile. */
   readonly cutsOff?: true;
 }
@@ -76,14 +76,14 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   "a deletion": { begin: ({ world }) => void world.cluster.delete("default", "orders") },
 };
 
-const PHASES: Readonly<Record<TransferKind, readonly Phase[]>> = {
+const PHASES: Readonly<Record<ServerKind, readonly Phase[]>> = {
   Copy: ["Queued", "Preparing", "Starting", "Filling", "Committing", "Finishing", "CleaningUp"],
   Restore: ["Queued", "Preparing", "Starting", "Filling", "Committing", "Finishing", "CleaningUp"],
   Undo: ["Queued", "Preparing", "Committing", "Finishing", "CleaningUp"],
   Move: ["Queued", "Preparing", "Starting", "Stopping", "Filling", "Committing", "Finishing", "CleaningUp"],
 };
 
-for (const kind of TRANSFER_KINDS) {
+for (const kind of SERVER_KINDS) {
   for (const phase of PHASES[kind]) {
     const hasCommitted = phase === "Finishing" || phase === "CleaningUp";
     for (const [name, { begin, cutsOff }] of Object.entries(CAUSES)) {

@@ -4,14 +4,17 @@
  * @module
  */
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import type { TransferKind } from "../../../src/api/transfer.ts";
 import { databaseOf, MINUTE, provision } from "../../support/fleet.ts";
 import { requestTransfer, restoreOf, undoOf } from "../../support/transfers/requests.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { FROM_SOURCE, setUp } from "./copy_rig.ts";
 
+/** The kinds that commit on a server. `../backups/` has the others. */
+export const SERVER_KINDS = ["Copy", "Restore", "Undo", "Move"] as const;
+export type ServerKind = (typeof SERVER_KINDS)[number];
+
 /** Prepares a transfer for the resource `orders`, which `begin` starts. */
-export async function setUpTransfer(world: World, kind: TransferKind) {
+export async function setUpTransfer(world: World, kind: ServerKind) {
   const rig = await setUp(world);
   const { transfers, jobs, copy } = rig;
   const transfer = () => world.get("orders")?.status?.transfer;
@@ -56,7 +59,7 @@ export type TransferRig = Awaited<ReturnType<typeof setUpTransfer>>;
 
 /** Defines a test of one kind of transfer. */
 export function transferTest(
-  kind: TransferKind,
+  kind: ServerKind,
   name: string,
   body: (rig: TransferRig) => Promise<void>,
 ): void {

@@ -34,6 +34,7 @@ export const NO_CLASS_CRD: ClassesDeps = {
     secret: notInstalled,
   },
   createProvider: notInstalled,
+  openBucket: notInstalled,
   ownNamespace: "operator",
 };
 

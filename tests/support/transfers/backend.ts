@@ -15,19 +15,26 @@ import type {
   TransferRef,
   Transfers,
 } from "../../../src/providers/provider.ts";
+import type { BackupOracle } from "../../simulation/harness/oracles/backups.ts";
 import type { DataOracle } from "../../simulation/harness/oracles/data.ts";
 import type { Observed } from "../../simulation/harness/oracles/observed.ts";
+import type { FakeBucket } from "./bucket.ts";
 import type { Servers } from "./servers.ts";
 import { isInService, type Ledger, rejected, type Storage, type Stored } from "./storage.ts";
 
 /** The name of a method of a source or a target. */
-export type Method = keyof Source | keyof Target | Exclude<keyof Transfers, "source" | "target">;
+export type Method =
+  | keyof Source
+  | keyof Target
+  | Exclude<keyof Transfers, "source" | "backupSource" | "target">;
 
 export interface Backend {
   readonly world: Observed;
   readonly storage: Storage;
   readonly servers: Servers;
+  readonly bucket: FakeBucket;
   readonly oracle: DataOracle;
+  readonly backupOracle: BackupOracle;
   /** What every check and every attempt reports. */
   readonly notices: readonly string[];
   /** Runs one transaction of a method on the server of the database `id`. It can fail, or take effect late. */
@@ -66,12 +73,16 @@ export function dropLogin({ storage }: Backend, transfer: TransferRef, side: Sid
   storage.logins.delete(loginOf(transfer, side).login);
 }
 
-/** Returns the program that `jobs.ts` runs. */
-export function programOf({ kind }: TransferRef, source: Connection, target: Connection): TransferProgram {
+/** Returns the program that `jobs.ts` runs. The bucket takes the place of a missing end. */
+export function programOf(
+  { kind }: TransferRef,
+  source: Connection | undefined,
+  target: Connection | undefined,
+): TransferProgram {
   return {
     major: 17,
     command: [kind],
-    env: { SOURCE: JSON.stringify(source), TARGET: JSON.stringify(target) },
+    env: { ENDS: JSON.stringify({ source, target }) },
   };
 }
 

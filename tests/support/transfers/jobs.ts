@@ -8,13 +8,28 @@ import { describeExit, LOGGING_IN } from "../../../src/kube/job_messages.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import type { Backend, Connection } from "./backend.ts";
-import { isUp, pointIn, SOURCE_BYTES } from "./storage.ts";
+import type { Stream } from "./bucket.ts";
+import { type Data, emptyData, isUp, pointIn, SOURCE_BYTES } from "./storage.ts";
 
 /**
  * How a Job ends. `lost` loads the data, but its node fails before Kubernetes learns that. `killed` and `fails` end
- * halfway. `pending` never gets its image.
+ * halfway. `pending` never gets its image. `unloadable` succeeds, but a backup that it writes cannot be loaded.
  */
-export type JobFate = "succeeds" | "fails" | "killed" | "lost" | "vanishes" | "pending";
+export type JobFate = "succeeds" | "fails" | "killed" | "lost" | "vanishes" | "pending" | "unloadable";
+
+interface Program {
+  readonly kind: string;
+  readonly fate: JobFate;
+  readonly ms: number;
+  readonly source?: Connection;
+  readonly target?: Connection;
+  readonly stream?: Stream;
+}
+
+/** The kinds that fill a staging database. */
+const STAGED = ["Restore", "Trial"];
+
+const BAD_DATA: JobState = { phase: "Failed", message: "The dump cannot be loaded", isBadData: true };
 
 const CONNECTION_LOST: JobState = {
   phase: "Failed",
@@ -27,7 +42,7 @@ export class SimulatedJobs implements Jobs {
   /** The number of Jobs so far. */
   started = 0;
   /** Chooses how the next Job ends, and for how many milliseconds it reads. */
-  fate: () => readonly [JobFate, number] = () => ["succeeds", 20_000];
+  fate: (kind: string) => readonly [JobFate, number] = () => ["succeeds", 20_000];
   /** How long a Job takes to get a node and to log in, in milliseconds. */
   pendingMs = 0;
   #waiting: (() => void)[] = [];
@@ -68,9 +83,9 @@ export class SimulatedJobs implements Jobs {
   }
 
   /** Runs the program, which goes on after its Job is deleted, as on a node that is cut off. */
-  async #run({ name, resource, command: [kind], env }: JobRequest): Promise<void> {
-    const { world: { clock, store }, storage, servers, oracle } = this.backend;
-    const [fate, ms] = this.fate();
+  async #run({ name, resource, command: [kind = ""], env, streamerEnv }: JobRequest): Promise<void> {
+    const { world: { clock, store }, backupOracle } = this.backend;
+    const [fate, ms] = this.fate(kind);
     const uid = store.find(resource)?.metadata.uid;
     const report = (state: JobState) =>
       void (this.existing.has(name) && this.existing.set(name, { ...state, uid }));
@@ -82,43 +97,75 @@ export class SimulatedJobs implements Jobs {
     });
     if (fate === "pending") return;
     if (this.pendingMs > 0) await sleep(clock, this.pendingMs);
+    const stream: Stream | undefined = streamerEnv && JSON.parse(streamerEnv["STREAM"]!);
+    const program = { kind, fate, ms, stream, ...JSON.parse(env["ENDS"]!) };
+    const result = await this.#execute(program, () => report({ phase: "Running" }));
+    if (result.phase === "Failed") return report(result);
+    if (fate === "vanishes") return void this.existing.delete(name);
+    if (fate === "lost") return report({ phase: "Failed" });
+    if (stream) backupOracle.streamed.add(`${stream.direction} ${stream.folder}`);
+    report(result);
+  }
 
-    const ends = [env["SOURCE"]!, env["TARGET"]!].map((text) => {
-      const connection: Connection = JSON.parse(text);
-      return { ...connection, boot: servers.of(connection.id)?.boot };
-    });
-    const isConnected = () =>
+  async #execute(program: Program, onReady: () => void): Promise<JobState> {
+    const { storage } = this.backend;
+    const { kind, source, target } = program;
+    const isConnected = this.#connect(program);
+    if (!isConnected()) return CONNECTION_LOST;
+    const filled = target
+      ? storage.find(target.id)![STAGED.includes(kind) ? "staging" : "data"]!
+      : emptyData("");
+    onReady();
+    while (kind === "Move" && storage.find(source!.id)!.ledger?.move?.stage !== "stopped") {
+      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+      if (!isConnected()) return CONNECTION_LOST;
+    }
+    return await this.#fill(program, filled, isConnected);
+  }
+
+  /** Returns the function that says whether the program still has both its ends. */
+  #connect({ kind, source, target, stream }: Program): () => boolean {
+    const { storage, servers, bucket } = this.backend;
+    const ends = [source, target].flatMap((end) => end ? { ...end, boot: servers.of(end.id)?.boot } : []);
+    return () =>
+      (stream === undefined || bucket.serves(stream)) &&
       ends.every(({ id, login, password, point, boot }) => {
         const [server, database] = [servers.of(id), storage.find(id)];
         // A restore also works after the live database was dropped.
-        const exists = database && (storage.exists(database) || (kind === "Restore" && id === ends[1]!.id));
+        const exists = database && (storage.exists(database) || (STAGED.includes(kind) && id === target?.id));
         return storage.logins.get(login) === password && server?.isUp !== false && server?.boot === boot &&
           exists && (point !== undefined || isUp(database.cloud));
       });
-    if (!isConnected()) return report(CONNECTION_LOST);
-    const [source, target] = [storage.find(ends[0]!.id)!, storage.find(ends[1]!.id)!];
-    const filled = kind === "Restore" ? target.staging! : target.data;
-    report({ phase: "Running" });
-    while (kind === "Move" && source.ledger?.move?.stage !== "stopped") {
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
-      if (!isConnected()) return report(CONNECTION_LOST);
-    }
+  }
 
-    const { point } = ends[0]!;
-    const data = point === undefined ? source.data : pointIn(source, point)!;
-    const [rows, readAt] = [[...data.rows], clock.now()];
+  async #fill(program: Program, filled: Data, isConnected: () => boolean): Promise<JobState> {
+    const { world: { clock }, oracle, bucket } = this.backend;
+    const { fate, ms, stream } = program;
+    const [data, message] = [this.#read(program), `${clock.now() / 1_000}\n`];
+    if (data === undefined) return BAD_DATA;
+    if (stream?.direction === "upload") bucket.uploads.add(stream.folder);
     for (const share of [0.5, 1]) {
       oracle.write();
       await sleep(clock, ms / 2);
-      if (!isConnected() || (fate === "fails" && share === 1)) return report(CONNECTION_LOST);
-      if (fate === "killed" && share === 1) return report({ phase: "Failed", message: describeExit(137) });
-      filled.origin = source.cloud.id;
-      filled.rows = rows.slice(0, Math.floor(share * rows.length));
+      if (!isConnected() || (fate === "fails" && share === 1)) return CONNECTION_LOST;
+      if (fate === "killed" && share === 1) return { phase: "Failed", message: describeExit(137) };
+      filled.origin = data.origin;
+      filled.rows = data.rows.slice(0, Math.floor(share * data.rows.length));
       filled.bytes = share * SOURCE_BYTES;
     }
-    if (fate === "vanishes") this.existing.delete(name);
-    else {report(
-        fate === "lost" ? { phase: "Failed" } : { phase: "Succeeded", message: `${readAt / 1_000}\n` },
-      );}
+    if (stream?.direction !== "upload") return { phase: "Succeeded", message };
+    const digests = bucket.upload(stream, fate === "unloadable" ? {} : { data: filled });
+    return { phase: "Succeeded", message, streamerResult: JSON.stringify(digests) };
+  }
+
+  /** Returns a snapshot of the source, unless that is a backup that cannot be loaded. */
+  #read({ source, stream }: Program): Data | undefined {
+    const { storage, bucket } = this.backend;
+    if (stream?.direction === "download") {
+      return (bucket.download(stream) as { data?: Data } | undefined)?.data;
+    }
+    const { id, point } = source!;
+    const data = point === undefined ? storage.find(id)!.data : pointIn(storage.find(id)!, point)!;
+    return { ...data, origin: id, rows: [...data.rows] };
   }
 }

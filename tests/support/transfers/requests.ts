@@ -6,9 +6,8 @@
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { TransferIntent, TransferRequest } from "../../../src/api/transfer_request.ts";
 import { patched } from "../../../src/providers/provider.ts";
+import { keyOf } from "../../simulation/harness/plans/plan.ts";
 import type { SimulatedTransfers } from "./transfers.ts";
-
-const keyOf = (name: string) => ({ namespace: "default", name });
 
 /** Annotates the resource `name` with a confirmed request. With `generation: undefined`, it is only a check. */
 export function requestTransfer(

@@ -16,11 +16,14 @@ import {
 import type { Random } from "../../../src/util/random.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import type { Coverage } from "../../simulation/harness/coverage.ts";
+import { BackupOracle } from "../../simulation/harness/oracles/backups.ts";
 import { DataOracle } from "../../simulation/harness/oracles/data.ts";
 import type { Observed } from "../../simulation/harness/oracles/observed.ts";
 import { showing } from "../overlay.ts";
 import { aroundChanges } from "../provider_calls.ts";
 import type { Backend, Method } from "./backend.ts";
+import { backupSource, backupTarget, trialTarget } from "./backup.ts";
+import { FakeBucket } from "./bucket.ts";
 import { copyTarget, databaseSource } from "./copy.ts";
 import { SimulatedJobs } from "./jobs.ts";
 import { moveSource, moveTarget, purgeLeftBehind, retire } from "./move.ts";
@@ -35,6 +38,9 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Restore: { source: databaseSource, target: restoreTarget },
   Undo: { source: () => REPLACED_DATA, target: undoTarget },
   Move: { source: moveSource, target: moveTarget },
+  Backup: { source: databaseSource, target: backupTarget },
+  ScheduledBackup: { source: databaseSource, target: backupTarget },
+  Trial: { source: () => backupSource(undefined), target: trialTarget },
 };
 
 export interface TransferOptions {
@@ -48,7 +54,9 @@ export interface TransferOptions {
 export class SimulatedTransfers implements Backend {
   readonly storage: Storage;
   readonly servers: Servers;
+  readonly bucket: FakeBucket;
   readonly oracle: DataOracle;
+  readonly backupOracle: BackupOracle;
   readonly jobs: SimulatedJobs;
   notices: readonly string[] = [];
   /** While a method has an entry, each of its steps fails with that error, and changes nothing. */
@@ -62,6 +70,8 @@ export class SimulatedTransfers implements Backend {
     this.storage = new Storage(world);
     this.servers = new Servers(world, servers);
     this.oracle = new DataOracle(world, this.storage, this.servers, fail, coverage);
+    this.bucket = new FakeBucket(world.clock);
+    this.backupOracle = new BackupOracle(this, fail, coverage);
     this.jobs = new SimulatedJobs(this, () => {
       if (random.next() >= this.faultRate) return undefined;
       return random.next() < 0.5 ? "before" : "after";
@@ -142,11 +152,18 @@ export class SimulatedTransfers implements Backend {
       ...changes,
       info: async (options) => {
         const info = await inner.info(options);
-        return { ...info, fields: [...info.fields ?? [], "restoreFrom.database"] };
+        return { ...info, fields: [...info.fields ?? [], "restoreFrom.database", "restoreFrom.backup"] };
       },
       create: ({ copyFrom: _, ...request }, options) => {
         oracle.creating(request.tags[TAG.uid] ?? "");
         return inner.create(request, options);
+      },
+      delete: (id, options) => {
+        const beforeSend = () => {
+          options.beforeSend?.();
+          this.backupOracle.purging(id);
+        };
+        return inner.delete(id, { ...options, beforeSend });
       },
       recovery: {
         ...changes.recovery!,
@@ -161,6 +178,7 @@ export class SimulatedTransfers implements Backend {
           const beforeSend = () => {
             options.beforeSend?.();
             oracle.purging(id);
+            this.backupOracle.purging(id);
           };
           await inner.recovery!.purge(id, request, { ...options, beforeSend });
           storage.forget(id);
@@ -168,6 +186,7 @@ export class SimulatedTransfers implements Backend {
       },
       transfers: {
         source: (transfer) => ENDS[transfer.kind].source(this, transfer),
+        backupSource,
         target: (transfer) => ENDS[transfer.kind].target(this, transfer),
         purgeReplaced: purgeReplaced(this),
         purgeLeftBehind: purgeLeftBehind(this),

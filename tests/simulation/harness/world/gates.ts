@@ -1,5 +1,6 @@
 /** Routes every call of a simulated process through a gate, which can crash or freeze the process. @module */
 import { TAG } from "../../../../src/api/constants.ts";
+import type { Bucket } from "../../../../src/backups/bucket.ts";
 import type { LeasePort } from "../../../../src/kube/client/lease.ts";
 import type { Jobs } from "../../../../src/kube/jobs_port.ts";
 import type {
@@ -92,12 +93,25 @@ function gatedTransfers(inner: Transfers, gate: Gate): Transfers {
     ) as End;
   return {
     source: (transfer) => gated(inner.source(transfer), transfer.source.id),
+    backupSource: inner.backupSource,
     target: (transfer) => gated(inner.target(transfer), transfer.target),
     purgeReplaced: (id, request, options) =>
       call(`purgeReplaced ${id}`, options, (o) => inner.purgeReplaced(id, request, o)),
     purgeLeftBehind: (id, request, options) =>
       call(`purgeLeftBehind ${id}`, options, (o) => inner.purgeLeftBehind(id, request, o)),
     retire: (id, request, options) => call(`retire ${id}`, options, (o) => inner.retire(id, request, o)),
+  };
+}
+
+function gatedBucket(inner: Bucket, gate: Gate): Bucket {
+  return {
+    ...inner,
+    list: (folder, signal) => gate.call(`bucket list ${folder}`, () => inner.list(folder, signal)),
+    read: (key, signal) => gate.call(`bucket read ${key}`, () => inner.read(key, signal)),
+    write: (key, value, signal) => gate.call(`bucket write ${key}`, () => inner.write(key, value, signal)),
+    delete: (key, signal) => gate.call(`bucket delete ${key}`, () => inner.delete(key, signal)),
+    abortUploads: (folder, signal) =>
+      gate.call(`bucket abort ${folder}`, () => inner.abortUploads(folder, signal)),
   };
 }
 
@@ -111,6 +125,7 @@ export function gatedClasses(inner: ClassesDeps, gate: Gate): ClassesDeps {
   return {
     ...inner,
     createProvider: (request, name) => gatedProvider(inner.createProvider(request, name), gate),
+    openBucket: async (url, secret) => gatedBucket(await inner.openBucket(url, secret), gate),
     port: {
       classes: source("classes", port.classes),
       patch: (name, operations, o) =>

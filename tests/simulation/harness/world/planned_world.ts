@@ -147,7 +147,8 @@ export class PlannedWorld extends World {
         lease: this.#lease && { port: this.kube.leasePort(this.#lease), state: this.#lease },
         crashPoint: this.#faultsEnded ? undefined : this.plan.crashes[n - 1] ?? undefined,
         skewMs: this.plan.skews?.[n - 1] ?? 0,
-        classes: this.#classes,
+        classes: this.#classes &&
+          { port: this.#classes, ...(this.transfers && { openBucket: this.transfers.bucket.open }) },
         deps: {
           cluster: this.kube.port(name),
           secrets: this.kube.secretsPort(name),

@@ -5,9 +5,9 @@
  * @module
  */
 import type { Transition } from "../../../../src/actor/runner.ts";
+import type { ClassesDeps } from "../../../../src/controller/classes/runtime.ts";
 import { LeaderRunner, LeaseLostError } from "../../../../src/controller/leader_runner.ts";
 import { Operator, type OperatorDeps } from "../../../../src/controller/manager.ts";
-import type { ClassesPort } from "../../../../src/kube/class_port.ts";
 import type { LeasePort } from "../../../../src/kube/client/lease.ts";
 import type { EventRecord } from "../../../../src/kube/port.ts";
 import { ClusterRewoundError } from "../../../../src/kube/reflector/rewind.ts";
@@ -48,7 +48,9 @@ export interface ProcessObserver {
 }
 
 /** Replaces the defaults of a process. Set `provider` to `undefined` to run without the shorthand class. */
-export interface ProcessDeps extends Partial<OperatorDeps> {
+export interface ProcessDeps extends Partial<Omit<OperatorDeps, "classes">> {
+  /** Only a class with backups needs `openBucket`. */
+  readonly classes?: Omit<ClassesDeps, "openBucket"> & Partial<ClassesDeps>;
   /** Makes the shorthand class act like a stored class that grants every database and snapshot to everyone. */
   readonly allowAdoption?: boolean | undefined;
 }
@@ -60,7 +62,7 @@ export interface ProcessOptions {
   readonly cloud: SimulatedCloud;
   readonly lease?: { readonly port: LeasePort; readonly state: SimulatedLease } | undefined;
   /** The ExternalDatabaseClasses of the run, if any. Every class connects to `cloud`. */
-  readonly classes?: ClassesPort | undefined;
+  readonly classes?: Partial<ClassesDeps> | undefined;
   readonly crashPoint?: CrashPoint | undefined;
   /** Set it to 0 to share monotonic time with the world. By default, that time starts with the process. */
   readonly clockOrigin?: number;
@@ -148,7 +150,7 @@ export class SimulatedProcess {
       createSimulatedProvider(options.cloud, { clock: this.clock, caller: options.name });
     const classes = deps.classes ??
       (options.classes &&
-        { port: options.classes, createProvider: () => wrapProvider(provider), ownNamespace: "operator" });
+        { ...options.classes, createProvider: () => wrapProvider(provider) });
     const make = (fence: (() => void) | undefined) =>
       makeOperator({
         recorder: { record: (event) => this.#notify((o) => o.event?.(this, event)) },
@@ -164,7 +166,7 @@ export class SimulatedProcess {
         provider: "provider" in deps && !deps.provider
           ? undefined
           : gatedProvider(wrapProvider(provider), gate),
-        classes: classes ? gatedClasses(classes, gate) : NO_CLASS_CRD,
+        classes: classes ? gatedClasses({ ...NO_CLASS_CRD, ...classes }, gate) : NO_CLASS_CRD,
       });
     this.#runner = new LeaderRunner({
       operator: make,

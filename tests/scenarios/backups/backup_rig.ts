@@ -1,0 +1,111 @@
+/**
+ * The set-up of the scenarios with backups.
+ *
+ * @module
+ */
+import type { ClassSpec } from "../../../src/api/class_schema.ts";
+import { parseDuration } from "../../../src/api/duration.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
+import { isOpen } from "../../../src/api/transfer.ts";
+import type { TransferIntent, TransferRequest } from "../../../src/api/transfer_request.ts";
+import { FILES } from "../../../src/backups/layout.ts";
+import { isUnanswered } from "../../../src/resource/model/transfer.ts";
+import { seededRandom } from "../../../src/util/random.ts";
+import { type CrashPoint, keyOf } from "../../simulation/harness/plans/plan.ts";
+import { OWN_NAMESPACE } from "../../support/accounts.ts";
+import { MINUTE } from "../../support/fleet.ts";
+import { FakeClasses } from "../../support/kube/classes.ts";
+import { requestTransfer } from "../../support/transfers/requests.ts";
+import { SimulatedTransfers } from "../../support/transfers/transfers.ts";
+import { inWorld, type World } from "../../support/world.ts";
+
+type Settings = Partial<NonNullable<ClassSpec["backups"]>>;
+
+/** A little more than the poll interval, in which the bucket is listed and swept once. */
+export const SWEEP = 6 * MINUTE;
+
+/** Starts an operator whose class "gold" has the servers `a` and `b`, and backups. Names default to `orders`. */
+export function setUpBackups(world: World, initial: Settings = {}) {
+  const transfers = new SimulatedTransfers(world, {
+    random: seededRandom(1),
+    fail: world.fail,
+    servers: ["a", "b"],
+  });
+  const { jobs, bucket, backupOracle } = transfers;
+  jobs.fate = () => ["succeeds", 2_000];
+  const classes = new FakeClasses(world.clock);
+  const configure = (settings: Settings, more: Partial<ClassSpec> = {}) => {
+    const backups = { url: "s3://bucket/prefix", secretRef: { name: "bucket" }, ...initial, ...settings };
+    backupOracle.keepMs = parseDuration(backups.keep ?? "14d");
+    classes.apply("gold", { provider: "postgres", backups, ...more }, { isDefault: true });
+  };
+  const setKeys = (ageIdentity: string) => classes.writeSecret(OWN_NAMESPACE, "bucket", { ageIdentity });
+  configure({});
+  setKeys("first");
+  const createProvider = () => transfers.wrap(world.provider());
+  const deps = {
+    jobs,
+    provider: undefined,
+    classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider, openBucket: bucket.open },
+  };
+  const start = (crashPoint?: CrashPoint) => world.start(deps, crashPoint);
+  const status = (name = "orders") => world.get(name)?.status ?? {};
+  const create = (name = "orders", spec: Partial<ExternalDatabaseSpec> = {}) =>
+    world.cluster.create(keyOf(name).namespace, keyOf(name).name, { connectionSecretRef: {}, ...spec });
+  /** Waits until the newest backup is verified, and returns its ID. */
+  const verified = async (name = "orders") => {
+    const newest = () =>
+      status(name).backups?.findLast(({ providerId }) => providerId === status(name).providerId);
+    await world.waitFor(() => !!newest()?.verifiedAt && !status(name).scheduledTransfer, 2 * SWEEP, 1_000);
+    return newest()!.id;
+  };
+  return {
+    world,
+    transfers,
+    jobs,
+    bucket,
+    classes,
+    process: start(),
+    start,
+    configure,
+    setKeys,
+    status,
+    create,
+    verified,
+    /** Creates a resource, and returns the ID of its first backup once that is verified. */
+    backedUp(name = "orders", spec: Partial<ExternalDatabaseSpec> = {}): Promise<string> {
+      create(name, spec);
+      return verified(name);
+    },
+    /** Makes a request, and returns the phase in which it ends. */
+    async ask(intent: TransferIntent, name = "orders", change: Partial<TransferRequest> = {}) {
+      requestTransfer(transfers, name, intent, change);
+      await world.waitFor(
+        () => !isUnanswered(world.get(name)!) && !isOpen(status(name).transfer),
+        3 * SWEEP,
+        1_000,
+      );
+      return status(name).transfer!.phase;
+    },
+    edit: (spec: Partial<ExternalDatabaseSpec>) => world.cluster.edit("default", "orders", spec),
+    /** The IDs in `status.backups`. */
+    listed: (name = "orders") => status(name).backups?.map(({ id }) => id) ?? [],
+    /** The IDs of the backups that have a manifest, oldest first. */
+    stored: () => bucket.having(FILES.manifest).map((folder) => folder.split("/").at(-1)!),
+    backupsReady: () => classes.condition("gold", "BackupsReady"),
+  };
+}
+
+export type BackupRig = ReturnType<typeof setUpBackups>;
+
+/** Defines a test whose class has these settings. */
+export function backupTest(name: string, settings: Settings, body: (rig: BackupRig) => Promise<void>): void {
+  Deno.test(
+    name,
+    () =>
+      inWorld(
+        { recovery: true, provisionMs: 100, modifyMs: 100 },
+        (world) => body(setUpBackups(world, settings)),
+      ),
+  );
+}

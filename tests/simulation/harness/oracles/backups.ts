@@ -1,0 +1,150 @@
+/**
+ * Judges each change that the operator makes in the bucket. It uses none of the operator's rules for expiry.
+ *
+ * - `backup-complete`: a manifest always has the files of a Job that succeeded, and only a complete load verifies it.
+ * - `backup-last`: a database that exists keeps its tenant's newest backup and newest verified one, unless it wants none.
+ * - `backup-early`: a backup stays for `keep`, unless it is one of more than ten requested ones.
+ * - `backup-in-use`: a backup stays while a Job reads it.
+ * - `backup-unclaimed`: a backup stays if it has neither a database nor an end marker.
+ * - `end-marker`: a database that has backups is purged only after its end marker was written.
+ *
+ * @module
+ */
+import { TAG } from "../../../../src/api/constants.ts";
+import { isSameDatabase } from "../../../../src/api/provider_id.ts";
+import { END_MARKER, FILES } from "../../../../src/backups/layout.ts";
+import type { Manifest, Trial } from "../../../../src/backups/manifest.ts";
+import type { Backend } from "../../../support/transfers/backend.ts";
+import { leftOf } from "../../../support/transfers/storage.ts";
+import type { Coverage } from "../coverage.ts";
+
+const parentOf = (key: string) => key.slice(0, key.lastIndexOf("/"));
+const CONTENTS = [FILES.description, FILES.dump, FILES.privileges];
+
+export class BackupOracle {
+  /** The class's `keep`, less the most that an operator's clock can be wrong. */
+  keepMs = 0;
+  /** What Jobs that succeeded have done, as `direction folder`. */
+  readonly streamed = new Set<string>();
+  /** The UIDs of the resources that have ever wanted no backups. */
+  readonly #optedOut = new Set<string>();
+
+  constructor(
+    private readonly backend: Pick<Backend, "world" | "storage" | "bucket" | "oracle">,
+    private readonly fail: (oracle: string, what: string) => void,
+    private readonly coverage?: Coverage,
+  ) {
+    backend.bucket.listeners.push((verb, key, value) =>
+      verb === "write" ? this.#writing(key, value) : this.#deleting(key)
+    );
+    backend.world.store.listen(({ object: { metadata, spec, status }, before }) => {
+      if (spec.backupPolicy === "None") this.#optedOut.add(metadata.uid);
+      const { kind, phase } = status?.scheduledTransfer ?? {};
+      if (phase && phase !== before?.status?.scheduledTransfer?.phase) {
+        coverage?.add("transfers", `${kind} ${phase}`);
+      }
+    });
+  }
+
+  /** Checks the operator's request to drop a database. */
+  purging(id: string): void {
+    const stored = this.backend.storage.find(id);
+    if (stored === undefined || stored.copy || leftOf(stored) || !this.backend.storage.exists(stored)) return;
+    const unmarked = this.#backupsOf(id).find((folder) => !this.#has(parentOf(folder), END_MARKER));
+    if (unmarked !== undefined) this.fail("end-marker", `${id} is purged, but ${unmarked} has no end marker`);
+  }
+
+  #writing(key: string, value: unknown): void {
+    const folder = parentOf(key);
+    if (key.endsWith(END_MARKER)) this.coverage?.add("transfers", "end marker written");
+    if (key.endsWith(FILES.trial)) {
+      this.coverage?.add("transfers", "Trial committed");
+      if ((value as Trial).error !== undefined || this.streamed.has(`download ${folder}`)) return;
+      this.fail("backup-complete", `${folder} is verified, but no Job has loaded it`);
+    }
+    if (!key.endsWith(FILES.manifest)) return;
+    this.coverage?.add("transfers", `${(value as Manifest).request ? "" : "Scheduled"}Backup committed`);
+    if (this.streamed.has(`upload ${folder}`) && CONTENTS.every((file) => this.#has(folder, file))) return;
+    this.fail("backup-complete", `${folder} gets a manifest without a complete upload`);
+  }
+
+  #deleting(key: string): void {
+    const folder = parentOf(key);
+    if (!this.#has(folder, FILES.manifest)) return;
+    if (!key.endsWith(FILES.manifest)) return this.fail("backup-complete", `${key} goes before its manifest`);
+    this.coverage?.add("transfers", "backup expired");
+    const rules = {
+      "backup-last": this.#isLast(folder),
+      "backup-early": this.#isEarly(folder),
+      "backup-in-use": this.#isRead(folder),
+      "backup-unclaimed": this.#isUnclaimed(folder),
+    };
+    for (const [oracle, isBroken] of Object.entries(rules)) {
+      if (isBroken) this.fail(oracle, `${folder} is removed`);
+    }
+  }
+
+  #isLast(folder: string): boolean {
+    const { id, tags } = this.#manifest(folder).database;
+    const live = this.#sidesOf(id).find((each) => this.backend.storage.exists(each))?.cloud.tags;
+    if (live === undefined || live[TAG.namespaceUid] !== tags[TAG.namespaceUid]) return false;
+    if (this.#optedOut.has(live[TAG.uid] ?? "")) return false;
+    const newer = this.#backupsOf(id).filter((each) =>
+      each !== folder && this.#timeOf(each) >= this.#timeOf(folder)
+    );
+    return newer.length === 0 || (this.#isVerified(folder) && !newer.some((each) => this.#isVerified(each)));
+  }
+
+  #isEarly(folder: string): boolean {
+    const requested = this.#backupsOf(this.#manifest(folder).database.id).filter((each) =>
+      this.#manifest(each).request
+    );
+    if (requested.length > 10 && requested.includes(folder)) return false;
+    return this.backend.world.clock.now() < this.#timeOf(folder) + this.keepMs;
+  }
+
+  #isRead(folder: string): boolean {
+    return this.backend.world.store.all().flatMap((
+      { status },
+    ) => [status?.transfer, status?.scheduledTransfer])
+      .some((each) => each?.phase === "Filling" && folder.endsWith(`/${each.source.backup}`));
+  }
+
+  #isUnclaimed(folder: string): boolean {
+    const { id } = this.#manifest(folder).database;
+    return !this.#has(parentOf(folder), END_MARKER) &&
+      [id, ...this.#sidesOf(id).map(({ cloud }) => cloud.id)].every((each) =>
+        this.backend.oracle.isLost(each)
+      );
+  }
+
+  /** Returns the records of a database, except those that its moves have left behind or not filled. */
+  #sidesOf(id: string) {
+    return this.backend.storage.all().filter((each) =>
+      isSameDatabase(each.cloud.id, id) && !leftOf(each) && !each.copy
+    );
+  }
+
+  #backupsOf(id: string): string[] {
+    return this.backend.bucket.having(FILES.manifest).filter((each) =>
+      isSameDatabase(this.#manifest(each).database.id, id)
+    );
+  }
+
+  #isVerified(folder: string): boolean {
+    const trial = this.backend.bucket.objects.get(`${folder}/${FILES.trial}`)?.value as Trial | undefined;
+    return trial !== undefined && trial.error === undefined;
+  }
+
+  #timeOf(folder: string): number {
+    return Date.parse(this.#manifest(folder).dataTime);
+  }
+
+  #manifest(folder: string): Manifest {
+    return this.backend.bucket.objects.get(`${folder}/${FILES.manifest}`)!.value as Manifest;
+  }
+
+  #has(folder: string, file: string): boolean {
+    return this.backend.bucket.objects.has(`${folder}/${file}`);
+  }
+}
