@@ -235,6 +235,9 @@ export function classStatusOf(
   const own = classConditions(state).map(
     (c): Condition => {
       const same = before.find((b) => b.type === c.type);
+      // The first list of a bucket can be slow, and a restart is no news about it.
+      const isListing = c.type === "BackupsReady" && c.status === "Unknown";
+      if (isListing && same !== undefined && same.observedGeneration === metadata.generation) return same;
       const unchanged = same?.status === c.status && same.reason === c.reason &&
         isSameMessage(same.message, c.message);
       return {

@@ -48,7 +48,8 @@ export function nextScheduled(ctx: Context): Scheduled | undefined {
   const [database, facts] = [dumpableDatabase(ctx), backupFacts(ctx)];
   if (database === undefined || facts === undefined) return undefined;
   const plan = (kind: ScheduledKind, dueAt: number): Scheduled => {
-    const at = Math.max(dueAt, retryAt(ctx, kind, backups.settings));
+    // Only a success clears a failure, so that is retried even if a longer interval has made the work less urgent.
+    const at = dueAt === NEVER ? NEVER : retryAt(ctx, kind, backups.settings) ?? dueAt;
     return { kind, at: at > now || hasTurn(ctx, kind, database) ? at : nextTurnCheckAt(ctx) };
   };
   const backup = plan("ScheduledBackup", backupDueAt(ctx, facts, backups.settings, database));
@@ -83,11 +84,11 @@ function trialDueAt(
   );
 }
 
-/** An edit of the resource or its class, or a request to reconcile, ends the backoff. */
-function retryAt(ctx: Context, kind: ScheduledKind, { intervalMs }: BackupSettings): number {
+/** An edit of the resource or its class, a request to reconcile, or a restart ends the backoff. */
+function retryAt(ctx: Context, kind: ScheduledKind, { intervalMs }: BackupSettings): number | undefined {
   const { object, view, backoff } = ctx;
   const failure = object.status?.internal?.[FAILURE_FIELD[kind]];
-  if (failure === undefined) return NOW;
+  if (failure === undefined) return undefined;
   const failedAt = fromWallTime(ctx, Date.parse(failure.time));
   const changedAt = Math.max(backoff.resetAt, view.class.changedAt ?? LONG_AGO);
   if (!hasPassed(failure.time, view.wallNow) || changedAt > failedAt) return NOW;

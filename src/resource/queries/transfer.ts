@@ -152,7 +152,8 @@ export function refusalOf(ctx: Context): string | undefined {
     return `The request from ${request.time} has expired, because a request lasts ` +
       `${formatDuration(REQUEST_EXPIRY_MS)}. If you have just made it, correct your computer's clock.`;
   }
-  return obstacleTo(ctx, request.kind, request.providerId);
+  const bucketProblem = request.kind === "Backup" ? view.backups?.problem : undefined;
+  return obstacleTo(ctx, request.kind, request.providerId) ?? bucketProblem;
 }
 
 /**

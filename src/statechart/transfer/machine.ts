@@ -247,7 +247,9 @@ function isOnSchedule(ctx: Context): boolean {
 
 /** Returns when to raise `backup.due`, in monotonic milliseconds: when the next step of scheduled work would run. */
 export function scheduledStepAt(ctx: Context): number {
-  if (!isOnSchedule(ctx)) return NEVER;
+  const { series, problem } = ctx.view.backups ?? {};
+  // A step would fail before the bucket's first response, which wakes the actor.
+  if (!isOnSchedule(ctx) || (series === undefined && problem === undefined)) return NEVER;
   const event = classifyTransfer(ctx);
   if (event === "transfer.none") return nextScheduled(ctx)?.at ?? NEVER;
   const { dueAt, operation } = transferMachine.states[STATE_OF[event]]?.meta as StateMeta;
