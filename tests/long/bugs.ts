@@ -21,6 +21,9 @@ const WRITERS = "tests/e2e/transfers/move_writers_test.ts";
 const MOVE_STEPS = "tests/e2e/transfers/move_test.ts";
 const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
 const PLANS = "tests/simulation/transfers_test.ts";
+const BACKUP_PLANS = "tests/simulation/backups_test.ts";
+const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
+const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
 const POINTS = "tests/scenarios/copies/restore_points_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
 
@@ -757,5 +760,85 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/account/old_database_guard.ts",
     edit: ["specOf(resource).paused || ", ""],
     test: [POINTS, "Warning if its resource is paused"],
+  },
+  "a dump is removed before its manifest (backup-complete)": {
+    file: "src/account/backups/sweep.ts",
+    edit: ["[FILES.manifest, ...", "[..."],
+    test: [BACKUP_PLANS, "expires backups"],
+  },
+  "a backup is committed without its dump": {
+    file: "src/actor/operations/transfer/bucket.ts",
+    edit: ["!hasFiles(", "false && !hasFiles("],
+    test: ["tests/scenarios/backups/failures_test.ts", "vanishes before"],
+  },
+  "the newest backup expires (backup-last)": {
+    file: "src/resource/model/backups.ts",
+    edit: ["each[0], ", ""],
+    test: [BACKUP_PLANS, "stops taking"],
+  },
+  "the newest verified backup expires (backup-last)": {
+    file: "src/resource/model/backups.ts",
+    edit: [", each.find(isVerified)", ""],
+    test: [BACKUP_PLANS, "expires backups"],
+  },
+  "a backup expires before its time (backup-early)": {
+    file: "src/resource/model/backups.ts",
+    edit: ["+ keepMs", "+ keepMs / 2"],
+    test: [BACKUP_PLANS, "expires backups"],
+  },
+  "a backup expires during its restore (backup-in-use)": {
+    file: "src/account/backups/expiry.ts",
+    edit: [" || each.source.backup === id", ""],
+    test: [BACKUP_PLANS, "restores a backup"],
+  },
+  "the backups of a lost database expire (backup-unclaimed)": {
+    file: "src/account/backups/expiry.ts",
+    edit: ["ended.flatMap(ownIn)", "series.flatMap(ownIn)"],
+    test: [BACKUP_PLANS, "loses a database"],
+  },
+  "a deletion does not end the backups (end-marker)": {
+    file: "src/actor/operations/delete.ts",
+    edit: ["await env.backups.markEnded(", "void ("],
+    test: [BACKUP_PLANS, "deletes a database"],
+  },
+  "a purge does not end the backups (end-marker)": {
+    file: "src/account/purger.ts",
+    edit: ["await this.#endBackups(database, how);", ""],
+    test: [BACKUP_PLANS, "purges a database"],
+  },
+  "a backup from the future displaces the newest one": {
+    file: "src/resource/model/backups.ts",
+    edit: ["[sorted, past]", "[sorted]"],
+    test: [EXPIRY, "wrong clock"],
+  },
+  "a sweep removes a running backup": {
+    file: "src/account/backups/expiry.ts",
+    edit: ["each.backup === id || ", ""],
+    test: [EXPIRY, "running backup"],
+  },
+  "a backup expires before its copy begins": {
+    file: "src/account/backups/expiry.ts",
+    edit: ["specOf(object).restoreFrom?.backup === id", "false"],
+    test: [EXPIRY, "a copy needs"],
+  },
+  "a backup expires between a check and its restore": {
+    file: "src/account/backups/expiry.ts",
+    edit: ["each.source?.backup === id", "false"],
+    test: [EXPIRY, "a check needs"],
+  },
+  "a sweep removes backups by an outdated decision": {
+    file: "src/account/backups/sweep.ts",
+    edit: ["current = expiryNow(databaseKey)", "current = { backups, leftovers }"],
+    test: [EXPIRY, "under way"],
+  },
+  "another cluster's backups expire": {
+    file: "src/account/backups/expiry.ts",
+    edit: ["scope.includes(backup.database)", "true"],
+    test: [BACKUP_TENANCY, "another cluster"],
+  },
+  "a backup is restored for another tenant": {
+    file: "src/actor/operations/backup_source.ts",
+    edit: [" && mayRead(each)", ""],
+    test: [BACKUP_TENANCY, "created again"],
   },
 };

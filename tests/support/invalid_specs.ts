@@ -7,6 +7,7 @@ export type Case = readonly [field: string, fields: Fields];
 /** The name of the resource that the cases assume. */
 export const RESOURCE = "orders";
 
+const BACKUP = "20260301T093000Z-1a2b3c";
 const entries = (count: number) =>
   Object.fromEntries(Array.from({ length: count }, (_, n) => [`k${n}`, "v"]));
 const user = (name: string, secretRef?: Fields) => ({
@@ -65,7 +66,9 @@ export const INVALID_FIELDS: readonly Case[] = [
   ...each("users[0].secretRef", INVALID_SECRET_REFS, (ref) => ({ users: [user("app", ref as Fields)] })),
   ["users[0].connectionLimit", { users: [{ ...user("a"), connectionLimit: 0 }] }],
   ...each("users", [[user("app_user")], [user("app-")], [user("app"), user("app", { name: "other" })]]),
+  ["backupPolicy", { backupPolicy: "Daily" }],
   ...each("restoreFrom", [
+    ...["latest", `backup/${BACKUP}`].map((backup) => ({ database: { name: "a" }, backup })),
     { snapshot: "arn:aws:rds:eu-west-1:1:snapshot/a" },
     { database: { name: "My DB" } },
     { database: { name: "a", namespace: "a.b" } },
@@ -80,6 +83,7 @@ export const INVALID_COMBINATIONS: readonly Case[] = [
     {},
     { time: "2026-03-01T09:30:00Z" },
     { snapshot: "a", time: "2026-03-01T09:30:00Z" },
+    { snapshot: "a", backup: BACKUP },
     { snapshot: "a", database: { name: "a" } },
   ]),
   ...each("users", [
@@ -110,6 +114,7 @@ export const VALID_FIELDS: readonly Fields[] = [
   { databaseName: "my_orders-2", className: "" },
   { tags: { ...entries(14), "app.kubernetes.io/name": "", "Cost Center": "é 1" } },
   { restoreFrom: { database: { name: "a.b", namespace: "a" }, time: "2028-02-29T09:30:00.5+01:00" } },
+  { restoreFrom: { database: { name: "a" }, backup: BACKUP }, backupPolicy: "Scheduled" },
   { restoreFrom: { snapshot: "rds:orders-2026" } },
   {
     connectionSecretRef: { name: "main" },
@@ -124,6 +129,11 @@ export const VALID_FIELDS: readonly Fields[] = [
   },
 ];
 
+const BUCKET = { url: "s3://bucket", secretRef: { name: "bucket" } };
+const withBackups = (fields: unknown) => ({
+  provider: "postgres",
+  backups: { ...BUCKET, ...fields as Fields },
+});
 const SELECTOR = { matchLabels: { preview: "true" } };
 const grant = (targetNamespaceSelector: unknown) => ({ namespace: "default", targetNamespaceSelector });
 const expression = (operator: string, values?: string[]) => ({
@@ -162,6 +172,14 @@ export const INVALID_CLASSES: readonly Case[] = [
   ...each("defaults.recoveryWindow", NOT_DURATIONS, (recoveryWindow) => ({ defaults: { recoveryWindow } })),
   ...each("credentialsSecretRef", [{ name: "Not_a_name" }, { name: "a", namespace: "Bad NS" }]),
   ...each("tags", INVALID_TAGS),
+  ["backups", { backups: BUCKET }],
+  ...each("backups", [
+    ...["https://bucket", "s3://", "s3://bucket/../a", "s3://bucket//a", "s3://bucket/a b", "file://a"].map((
+      url,
+    ) => ({ url })),
+    ...[{ secretRef: undefined }, { secretRef: { name: "Not_a_name" } }],
+    ...[{ interval: "0s" }, { keep: "0s" }, { verifyInterval: "weekly" }, { verifyMaxSizeGb: -1 }],
+  ], withBackups),
   ["tags", { provider: "postgres", tags: { a: "b" } }],
   ["allowed.parameters", { allowed: { parameters: [{ name: "region" }] } }],
   ["allowed.parameters", { provider: "http", allowed: { parameters: [{ name: "multiAz" }] } }],
@@ -178,8 +196,9 @@ export const INVALID_CLASSES: readonly Case[] = [
   ]),
 ];
 
-/** Valid classes of the provider `aws-rds` that are close to a limit. */
+/** Valid classes of the provider `aws-rds`, unless they name another, that are close to a limit. */
 export const VALID_CLASSES: readonly Fields[] = [
+  withBackups({ url: "s3://my.bucket/a/b=c/", verifyInterval: "0s", verifyMaxSizeGb: 0 }),
   {
     allowed: {
       sizeGb: { min: 10, max: 10 },

@@ -6,14 +6,14 @@
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { parseDuration } from "../../../src/api/duration.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
-import { isOpen } from "../../../src/api/transfer.ts";
+import { isOpen, type ScheduledKind } from "../../../src/api/transfer.ts";
 import type { TransferIntent, TransferRequest } from "../../../src/api/transfer_request.ts";
 import { FILES } from "../../../src/backups/layout.ts";
 import { isUnanswered } from "../../../src/resource/model/transfer.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { type CrashPoint, keyOf } from "../../simulation/harness/plans/plan.ts";
 import { OWN_NAMESPACE } from "../../support/accounts.ts";
-import { MINUTE } from "../../support/fleet.ts";
+import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { SimulatedTransfers } from "../../support/transfers/transfers.ts";
@@ -23,6 +23,7 @@ type Settings = Partial<NonNullable<ClassSpec["backups"]>>;
 
 /** A little more than the poll interval, in which the bucket is listed and swept once. */
 export const SWEEP = 6 * MINUTE;
+export const DAY = 24 * HOUR;
 
 /** Starts an operator whose class "gold" has the servers `a` and `b`, and backups. Names default to `orders`. */
 export function setUpBackups(world: World, initial: Settings = {}) {
@@ -87,6 +88,23 @@ export function setUpBackups(world: World, initial: Settings = {}) {
       );
       return status(name).transfer!.phase;
     },
+    /** Moves the wall clock, and waits for what becomes due and for the sweep after that. */
+    skip(ms: number): Promise<void> {
+      world.clock.jumpWall(ms);
+      // The actors' timers are monotonic.
+      for (const runner of world.processes[0]!.operator.supervisor.runners) runner.resync();
+      return world.run(2 * SWEEP);
+    },
+    /** Waits until scheduled work of this kind is in a phase. */
+    reach: (kind: ScheduledKind, phase = "Filling") =>
+      world.waitFor(
+        () => status().scheduledTransfer?.kind === kind && status().scheduledTransfer?.phase === phase,
+        SWEEP,
+        10,
+      ),
+    /** Returns the key of one of a backup's files. */
+    fileOf: (id: string, file: keyof typeof FILES) =>
+      [...bucket.objects.keys()].find((key) => key.endsWith(`${id}/${FILES[file]}`))!,
     edit: (spec: Partial<ExternalDatabaseSpec>) => world.cluster.edit("default", "orders", spec),
     /** The IDs in `status.backups`. */
     listed: (name = "orders") => status(name).backups?.map(({ id }) => id) ?? [],

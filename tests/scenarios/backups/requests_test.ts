@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { backupTest } from "./backup_rig.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 backupTest("a backup is restored in place and copied, and a restore makes a backup due", {}, async (rig) => {
   const { world, transfers, status, ask, listed } = rig;
@@ -27,3 +27,65 @@ backupTest("a backup is restored in place and copied, and a restore makes a back
   assertEquals(has(), [true, true]);
   await world.waitFor(() => listed().length === 4, 10_000);
 });
+
+backupTest("a request for a backup that is applied again takes no second one", {}, async (rig) => {
+  const { world, ask, stored } = rig;
+  await rig.backedUp();
+  const time = new Date(world.clock.now()).toISOString();
+  await ask({ kind: "Backup" }, "orders", { time });
+  await ask({ kind: "Backup" });
+  rig.process.restart();
+  assertEquals([await ask({ kind: "Backup" }, "orders", { time }), stored().length], ["Complete", 3]);
+  await ask({ kind: "Backup" });
+  await world.run(SWEEP);
+  assertEquals([await ask({ kind: "Backup" }, "orders", { time }), stored().length], ["Refused", 4]);
+});
+
+backupTest("a backup restores a database that was dropped", {}, async (rig) => {
+  const { world } = rig;
+  const backup = await rig.backedUp("orders", { onMissing: "Report" });
+  world.cloud.remove(rig.status().providerId!);
+  await world.run(SWEEP);
+  await rig.skip(15 * DAY);
+  assertEquals([world.condition("orders", "BackedUp"), rig.listed()], ["False/BackupOverdue", [backup]]);
+  assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+  await world.available("orders");
+});
+
+const DAMAGE: Record<string, (rig: BackupRig, key: string, other: string) => unknown> = {
+  "missing": ({ bucket }, key) => bucket.objects.delete(key),
+  "cut": ({ bucket }, key) => bucket.tamper(key, { path: "", bytes: 1 }),
+  "changed": ({ bucket }, key) => bucket.tamper(key),
+  "another tenant's": ({ bucket }, key, other) => bucket.tamper(key, bucket.objects.get(other)),
+};
+for (const [what, damage] of Object.entries(DAMAGE)) {
+  for (const file of ["manifest", "description", "dump"] as const) {
+    backupTest(`a backup whose ${file} is ${what} is not restored`, {}, async (rig) => {
+      const { ask, fileOf } = rig;
+      const [backup, other] = [await rig.backedUp(), await rig.backedUp("other/theirs")];
+      await ask({ kind: "Backup" });
+      const intact = rig.listed()[1]!;
+      damage(rig, fileOf(backup, file), fileOf(other, file));
+      assertEquals(await ask({ kind: "Restore", backup }), file === "dump" ? "Failed" : "Refused");
+      await rig.world.run(SWEEP);
+      assertEquals([rig.transfers.oracle.commits, rig.transfers.leftovers()], [[], []]);
+      assertEquals(await ask({ kind: "Restore", backup: intact }), "Complete");
+    });
+  }
+}
+
+backupTest(
+  "backups with an unlisted key are reported and kept, and restore once it is listed",
+  {},
+  async (rig) => {
+    const backup = await rig.backedUp();
+    rig.setKeys("second");
+    await rig.skip(15 * DAY);
+    assertEquals([rig.backupsReady(), rig.stored()[0]], ["False/UnreadableBackups", backup]);
+    assertEquals(await rig.ask({ kind: "Restore", backup }), "Refused");
+    rig.configure({ keep: "30d" });
+    rig.setKeys("second first");
+    await rig.world.waitFor(() => rig.backupsReady() === "True/Available");
+    assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+  },
+);

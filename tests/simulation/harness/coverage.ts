@@ -16,6 +16,8 @@ type Kind = (typeof KINDS)[number];
 
 /** Condition reasons that should each occur at least once in a thousand simulation runs. */
 const COMMON_REASONS: readonly Reason[] = [
+  "BackupFailed",
+  "BucketUnavailable",
   "Conflict",
   "CopyFailed",
   "CopyQueued",
@@ -46,6 +48,9 @@ const RECOVERY_STEPS = ["lock", "recovery", "blocked purge", "postponement", "pu
 /** What should happen as often in transfers. */
 const TRANSFER_STEPS = [
   ...TRANSFER_KINDS.flatMap((kind) => [`${kind} committed`, `${kind} Aborting`]),
+  "backup restored",
+  "backup expired",
+  "end marker written",
   "replaced data purged",
   "old database purged",
   "old database erased",

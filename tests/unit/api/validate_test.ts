@@ -55,7 +55,7 @@ Deno.test("the operator refuses the stored specs that the API server would refus
 
 Deno.test("the operator refuses the tags, limits and overrides of a stored class that the API server would refuse", () => {
   const problem = (fields: object) => checkClass({ provider: "aws-rds", ...fields }).problem ?? "";
-  const checked = /^(tags|allowed\.(sizeGb|recoveryWindow|parameters))$/;
+  const checked = /^(tags|backups|allowed\.(sizeGb|recoveryWindow|parameters))$/;
   for (const [field, fields] of INVALID_CLASSES.filter(([field]) => checked.test(field))) {
     assertStringIncludes(problem(fields), `spec.${field}`, JSON.stringify(fields));
   }

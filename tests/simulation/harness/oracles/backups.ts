@@ -22,8 +22,8 @@ const parentOf = (key: string) => key.slice(0, key.lastIndexOf("/"));
 const CONTENTS = [FILES.description, FILES.dump, FILES.privileges];
 
 export class BackupOracle {
-  /** The class's `keep`, less the most that an operator's clock can be wrong. */
-  keepMs = 0;
+  /** The class's `keep`, unless an operator's clock can be wrong. */
+  keepMs: number | undefined;
   /** What Jobs that succeeded have done, as `direction folder`. */
   readonly streamed = new Set<string>();
   /** The UIDs of the resources that have ever wanted no backups. */
@@ -52,6 +52,22 @@ export class BackupOracle {
     if (stored === undefined || stored.copy || leftOf(stored) || !this.backend.storage.exists(stored)) return;
     const unmarked = this.#backupsOf(id).find((folder) => !this.#has(parentOf(folder), END_MARKER));
     if (unmarked !== undefined) this.fail("end-marker", `${id} is purged, but ${unmarked} has no end marker`);
+  }
+
+  /** Lists the resources that are in sync, but still lack a backup or its trial. */
+  unfinished(): string[] {
+    return this.backend.world.store.all().flatMap(({ metadata: { name }, status = {} }) => {
+      const reason = (type: string) => status.conditions?.find((each) => each.type === type)?.reason;
+      if (status.scheduledTransfer) return `${name} has a scheduled transfer`;
+      if (
+        reason("Ready") !== "Available" || reason("Synced") !== "Available" ||
+        reason("BackedUp") === "BackupsDisabled"
+      ) return [];
+      const isTried = this.#backupsOf(status.providerId ?? "").some((each) => this.#has(each, FILES.trial));
+      const isSettled = ["BackedUp", "TrialFailed"].includes(reason("BackedUp") ?? "") &&
+        !status.internal?.trialFailure;
+      return isTried && isSettled ? [] : `${name} lacks a backup or its trial (${reason("BackedUp")})`;
+    });
   }
 
   #writing(key: string, value: unknown): void {
@@ -100,7 +116,7 @@ export class BackupOracle {
       this.#manifest(each).request
     );
     if (requested.length > 10 && requested.includes(folder)) return false;
-    return this.backend.world.clock.now() < this.#timeOf(folder) + this.keepMs;
+    return this.keepMs !== undefined && this.backend.world.clock.now() < this.#timeOf(folder) + this.keepMs;
   }
 
   #isRead(folder: string): boolean {

@@ -351,6 +351,9 @@ export class DataOracle {
     const transfer = status?.transfer;
     if (by === "user" || transfer === undefined || transfer.phase === before?.status?.transfer?.phase) return;
     this.coverage?.add("transfers", `${transfer.kind} ${transfer.phase}`);
+    if (transfer.phase === "Complete" && transfer.source.backup) {
+      this.coverage?.add("transfers", "backup restored");
+    }
     if (transfer.phase !== "Failed" && transfer.phase !== "Canceled") return;
     const { kind, phase, request } = transfer;
     const decider = this.storage.find(kind === "Move" ? transfer.source.providerId : transfer.target);

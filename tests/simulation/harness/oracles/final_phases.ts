@@ -61,13 +61,14 @@ export function checkOperatorConvergence(world: PlannedWorld, safety: SafetyOrac
   const isBreakerOpen = [...world.working?.operator.accounts() ?? []].some(({ breaker }) => breaker.isOpen);
   const data = world.transfers?.oracle;
   const unpurged = safety.recovery.unpurged(isBreakerOpen, (id) => data?.mayStay(id) ?? false);
+  const backups = world.plan.backups ? world.transfers!.backupOracle.unfinished() : [];
   return [
     ...[...data?.closed() ?? [], ...data?.stillOpen() ?? []].map((what): Problem => ({
       oracle: "one-writer",
       what,
     })),
     ...data?.unpurged().map((what): Problem => ({ oracle: "purge-expired", what })) ?? [],
-    ...convergenceProblems(world, safety).map((what): Problem => ({ oracle: "L1", what })),
+    ...[...convergenceProblems(world, safety), ...backups].map((what): Problem => ({ oracle: "L1", what })),
     ...unpurged.map((what): Problem => ({ oracle: "purge-expired", what })),
   ];
 }

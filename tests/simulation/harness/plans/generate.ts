@@ -12,6 +12,7 @@ import type { ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import type { CloudSettings } from "../../../../src/providers/simulated/settings.ts";
 import { HEALTHY_CLUSTER, type KubeFaults } from "../../../support/kube/faults.ts";
 import { Rng } from "../random.ts";
+import { drawBackups } from "./backups.ts";
 import {
   type Action,
   type ConsoleChange,
@@ -32,7 +33,7 @@ import { drawTransfers } from "./transfers.ts";
 const MINUTE = 60_000;
 
 export function drawPlan(seed: number): Plan {
-  return drawTransfers(drawRecovery(drawPlanWithoutRecovery(seed)));
+  return drawBackups(drawTransfers(drawRecovery(drawPlanWithoutRecovery(seed))));
 }
 
 /** Generates a plan whose provider deletes databases at once, as a cloud does. */

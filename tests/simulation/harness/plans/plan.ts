@@ -8,6 +8,7 @@ import type { CallVerb } from "../../../../src/providers/classify.ts";
 import type { CloudSettings } from "../../../../src/providers/simulated/settings.ts";
 import type { KubeVerb } from "../../../support/kube/api.ts";
 import { HEALTHY_CLUSTER, type KubeFaults } from "../../../support/kube/faults.ts";
+import type { BucketFault } from "../../../support/transfers/bucket.ts";
 
 export const OUTAGES = [
   "unavailable",
@@ -95,6 +96,9 @@ export type Action =
   /** Requests a restore from the newest data that a move has left behind. */
   | { readonly do: "restoreMoved"; readonly name: string }
   | { readonly do: "move"; readonly name: string; readonly onlyCheck?: boolean }
+  | { readonly do: "backUp"; readonly name: string }
+  /** Requests a restore from the `nth` listed backup or, with `copy`, creates that resource from it. */
+  | { readonly do: "restoreBackup"; readonly name: string; readonly nth: number; readonly copy?: string }
   /** Withdraws the request for a transfer. */
   | { readonly do: "cancel"; readonly name: string }
   // Changes and faults in the cluster.
@@ -148,6 +152,7 @@ export type Action =
   /** Another login opens a session on the `nth` locked database, so that a purge is rejected. */
   | { readonly do: "session"; readonly nth: number; readonly ms: number }
   | { readonly do: "serverOutage"; readonly nth: number; readonly ms: number }
+  | { readonly do: "bucketFault"; readonly fault: BucketFault; readonly ms: number }
   /** Backs up the `nth` server, and restores that backup `ms` later. */
   | { readonly do: "rollBack"; readonly nth: number; readonly ms: number }
   /** Drops a resource's database on its server. With `recreates`, an empty one takes its name. */
@@ -206,6 +211,17 @@ export interface Plan {
     readonly jobFaultRate: number;
     /** The longest time that a Job reads, in milliseconds. */
     readonly jobMs: number;
+  };
+  /**
+   * Set if the default class has backups, which needs `transfers`. When the faults end, the class goes back to the
+   * default durations, so that the run becomes idle.
+   */
+  readonly backups?: {
+    readonly interval: string;
+    readonly keep: string;
+    readonly verifyInterval: string;
+    /** How long the bucket takes to respond. */
+    readonly latencyMs: number;
   };
   readonly missingGraceMs?: number;
   readonly pollMs: number;

@@ -85,6 +85,13 @@ function act(world: PlannedWorld, action: Action): void {
       const leftBehind = store.get(key).status?.leftBehind?.at(-1)?.name ?? "";
       return requestTransfer(transfers!, action.name, { kind: "Restore", leftBehind });
     }
+    case "backUp":
+      return requestTransfer(transfers!, action.name, { kind: "Backup" });
+    case "restoreBackup":
+      return restoreBackup(world, action);
+    case "bucketFault":
+      transfers!.bucket.fault = action.fault;
+      return void clock.setTimeout(() => transfers!.bucket.fault = undefined, action.ms);
     case "dropData": {
       const stored = transfers!.storage.find(store.get(key).status?.providerId ?? "");
       if (stored === undefined || !transfers!.storage.acceptsWrites(stored)) return;
@@ -363,4 +370,19 @@ function faultOf({ kind, retryAfterS }: Action & { readonly do: "cloudOutage" })
     default:
       return { response: API_ERRORS[kind], effect: "none" };
   }
+}
+
+function restoreBackup(
+  { store, transfers }: PlannedWorld,
+  { name, nth, copy }: Extract<Action, { do: "restoreBackup" }>,
+): void {
+  const { spec, status } = store.get(keyOf(name));
+  const backup = nthOf(status?.backups ?? [], nth)?.id;
+  if (backup === undefined) return;
+  if (copy === undefined) return requestTransfer(transfers!, name, { kind: "Restore", backup });
+  store.create(keyOf(copy), {
+    ...spec,
+    recoveryWindow: "0s",
+    restoreFrom: { database: keyOf(name), backup },
+  });
 }

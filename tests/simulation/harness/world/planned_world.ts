@@ -1,4 +1,5 @@
 /** A world that follows a plan: it injects seeded faults and restarts the processes that exit. @module */
+import { parseDuration } from "../../../../src/api/duration.ts";
 import type { Operator, OperatorDeps } from "../../../../src/controller/manager.ts";
 import type { DatabaseProvider } from "../../../../src/providers/provider.ts";
 import { parseSettings } from "../../../../src/providers/simulated/settings.ts";
@@ -58,11 +59,18 @@ export class PlannedWorld extends World {
     const cloud = { random: new Rng(plan.seed, "cloud"), jitter: parseSettings({}).jitter, ...plan.cloud };
     super(cloud, { clock, kube, plan, fail, coverage });
     this.#lease = plan.lease ?? plan.replicas === 2 ? new SimulatedLease() : undefined;
-    this.#classes = plan.adoption === "class" ? new FakeClasses(clock) : undefined;
+    this.#classes = plan.adoption === "class" || plan.backups ? new FakeClasses(clock) : undefined;
     this.#applyClass();
     if (plan.transfers !== undefined) {
       const rng = new Rng(plan.seed, "jobs");
-      const faults = ["fails", "killed", "lost", "vanishes", "pending"] as const;
+      const faults = [
+        "fails",
+        "killed",
+        "lost",
+        "vanishes",
+        "pending",
+        ...plan.backups ? ["unloadable" as const] : [],
+      ] as const;
       this.transfers = new SimulatedTransfers(this, {
         random: rng,
         fail: fail!,
@@ -76,6 +84,7 @@ export class PlannedWorld extends World {
         rng.int(500, jobMs),
       ];
     }
+    if (plan.backups !== undefined) this.#setUpBucket(plan.backups);
     for (const action of plan.actions) {
       clock.setTimeout(() => perform(this, action), action.at);
     }
@@ -109,10 +118,10 @@ export class PlannedWorld extends World {
   }
 
   /**
-   * Allows `namespace` to adopt database `id`, by editing the default class. Does nothing without classes.
+   * Allows `namespace` to adopt database `id`, by editing the default class. Needs `adoption: "class"`.
    */
   grant(namespace: string, id: string): void {
-    if (this.#classes === undefined) return;
+    if (this.plan.adoption !== "class") return;
     this.#grants.push({ namespace, providerIds: [id] });
     this.#applyClass();
   }
@@ -122,8 +131,24 @@ export class PlannedWorld extends World {
       this.#grants.some((grant) => grant.namespace === namespace && grant.providerIds.includes(id));
   }
 
+  #setUpBucket({ keep, latencyMs }: NonNullable<Plan["backups"]>): void {
+    const { bucket, backupOracle } = this.transfers!;
+    const hasWrongClock = this.plan.skews !== undefined ||
+      this.plan.actions.some((each) => each.do === "skew");
+    backupOracle.keepMs = hasWrongClock ? undefined : parseDuration(keep);
+    bucket.latencyMs = latencyMs;
+    this.#classes!.writeSecret("operator", "bucket", { ageIdentity: "key" });
+  }
+
   #applyClass(): void {
-    this.#classes?.apply("standard", { provider: "simulated", adoption: [...this.#grants] }, {
+    const { latencyMs: _, ...durations } = this.plan.backups ?? {};
+    const backups = {
+      url: "s3://bucket",
+      secretRef: { name: "bucket" },
+      ...(!this.#faultsEnded && durations),
+    };
+    const spec = this.plan.backups ? { provider: "postgres", backups } : { provider: "simulated" };
+    this.#classes?.apply("standard", { ...spec, adoption: [...this.#grants] }, {
       isDefault: true,
     });
   }
@@ -195,6 +220,10 @@ export class PlannedWorld extends World {
     this.store.installCrd();
     this.cloud.faults.clear();
     if (this.transfers) this.transfers.faultRate = 0;
+    if (this.plan.backups) {
+      this.transfers!.bucket.fault = undefined;
+      this.#applyClass();
+    }
     for (const server of this.transfers?.servers.all ?? []) server.start();
     this.cloud.configure({
       account: ACCOUNT,

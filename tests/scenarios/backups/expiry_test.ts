@@ -1,0 +1,231 @@
+/**
+ * Which backups expire, and the end markers that let the last ones go.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
+import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { requestTransfer } from "../../support/transfers/requests.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+
+backupTest(
+  "backups expire after keep, except the newest and the newest verified one",
+  { keep: "3d" },
+  async (rig) => {
+    const { skip, stored, jobs } = rig;
+    await rig.backedUp();
+    for (let day = 0; day < 3; day++) await skip(DAY);
+    const [verified, , third, newest] = stored();
+    assertEquals(rig.status().backups!.map(({ purgeAt }) => purgeAt !== undefined), [
+      false,
+      true,
+      true,
+      false,
+    ]);
+    jobs.fate = () => ["fails", 0];
+    await skip(DAY);
+    assertEquals(stored(), [verified, third, newest]);
+    await skip(365 * DAY);
+    assertEquals([stored(), rig.listed()], [[verified, newest], [verified, newest]]);
+  },
+);
+
+backupTest(
+  "a backup that a wrong clock dated in the future neither stops nor expires later ones",
+  {},
+  async (rig) => {
+    await rig.backedUp();
+    await rig.skip(365 * DAY);
+    await rig.skip(-365 * DAY);
+    const both = rig.stored();
+    rig.jobs.fate = () => ["fails", 0];
+    await rig.skip(15 * DAY);
+    assertEquals([both.length, rig.stored()], [2, both]);
+  },
+);
+
+backupTest("backups that cannot be loaded never replace the verified one", {}, async (rig) => {
+  const good = await rig.backedUp();
+  rig.jobs.fate = () => ["unloadable", 0];
+  await rig.skip(15 * DAY);
+  await rig.skip(15 * DAY);
+  assertEquals([rig.stored()[0], rig.stored().length, rig.world.condition("orders", "BackedUp")], [
+    good,
+    2,
+    "False/TrialFailed",
+  ]);
+});
+
+backupTest("only ten requested backups are kept", {}, async (rig) => {
+  const all = [await rig.backedUp()];
+  await rig.world.run(SWEEP);
+  for (let n = 0; n < 12; n++) {
+    await rig.ask({ kind: "Backup" });
+    all.push(rig.listed().at(-1)!);
+    await rig.world.run(10_000);
+  }
+  assertEquals(rig.stored(), all.toSpliced(1, 2));
+});
+
+const READERS: Record<string, (rig: BackupRig, backup: string) => unknown> = {
+  "a restore": ({ transfers }, backup) => requestTransfer(transfers, "orders", { kind: "Restore", backup }),
+  "a check": ({ ask }, backup) => ask({ kind: "Restore", backup }, "orders", { generation: undefined }),
+  "a copy": ({ create, world }, backup) => {
+    world.cloud.configure({ provisionMs: MINUTE });
+    create("copy", { restoreFrom: { database: { name: "orders" }, backup } });
+  },
+};
+for (const [reader, read] of Object.entries(READERS)) {
+  backupTest(`a backup that is due stays while ${reader} needs it`, { verifyInterval: "0s" }, async (rig) => {
+    const { world, stored } = rig;
+    rig.create();
+    await world.run(SWEEP);
+    await rig.ask({ kind: "Backup" });
+    const backup = stored()[0]!;
+    rig.jobs.fate = () => ["succeeds", SWEEP];
+    await read(rig, backup);
+    await world.run(5_000);
+    rig.configure({ keep: "1m" });
+    await world.run(reader === "a check" ? MINUTE : SWEEP - 10_000);
+    assertEquals(stored()[0], backup);
+    await world.run(2 * SWEEP);
+    assert(!stored().includes(backup));
+  });
+}
+
+backupTest("a sweep leaves a running backup and unknown objects alone", {}, async (rig) => {
+  rig.bucket.tamper("default/orders/notes.txt");
+  rig.jobs.fate = (kind) => ["succeeds", kind === "Trial" ? 0 : SWEEP];
+  await rig.backedUp();
+  assertEquals([rig.jobs.started, rig.bucket.having("notes.txt").length], [2, 1]);
+});
+
+backupTest("a sweep that is under way notices that backups are wanted again", {}, async (rig) => {
+  const { bucket } = rig;
+  const verified = await rig.backedUp();
+  await rig.ask({ kind: "Backup" });
+  rig.edit({ backupPolicy: "None" });
+  bucket.latencyMs = 1_000;
+  bucket.listeners.push(() => rig.edit({ backupPolicy: "Scheduled", paused: true }));
+  await rig.skip(15 * DAY);
+  assertEquals(rig.stored(), [verified]);
+});
+
+/** What happens to `orders`, and whether its last backup then outlasts `keep`. */
+const FATES: Record<string, readonly [(rig: BackupRig) => unknown, boolean]> = {
+  "wants no backups": [({ edit }) => edit({ backupPolicy: "None" }), false],
+  "is paused": [({ edit }) => edit({ paused: true }), true],
+  "is unreachable": [({ transfers }) => transfers.servers.of("a")!.stop(), true],
+  "is retained": [(rig) => deleteWith(rig, { deletionPolicy: "Retain" }), true],
+  "is locked": [(rig) => deleteWith(rig, { recoveryWindow: "30d" }), true],
+  "is purged": [(rig) => deleteWith(rig, { recoveryWindow: "1m" }), false],
+  "is dropped with its resource": [(rig) => deleteWith(rig, { recoveryWindow: "0s" }), false],
+};
+for (const [what, [happen, stays]] of Object.entries(FATES)) {
+  backupTest(`the last backup of a database that ${what} ${stays ? "stays" : "expires"}`, {}, async (rig) => {
+    const backup = await rig.backedUp();
+    await happen(rig);
+    await rig.world.run(2 * SWEEP);
+    assertEquals(rig.stored(), [backup]);
+    await rig.skip(15 * DAY);
+    assertEquals(rig.bucket.objects.size, stays ? Object.keys(FILES).length : 0);
+    assertEquals(isNamedAsUnclaimed(rig), false);
+  });
+}
+
+async function deleteWith({ edit, world }: BackupRig, spec: Parameters<BackupRig["edit"]>[0]): Promise<void> {
+  edit(spec);
+  await world.run(5_000);
+  await world.delete("orders");
+}
+
+function isNamedAsUnclaimed({ classes }: BackupRig): boolean {
+  return JSON.stringify(classes.get("gold")!.status!.conditions).includes(
+    "s3://bucket/prefix/default/orders/",
+  );
+}
+
+for (const recoveryWindow of ["0s", "1m"]) {
+  for (const fault of ["down", "slow"] as const) {
+    backupTest(
+      `a purge after ${recoveryWindow} waits for a bucket that is ${fault}, but no finalizer does`,
+      {},
+      async (rig) => {
+        const { world, bucket } = rig;
+        await rig.backedUp("orders", { recoveryWindow });
+        const id = rig.status().providerId;
+        bucket.fault = fault;
+        await world.delete("orders", MINUTE);
+        await world.run(SWEEP);
+        rig.process.restart();
+        await world.run(SWEEP);
+        assertEquals(world.database(id)?.state, "Locked");
+        bucket.fault = undefined;
+        await world.waitFor(() => world.database(id) === undefined, HOUR, MINUTE);
+        assertEquals(bucket.having(END_MARKER).length, 1);
+      },
+    );
+  }
+}
+
+backupTest("a database that is recovered after its end marker was written loses that", {}, async (rig) => {
+  const { world, bucket } = rig;
+  await rig.backedUp("orders", { recoveryWindow: "1m" });
+  const { providerId } = rig.status();
+  bucket.fault = "losesResponses";
+  await world.delete("orders");
+  await world.waitFor(() => bucket.having(END_MARKER).length === 1, 2 * SWEEP, 1_000);
+  rig.create("orders", { providerId });
+  await world.available("orders");
+  bucket.fault = undefined;
+  await world.run(2 * SWEEP);
+  assertEquals([bucket.having(END_MARKER), rig.stored().length], [[], 1]);
+});
+
+backupTest(
+  "backups without a database or a valid end marker stay, and the class names them",
+  {},
+  async (rig) => {
+    const { world, bucket } = rig;
+    const backup = await rig.backedUp("orders", { onMissing: "Report" });
+    await rig.ask({ kind: "Backup" });
+    world.cloud.remove(rig.status().providerId!);
+    await world.run(2 * SWEEP);
+    assertEquals(isNamedAsUnclaimed(rig), false);
+    await world.delete("orders", HOUR, 1_000);
+    bucket.tamper(rig.fileOf(backup, "dump").split(backup)[0] + END_MARKER);
+    await rig.skip(15 * DAY);
+    assertEquals([rig.stored().length, isNamedAsUnclaimed(rig)], [2, true]);
+  },
+);
+
+backupTest(
+  "the class does not offer to remove the backups of a retained database whose server is down",
+  {},
+  async (rig) => {
+    await rig.backedUp();
+    await deleteWith(rig, { deletionPolicy: "Retain" });
+    rig.transfers.servers.of("a")!.stop();
+    await rig.world.run(2 * SWEEP);
+    assertEquals(isNamedAsUnclaimed(rig), false);
+    rig.process.restart();
+    await rig.world.run(2 * SWEEP);
+    assertEquals(isNamedAsUnclaimed(rig), false);
+  },
+);
+
+backupTest(
+  "a moved database keeps its backups, and the purge of the old one ends nothing",
+  {},
+  async (rig) => {
+    const { world } = rig;
+    const backup = await rig.backedUp();
+    const old = rig.status().providerId;
+    await rig.ask({ kind: "Move" });
+    rig.transfers.age(7 * DAY);
+    await world.waitFor(() => world.database(old) === undefined, HOUR, MINUTE);
+    assertEquals(rig.bucket.requests.filter((each) => each.endsWith(END_MARKER)), []);
+    assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+  },
+);

@@ -1,0 +1,76 @@
+/**
+ * Scheduled backups and trials hold up nothing else.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { databaseOf, MINUTE } from "../../support/fleet.ts";
+import { restoreOf } from "../../support/transfers/requests.ts";
+import { type BackupRig, backupTest, SWEEP } from "./backup_rig.ts";
+
+/** Each of these ends within a minute, while the scheduled Job would take five. */
+const WORK: Record<string, (rig: BackupRig) => Promise<void>> = {
+  "a restore": async ({ ask, transfers }) =>
+    assertEquals(await ask(restoreOf(transfers, "source")), "Complete"),
+  "a move": async ({ ask }) => assertEquals(await ask({ kind: "Move" }), "Complete"),
+  "a requested backup": async ({ ask }) => assertEquals(await ask({ kind: "Backup" }), "Complete"),
+  "a deletion": ({ world }) => world.delete("orders"),
+  "a repair": ({ world, status }) => {
+    world.cloud.edit(status().providerId!, { sizeGb: 5 });
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
+    return world.waitFor(() => databaseOf(world, "orders").sizeGb === 20);
+  },
+  "a rotation": ({ world }) => {
+    const password = () => world.secrets.read("orders-connection")!["password"];
+    const before = password();
+    world.cluster.annotate("default", "orders", { [ANNOTATION.rotatePassword]: "now" });
+    return world.waitFor(() => password() !== before);
+  },
+};
+
+for (const kind of ["ScheduledBackup", "Trial"] as const) {
+  for (const [what, work] of Object.entries(WORK)) {
+    backupTest(`${what} does not wait for a ${kind}`, {}, async (rig) => {
+      const { world, jobs } = rig;
+      await rig.backedUp("source");
+      jobs.fate = (each) => ["succeeds", each === kind ? 5 * MINUTE : 0];
+      rig.create();
+      await rig.reach(kind);
+      jobs.fate = () => ["succeeds", 0];
+      const began = world.clock.now();
+      await work(rig);
+      assert(world.clock.now() - began < MINUTE);
+      await world.run(SWEEP);
+      assertEquals([rig.transfers.leftovers(), world.events.filter(({ reason }) => /Failed/.test(reason))], [
+        [],
+        [],
+      ]);
+      assertEquals(world.condition("orders", "BackedUp"), what === "a deletion" ? "none" : "True/BackedUp");
+    });
+  }
+
+  backupTest(`a ${kind} is cleaned up after its database is dropped`, {}, async (rig) => {
+    const { world, jobs } = rig;
+    jobs.fate = (each) => ["succeeds", each === kind ? 20 * MINUTE : 0];
+    rig.create("orders", { onMissing: "Report" });
+    await rig.reach(kind);
+    world.cloud.remove(rig.status().providerId!);
+    await world.run(30 * MINUTE);
+    assertEquals([rig.status().scheduledTransfer, jobs.existing.size], [undefined, 0]);
+  });
+}
+
+backupTest(
+  "a check can be confirmed after backups and trials",
+  { interval: "1m", verifyInterval: "1m" },
+  async (rig) => {
+    const intent = { kind: "Restore", backup: await rig.backedUp() } as const;
+    await rig.ask(intent, "orders", { generation: undefined });
+    const { transfer } = rig.status();
+    assert(transfer?.phase === "Checked");
+    await rig.world.waitFor(() => rig.jobs.started === 5, SWEEP);
+    assertEquals(rig.status().transfer, transfer);
+    assertEquals(await rig.ask(intent, "orders", { generation: transfer.generation }), "Complete");
+  },
+);

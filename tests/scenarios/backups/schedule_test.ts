@@ -1,0 +1,152 @@
+/**
+ * When backups and trials run, and what they cost in between.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { FILES } from "../../../src/backups/layout.ts";
+import { assertQuiet, fleet, HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
+import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
+
+backupTest("backups and trials follow their intervals, although the actor hibernates", {
+  interval: "1h",
+  verifyInterval: "150m",
+}, async (rig) => {
+  const { world, status } = rig;
+  await rig.backedUp();
+  const seen = new Set<string>();
+  world.store.listen(() =>
+    seen.add(`${world.condition("orders", "Ready")} ${world.condition("orders", "Synced")}`)
+  );
+  await world.run(58 * MINUTE);
+  assertEquals([[...rig.process.operator.supervisor.runners][0]!.hibernating, rig.listed().length], [
+    true,
+    1,
+  ]);
+  await world.run(2 * HOUR + 3 * MINUTE);
+  assertEquals(status().backups!.map(({ verifiedAt }) => verifiedAt !== undefined), [
+    true,
+    false,
+    true,
+    false,
+  ]);
+  assertEquals([...seen], ["True/Available True/Available"]);
+  assertEquals([status().transfer, status().transferHistory, rig.transfers.leftovers()], [
+    undefined,
+    undefined,
+    [],
+  ]);
+  assertEquals([world.condition("orders", "BackedUp"), rig.backupsReady()], [
+    "True/BackedUp",
+    "True/Available",
+  ]);
+});
+
+backupTest(
+  "an idle class only lists its bucket, and a restart or a lost status starts no backup",
+  {},
+  async (rig) => {
+    const { world, bucket, jobs, classes } = rig;
+    const backup = await rig.backedUp();
+    await world.run(SWEEP);
+    const verbs = () =>
+      bucket.requests.splice(0).filter((each) => !each.includes("_probe")).map((each) => each.split(" ")[0]);
+    verbs();
+    await assertQuiet(world, 3 * POLL_INTERVAL);
+    assertEquals(bucket.requests.splice(0), ["list ", "list ", "list "]);
+
+    const writes = classes.writes.length;
+    bucket.latencyMs = 3_000;
+    rig.process.restart();
+    await assertQuiet(world, MINUTE);
+    assertEquals([verbs(), classes.writes.length], [["list", "read", "read"], writes]);
+
+    world.cluster.setStatus("default", "orders", {});
+    await world.run(SWEEP);
+    assertEquals([rig.listed(), jobs.started], [[backup], 2]);
+  },
+);
+
+backupTest("a hundred databases that are due at once take turns, and leave one to users", {}, async (rig) => {
+  const { world, jobs } = rig;
+  rig.configure({}, { backups: undefined });
+  const names = await fleet(world, 100);
+  const running = new Map<string, string | undefined>();
+  const most = { all: 0, trials: 0 };
+  world.store.listen(({ object }) => {
+    const kinds = [...running.set(object.metadata.name, object.status?.scheduledTransfer?.kind).values()];
+    most.all = Math.max(most.all, kinds.filter(Boolean).length);
+    most.trials = Math.max(most.trials, kinds.filter((kind) => kind === "Trial").length);
+  });
+  jobs.fate = (kind) => ["succeeds", kind === "Backup" ? 0 : 20_000];
+  world.cluster.latencyMs = 20;
+  rig.configure({});
+  await world.waitFor(() => jobs.started === 2);
+  const waiting = names.find((name) => running.get(name) === undefined);
+  assertEquals([await rig.ask({ kind: "Backup" }, waiting), rig.stored().length], ["Complete", 1]);
+  jobs.fate = () => ["succeeds", 0];
+  await world.waitFor(() => rig.bucket.having(FILES.trial).length === 100, 10 * MINUTE, 5_000);
+  assertEquals([most, jobs.started], [{ all: 2, trials: 1 }, 200]);
+});
+
+for (
+  const [settings, reason] of [[{ verifyInterval: "0s" }, "BackedUp"], [
+    { verifyMaxSizeGb: 0 },
+    "Unverified",
+  ]] as const
+) {
+  backupTest(`a class with ${JSON.stringify(settings)} runs no trial`, settings, async (rig) => {
+    rig.create();
+    await rig.world.run(SWEEP);
+    assertEquals([rig.world.condition("orders", "BackedUp"), rig.jobs.started], [`True/${reason}`, 1]);
+  });
+}
+
+const WITHOUT_BACKUPS = [
+  [{ backupPolicy: "None" }, "BackupsDisabled"],
+  [{ paused: true }, "Paused"],
+  [{ managementPolicy: "ObserveOnly" }, "BackupsDisabled"],
+] as const;
+for (const [spec, reason] of WITHOUT_BACKUPS) {
+  backupTest(`${JSON.stringify(spec)} ends a running backup, and allows no other`, {}, async (rig) => {
+    const { world } = rig;
+    rig.create();
+    await rig.reach("ScheduledBackup");
+    rig.edit({ ...spec, providerId: rig.status().providerId });
+    await world.run(SWEEP);
+    assertEquals([world.condition("orders", "BackedUp"), rig.transfers.leftovers()], [`False/${reason}`, []]);
+    assertEquals([await rig.ask({ kind: "Backup" }), rig.stored(), rig.jobs.started], ["Refused", [], 1]);
+  });
+}
+
+backupTest(
+  "a class that turns backups off ends the running one, and keeps the bucket as it is",
+  {},
+  async (rig) => {
+    rig.create();
+    await rig.reach("Trial");
+    rig.configure({}, { backups: undefined });
+    await rig.skip(15 * DAY);
+    assertEquals([rig.world.condition("orders", "BackedUp"), rig.backupsReady()], ["none", "none"]);
+    assertEquals([rig.listed(), rig.stored().length, rig.transfers.leftovers()], [[], 1, []]);
+  },
+);
+
+backupTest("a database whose drift is only reported is backed up", {}, async (rig) => {
+  const { world, status } = rig;
+  await rig.backedUp("orders", { driftPolicy: "Report" });
+  world.cloud.edit(status().providerId!, { sizeGb: 5 });
+  await world.reaches("orders", "Synced", "False/DriftReported", SWEEP, 1_000);
+  const seen = new Set<string>();
+  world.store.listen(() => seen.add(`${status().state} ${world.condition("orders", "Synced")}`));
+  await rig.skip(DAY);
+  assertEquals([rig.listed().length, [...seen]], [2, ["Drifted False/DriftReported"]]);
+});
+
+backupTest("an imported database is backed up", {}, async (rig) => {
+  const providerId = "a/legacy";
+  rig.world.cloud.insert({ id: providerId, name: "legacy", engine: "postgres", version: "14.2", sizeGb: 20 });
+  rig.configure({}, { adoption: [{ namespace: "default", providerIds: [providerId] }] });
+  const backup = await rig.backedUp("orders", { providerId });
+  assertEquals(rig.stored(), [backup]);
+});

@@ -1,0 +1,103 @@
+/**
+ * A backup belongs to the tenant in its manifest, whoever now has its name or its database.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
+import { END_MARKER } from "../../../src/backups/layout.ts";
+import type { Manifest } from "../../../src/backups/manifest.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+
+/** Asserts that a resource and its namespace can neither see, restore nor copy a backup of `default/orders`. */
+async function assertHidden(
+  { world, ask, listed, create, status }: BackupRig,
+  backup: string,
+  name = "default/orders",
+) {
+  assertEquals([listed(name).includes(backup), await ask({ kind: "Restore", backup }, name)], [
+    false,
+    "Refused",
+  ]);
+  create(`${name}-copy`, { restoreFrom: { database: { namespace: "default", name: "orders" }, backup } });
+  await world.reaches(`${name}-copy`, "Synced", "False/NotAllowed");
+  assertEquals(status(`${name}-copy`).providerId, undefined);
+}
+
+/** Backs up `orders`, and deletes it but not its database. */
+async function retained({ backedUp, status, world }: BackupRig) {
+  const backup = await backedUp("orders", { deletionPolicy: "Retain" });
+  const providerId = status().providerId!;
+  await world.delete("orders");
+  return { backup, providerId };
+}
+
+backupTest(
+  "a namespace that is created again can neither read nor expire the earlier one's backups",
+  {},
+  async (rig) => {
+    const { backup } = await retained(rig);
+    rig.world.kube.recreateNamespace("default");
+    await rig.backedUp("orders", { ifExists: "Create" });
+    await assertHidden(rig, backup);
+    rig.process.restart();
+    await rig.skip(15 * DAY);
+    assertEquals([rig.stored()[0], rig.listed().includes(backup)], [backup, false]);
+  },
+);
+
+backupTest(
+  "another tenant that adopts a database does not get its backups, which then expire",
+  {},
+  async (rig) => {
+    const { backup, providerId } = await retained(rig);
+    rig.configure({}, { adoption: [{ namespace: "other", providerIds: [providerId] }] });
+    const own = await rig.backedUp("other/theirs", { providerId });
+    await assertHidden(rig, backup, "other/theirs");
+    rig.jobs.fate = () => ["fails", 0];
+    await rig.skip(15 * DAY);
+    assertEquals(rig.stored(), [own]);
+  },
+);
+
+backupTest("another cluster's backups in the same bucket are neither read nor expired", {}, async (rig) => {
+  const { bucket, world } = rig;
+  const backup = await rig.backedUp("orders", { recoveryWindow: "0s" });
+  await world.delete("orders");
+  const key = rig.fileOf(backup, "manifest");
+  const value = structuredClone(bucket.objects.get(key)!.value) as Manifest;
+  value.database.tags[TAG.cluster] = "another";
+  bucket.tamper(key, { value });
+  await world.run(SWEEP);
+  await rig.backedUp();
+  await assertHidden(rig, backup);
+  await rig.skip(15 * DAY);
+  assertEquals(rig.stored()[0], backup);
+});
+
+backupTest(
+  "a renamed resource keeps its backups, and its purge ends those of both names",
+  {},
+  async (rig) => {
+    const { backup, providerId } = await retained(rig);
+    assertEquals(
+      await rig.backedUp("sales", { providerId, deletionPolicy: "Delete", recoveryWindow: "0s" }),
+      backup,
+    );
+    assertEquals(await rig.ask({ kind: "Restore", backup }, "sales", { generation: undefined }), "Checked");
+    await rig.ask({ kind: "Backup" }, "sales");
+    await rig.world.delete("sales");
+    assertEquals(rig.bucket.having(END_MARKER).length, 2);
+  },
+);
+
+backupTest(
+  "an empty namesake can restore the earlier database's backup, and never expires it",
+  {},
+  async (rig) => {
+    const { backup } = await retained(rig);
+    await rig.backedUp("orders", { ifExists: "Create" });
+    await rig.skip(15 * DAY);
+    assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", backup })], [backup, "Complete"]);
+  },
+);
