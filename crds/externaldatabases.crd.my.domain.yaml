@@ -210,6 +210,14 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$"))
                           message: must be an ID in the source's status.backups, such as 20260301T093000Z-1a2b3c
                           optionalOldSelf: true
+                    leftBehind:
+                      description: Copies this entry of the source's status.leftBehind instead of its live data, on PostgreSQL only. The source must have this resource's namespace.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^db_[a-z0-9_]+$"))
+                          message: must be a name in the source's status.leftBehind
+                          optionalOldSelf: true
                     snapshot:
                       description: Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.
                       type: string
@@ -603,6 +611,7 @@ spec:
                         - Restore
                         - Undo
                         - Move
+                        - Recovery
                         - Backup
                         - ScheduledBackup
                         - Trial
@@ -635,21 +644,21 @@ spec:
                           type: string
                           maxLength: 253
                           description: Class of that resource.
-                        backup:
-                          description: ID of the backup that is read instead of the database.
-                          type: string
-                          maxLength: 32
                         replaced:
                           description: Name of the replaced or left-behind data that is read instead of the database in service.
                           type: string
                           maxLength: 63
+                        backup:
+                          description: ID of the backup that is read instead of the database.
+                          type: string
+                          maxLength: 32
                       required:
                         - name
                         - uid
                         - providerId
                         - className
                     target:
-                      description: ID of the database that gets the data. For a move, its ID on the new server.
+                      description: ID of the database that gets the data. For a move or a recovery, its ID on the new server.
                       type: string
                       maxLength: 253
                     attempt:
@@ -738,6 +747,7 @@ spec:
                           - Restore
                           - Undo
                           - Move
+                          - Recovery
                           - Backup
                           - ScheduledBackup
                           - Trial
@@ -770,21 +780,21 @@ spec:
                             type: string
                             maxLength: 253
                             description: Class of that resource.
-                          backup:
-                            description: ID of the backup that is read instead of the database.
-                            type: string
-                            maxLength: 32
                           replaced:
                             description: Name of the replaced or left-behind data that is read instead of the database in service.
                             type: string
                             maxLength: 63
+                          backup:
+                            description: ID of the backup that is read instead of the database.
+                            type: string
+                            maxLength: 32
                         required:
                           - name
                           - uid
                           - providerId
                           - className
                       target:
-                        description: ID of the database that gets the data. For a move, its ID on the new server.
+                        description: ID of the database that gets the data. For a move or a recovery, its ID on the new server.
                         type: string
                         maxLength: 253
                       attempt:
@@ -868,7 +878,8 @@ spec:
                         enum:
                           - Moved
                           - Replaced
-                        description: Moved for the database as the move left it. Replaced for data that an earlier restore replaced.
+                          - Returned
+                        description: Moved for the database as the move left it. Replaced for data that an earlier restore replaced. Returned for a lost database whose server came back after a recovery.
                       providerId:
                         type: string
                         maxLength: 253
@@ -959,6 +970,7 @@ spec:
                         - Restore
                         - Undo
                         - Move
+                        - Recovery
                         - Backup
                         - ScheduledBackup
                         - Trial
@@ -991,21 +1003,21 @@ spec:
                           type: string
                           maxLength: 253
                           description: Class of that resource.
-                        backup:
-                          description: ID of the backup that is read instead of the database.
-                          type: string
-                          maxLength: 32
                         replaced:
                           description: Name of the replaced or left-behind data that is read instead of the database in service.
                           type: string
                           maxLength: 63
+                        backup:
+                          description: ID of the backup that is read instead of the database.
+                          type: string
+                          maxLength: 32
                       required:
                         - name
                         - uid
                         - providerId
                         - className
                     target:
-                      description: ID of the database that gets the data. For a move, its ID on the new server.
+                      description: ID of the database that gets the data. For a move or a recovery, its ID on the new server.
                       type: string
                       maxLength: 253
                     attempt:
@@ -1079,6 +1091,10 @@ spec:
                           type: string
                           maxLength: 253
                           description: Class of that resource.
+                        replaced:
+                          description: Name of the replaced or left-behind data that is read instead of the database in service.
+                          type: string
+                          maxLength: 63
                         backup:
                           description: ID of the backup that is read instead of the database.
                           type: string
@@ -1097,6 +1113,10 @@ spec:
                   description: ID of the last database that went missing and was replaced by a new one.
                   type: string
                   maxLength: 253
+                recoveryPoint:
+                  description: While the resource awaits a recovery, the restore point that kubectl edb recover uses. Unset if it has none.
+                  type: string
+                  maxLength: 63
                 providerState:
                   description: State of the database as reported by the provider.
                   type: string
@@ -1339,6 +1359,10 @@ spec:
                       description: Set if spec.providerId names a database that an RDS blue/green switchover replaced. While spec.providerId has this value, the operator ignores it and manages the replacement.
                       type: string
                       maxLength: 253
+                    firstProviderId:
+                      description: ID that an imported database had before its first recovery.
+                      type: string
+                      maxLength: 253
                     repointingTo:
                       description: ID of the database that the resource is switching to after a change to spec.providerId.
                       type: string
@@ -1534,6 +1558,15 @@ spec:
                 !has(self.spec.restoreFrom.backup) ||
                 has(self.spec.restoreFrom.database)
               message: spec.restoreFrom.backup requires spec.restoreFrom.database
+              fieldPath: .spec.restoreFrom
+              optionalOldSelf: true
+            - rule: |-
+                oldSelf.hasValue() ||
+                !has(self.spec) ||
+                !has(self.spec.restoreFrom) ||
+                !has(self.spec.restoreFrom.leftBehind) ||
+                (has(self.spec.restoreFrom.database) && !has(self.spec.restoreFrom.backup))
+              message: spec.restoreFrom.leftBehind requires spec.restoreFrom.database, and excludes spec.restoreFrom.backup
               fieldPath: .spec.restoreFrom
               optionalOldSelf: true
             - rule: |-

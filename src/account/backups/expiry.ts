@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { BackupSettings } from "../../api/backups.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
 import type { SeriesContents } from "../../backups/catalog.ts";
@@ -24,7 +25,7 @@ export interface BackedUpDatabase {
   /** The resource in the database's owner tag, if that exists. */
   readonly resource: ExternalDatabase | undefined;
   readonly scope: Pick<ClassScope, "includes" | "recovery">;
-  readonly keepMs: number;
+  readonly settings: BackupSettings;
   readonly now: number;
 }
 
@@ -40,12 +41,12 @@ export interface Expiry {
 }
 
 /** Returns what has expired. A class removes only what it has written, in this cluster or one that this replaces. */
-export function expiryOf({ series, database, resource, scope, keepMs, now }: BackedUpDatabase): Expiry {
+export function expiryOf({ series, database, resource, scope, settings, now }: BackedUpDatabase): Expiry {
   const ownIn = (each: SeriesContents) => each.backups.filter((backup) => scope.includes(backup.database));
   const expired = (backups: Backup[], keepsLast: boolean) =>
-    [...expiryTimes(backups, { now, keepMs, keepsLast })].filter(([, at]) => at <= now).map(([backup]) =>
-      backup
-    );
+    [...expiryTimes(backups, { now, settings, database, keepsLast })].filter(([, at]) => at <= now).map((
+      [backup],
+    ) => backup);
   const ended = series.filter((each) => each.ended !== undefined && scope.includes(each.ended));
   if (database === undefined) {
     return {

@@ -210,7 +210,7 @@ export class BackupKeeper {
       connection.mayDelete = true;
       const isInformed = resources.isSynced() && account.listed && account.blockedReason === undefined;
       if (this.settings === undefined || !isInformed) return;
-      connection.unclaimed = await sweep(this.options, catalog, this.settings.keepMs, signal);
+      connection.unclaimed = await sweep(this.options, catalog, this.settings, signal);
       connection.expiryProblem = undefined;
     } catch (error) {
       signal.throwIfAborted();

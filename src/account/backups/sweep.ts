@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
 import type { Catalog } from "../../backups/catalog.ts";
@@ -28,7 +29,7 @@ export interface SweepOptions {
 export async function sweep(
   { clock, log, scope, inventory, resources }: SweepOptions,
   catalog: Catalog,
-  keepMs: number,
+  settings: BackupSettings,
   signal: AbortSignal,
 ): Promise<string[]> {
   const ids = new Map(
@@ -46,7 +47,7 @@ export async function sweep(
       database,
       resource,
       scope,
-      keepMs,
+      settings,
       now: clock.now(),
     });
   };

@@ -3,11 +3,12 @@
  *
  * @module
  */
-import { MAX_REQUESTED_BACKUPS } from "../../api/backups.ts";
+import { type BackupSettings, MAX_REQUESTED_BACKUPS } from "../../api/backups.ts";
 import type { ClassRecovery } from "../../api/class_schema.ts";
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { type Backup, isVerified, newestFirst } from "../../backups/manifest.ts";
+import { lastRecovery } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import { specOf } from "./spec.ts";
@@ -45,7 +46,9 @@ export function hasPassed(time: string, now: number): boolean {
 /** What decides when backups expire. Times are in milliseconds. */
 export interface Retention {
   readonly now: number;
-  readonly keepMs: number;
+  readonly settings: BackupSettings;
+  /** The database, if it is known to exist. */
+  readonly database: Database | undefined;
   /** Whether the tenant still has the database, and wants it backed up. */
   readonly keepsLast: boolean;
 }
@@ -53,12 +56,13 @@ export interface Retention {
 /** Returns when each of one tenant's backups of one database expires, in milliseconds since the epoch. */
 export function expiryTimes(
   backups: readonly Backup[],
-  { now, keepMs, keepsLast }: Retention,
+  retention: Retention,
 ): Map<Backup, number> {
+  const { now, settings: { keepMs }, keepsLast } = retention;
   const sorted = backups.toSorted(newestFirst);
   // A backup that is dated in the future may be older than the others.
   const past = sorted.filter(({ dataTime }) => hasPassed(dataTime, now));
-  const last = keepsLast ? [sorted, past].flatMap((each) => [each[0], each.find(isVerified)]) : [];
+  const last = keepsLast ? [sorted, past].flatMap((each) => lastOf(each, retention)) : [];
   const requested = sorted.filter(({ request }) => request !== undefined);
   const room = MAX_REQUESTED_BACKUPS - requested.filter((each) => last.includes(each)).length;
   const surplus = requested.filter((each) => !last.includes(each)).slice(room);
@@ -66,4 +70,22 @@ export function expiryTimes(
     if (last.includes(backup)) return [backup, NEVER];
     return [backup, surplus.includes(backup) ? LONG_AGO : Date.parse(backup.dataTime) + keepMs];
   }));
+}
+
+/** Returns the newest backup and the newest verified one. Those from before a recovery stay until a later one is proven. */
+function lastOf(sorted: readonly Backup[], { database, settings }: Retention): (Backup | undefined)[] {
+  const later = sorted.filter((each) => !predatesRecovery(each, database));
+  const isProven = later.some((each) => isVerified(each) || !getsTrial(each.database.usedBytes, settings));
+  const earlier = isProven ? [] : sorted.filter((each) => !later.includes(each));
+  return [later, earlier].flatMap((each) => [each[0], each.find(isVerified)]);
+}
+
+/** Returns whether a backup is from the lost database whose place this one has taken. */
+export function predatesRecovery(backup: Backup, database: Database | undefined): boolean {
+  return backup.database.generation < (lastRecovery(database)?.generation ?? 0);
+}
+
+/** Returns whether the class tries the backups of a database of this size. */
+export function getsTrial(usedBytes: number, { verifyIntervalMs, verifyMaxBytes }: BackupSettings): boolean {
+  return verifyIntervalMs > 0 && usedBytes <= verifyMaxBytes;
 }

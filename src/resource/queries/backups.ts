@@ -9,11 +9,17 @@ import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import { type Backup, isVerified, newestFirst, type Trial } from "../../backups/manifest.ts";
-import { lastRecovery } from "../../providers/database.ts";
 import { isSameDatabase } from "../../providers/provider.ts";
 import { NEVER, rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
-import { backupPolicyOf, expiryTimes, hasPassed, isBackupOf } from "../model/backups.ts";
+import {
+  backupPolicyOf,
+  expiryTimes,
+  getsTrial,
+  hasPassed,
+  isBackupOf,
+  predatesRecovery,
+} from "../model/backups.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { presentDatabase } from "./observation.ts";
 
@@ -59,18 +65,18 @@ export interface BackupFacts {
 export function backupFacts(ctx: Context): BackupFacts | undefined {
   const { object, view: { backups, wallNow } } = ctx;
   // A recovered database must prove its own backups.
-  const since = lastRecovery(presentDatabase(ctx))?.generation ?? 0;
-  const own = backupsOf(ctx)?.filter(({ database, dataTime }) =>
-    isSameDatabase(firstIdOf(database), recordedFirstId(object)) && database.generation >= since &&
+  const own = backupsOf(ctx)?.filter((each) => !predatesRecovery(each, presentDatabase(ctx))).filter((
+    { database, dataTime },
+  ) =>
+    isSameDatabase(firstIdOf(database), recordedFirstId(object)) &&
     hasPassed(dataTime, wallNow)
   );
   if (own === undefined || backups === undefined) return undefined;
-  const { verifyIntervalMs, verifyMaxBytes } = backups.settings;
   return {
     newest: own[0],
     newestVerified: own.find(isVerified),
     lastTried: own.find((each): each is Backup & { trial: Trial } => each.trial !== undefined),
-    getsTrials: verifyIntervalMs > 0 && (own[0]?.database.usedBytes ?? 0) <= verifyMaxBytes,
+    getsTrials: getsTrial(own[0]?.database.usedBytes ?? 0, backups.settings),
   };
 }
 
@@ -104,14 +110,23 @@ export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
 }
 
 /** Returns the earliest time at which each backup can expire. */
-function expiriesOf({ object, view }: Context, backups: readonly Backup[]): Map<Backup, number> {
-  const { series = [], settings } = view.backups ?? {};
+function expiriesOf(ctx: Context, backups: readonly Backup[]): Map<Backup, number> {
+  const { object, view } = ctx;
+  if (view.backups === undefined) return new Map();
+  const { series = [], settings } = view.backups;
   const ownKey = databaseKeyOf(recordedFirstId(object) ?? "");
   return new Map([...Map.groupBy(backups, ({ databaseKey }) => databaseKey)].flatMap(([key, group]) => {
     const keepsLast = key === ownKey
       ? backupPolicyOf(object) === "Scheduled"
       : !series.some(({ databaseKey, ended }) => databaseKey === key && ended !== undefined);
-    return [...expiryTimes(group, { now: view.wallNow, keepMs: settings?.keepMs ?? NEVER, keepsLast })];
+    return [
+      ...expiryTimes(group, {
+        now: view.wallNow,
+        settings,
+        database: key === ownKey ? presentDatabase(ctx) : undefined,
+        keepsLast,
+      }),
+    ];
   }));
 }
 
