@@ -24,9 +24,12 @@ export function isGone({ servers }: View, id: string | undefined): boolean {
 
 /** Returns whether the resource's server is gone, or it is new and expects the data of a lost database. */
 export function awaitsRecovery(ctx: Context): boolean {
-  const { object, view } = ctx;
+  return isLostWithServer(ctx) || lostSeries(ctx).length > 0;
+}
+
+/** Returns whether the resource manages a database whose server is gone, and its provider can recover that. */
+export function isLostWithServer({ object, view }: Context): boolean {
   const { providerId, internal } = object.status ?? {};
-  if (providerId === undefined) return lostSeries(ctx).length > 0;
   return isGone(view, providerId) && view.provider?.fields?.includes("restoreFrom.database") === true &&
     !isObserveOnly(object) && !internal?.observeOnly && !isTerminating(object);
 }

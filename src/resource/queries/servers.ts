@@ -15,7 +15,7 @@ import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly, observedId } from "../model/spec.ts";
 import type { ServerView, View } from "../view.ts";
 import { adoptionTarget } from "./discovery.ts";
-import { awaitsRecovery } from "./loss.ts";
+import { isLostWithServer } from "./loss.ts";
 
 /** How long a server must be down before a message suggests abandoning a database, in milliseconds. */
 const LONG_OUTAGE_MS = 3_600_000;
@@ -47,12 +47,10 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const matches = servers.filter(({ identity }) => identity === own);
   if (matches.some(({ problem }) => problem === undefined)) return undefined;
   const unidentified = servers.filter(({ identity, spare }) => identity === undefined && !spare);
-  const { problem, closed, reachable } = matches.find(({ spare }) => !spare) ??
-    [...unidentified, ...servers].find((server) => server.endpoint === endpoint) ?? {};
+  const atEndpoint = [...unidentified, ...servers].filter((server) => server.endpoint === endpoint);
+  const { problem, closed, reachable } = [...matches.filter(({ spare }) => !spare), ...atEndpoint][0] ?? {};
   const cause = problem?.message ?? closed ?? notListed(own, endpoint, unidentified);
-  if (providerId !== undefined && awaitsRecovery(ctx)) {
-    return no("AwaitingRecovery", causeThen(normalize(cause), recoveryAdvice(ctx)));
-  }
+  if (isLostWithServer(ctx)) return no("AwaitingRecovery", causeThen(normalize(cause), recoveryAdvice(ctx)));
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
   const mayReturnSoon = (problem !== undefined || unidentified.length > 0) &&
     now - serversChangedAt < LONG_OUTAGE_MS;

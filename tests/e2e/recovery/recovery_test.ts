@@ -5,7 +5,7 @@ import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import type { PostgresServer } from "../support/postgres.ts";
-import { FIRST_CLUSTER, type Site, startSite } from "./rig.ts";
+import { FIRST_CLUSTER, type Site, startSite, storyOf } from "./rig.ts";
 
 const BASE = { className: "shared", version: "15" };
 const READER = { name: "reader", access: "ReadOnly", username: "db_reader" };
@@ -17,7 +17,7 @@ const SHOP = {
   rotation: { overlap: "1h" },
   users: [writer("late"), READER],
 };
-const SHOP_USERS = ["shop", "shop-reader", "shop-late"];
+const SHOP_USERS = ["shop", "shop/reader", "shop/late"];
 const FILL = "CREATE TABLE orders (n int); INSERT INTO orders VALUES (1)";
 
 /** Checks that each Secret leads to this server, and can read these rows. */
@@ -42,10 +42,7 @@ Deno.test("a recovery", async (t) => {
   const statusOf = async (name: string) => (await ns.get(name))!.status!;
   const revoked: Secret[] = [];
   const legacy = { ...BASE, providerId: "" };
-  let isIntact = true;
-  const step = async (name: string, fn: () => Promise<void>) => {
-    isIntact = await t.step({ name, fn, ignore: !isIntact });
-  };
+  const step = storyOf(t);
 
   await step("reopens what a move left behind, even after a check has taken its name", async () => {
     await ns.provision("moved", {
@@ -61,11 +58,11 @@ Deno.test("a recovery", async (t) => {
     await site.edb("move moved --yes");
     await site.refused("move moved --yes");
     await site.query("moved", "INSERT INTO orders VALUES (2)");
-    const before = await credentials(site, ["moved", "moved-app"]);
+    const before = await credentials(site, ["moved", "moved/app"]);
     await site.rig.configure();
     await site.followAdvice("moved");
-    await assertRows(site, ["moved", "moved-app"], old);
-    assertEquals(await credentials(site, ["moved", "moved-app"]), before);
+    await assertRows(site, ["moved", "moved/app"], old);
+    assertEquals(await credentials(site, ["moved", "moved/app"]), before);
     await ns.provision("spare", { ...BASE, version: "18", restoreFrom: { database: { name: "moved" } } });
   });
 
@@ -84,7 +81,7 @@ Deno.test("a recovery", async (t) => {
     await ns.provision("legacy", legacy);
     for (const name of ["shop", "legacy"]) await ns.reaches(name, "BackedUp", "True");
 
-    revoked.push(await site.secret("shop"), await site.secret("shop-gone"));
+    revoked.push(await site.secret("shop"), await site.secret("shop/gone"));
     // The brief user takes a slot, so that the late one's username cannot come back by chance.
     await ns.provision("shop", { ...SHOP, users: [READER, writer("brief")] });
     await ns.provision("shop", SHOP);
@@ -112,7 +109,7 @@ Deno.test("a recovery", async (t) => {
   });
 
   await step("keeps the present logins and no others, from a backup or from a named copy", async () => {
-    const users = [...SHOP_USERS, "moved", "moved-app"];
+    const users = [...SHOP_USERS, "moved", "moved/app"];
     const before = await credentials(site, users);
     await site.edb("restore moved --from=spare --version=18 --yes");
     await site.edb("recover shared --version=18 --yes");
@@ -121,7 +118,7 @@ Deno.test("a recovery", async (t) => {
     for (const secret of revoked) {
       await assertRejects(() => site.query({ ...secret, port: `${next.port}` }, "SELECT"));
     }
-    await assertRejects(() => site.query("shop-reader", "BEGIN READ WRITE; DELETE FROM orders"));
+    await assertRejects(() => site.query("shop/reader", "BEGIN READ WRITE; DELETE FROM orders"));
     assertEquals((await statusOf("legacy")).transferHistory!.length, 1);
     await ns.allReady();
   });
@@ -165,13 +162,15 @@ Deno.test("a recovery", async (t) => {
   });
 
   await step("goes to an empty server at the same address, and replaces a lost Secret", async () => {
-    const [before] = await credentials(site, ["shop-reader"]);
+    const [before] = await credentials(site, ["shop/reader"]);
     await site.replace(next);
     await site.awaitsRecovery("shop");
-    await ns.kubectl("delete secret shop-reader-connection");
+    await ns.kubectl(
+      `delete secret ${(await statusOf("shop")).userBindings!.find(({ user }) => user === "reader")!.name}`,
+    );
     await site.followAdvice("shop");
     await assertRows(site, SHOP_USERS, next);
-    assertNotEquals((await site.secret("shop-reader")).password, before!.password);
+    assertNotEquals((await site.secret("shop/reader")).password, before!.password);
   });
 
   await step("brings the same manifests' data to a new cluster, with keys that can only read", async () => {

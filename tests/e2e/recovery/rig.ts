@@ -1,5 +1,6 @@
 /** An operator process whose class has a bucket, and the disasters that can befall its servers and its cluster. @module */
 import { assert, assertEquals } from "@std/assert";
+import { secretName } from "../../../src/resource/model/users.ts";
 import { type Secret, startRig } from "../move/rig.ts";
 import { newServer, sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
@@ -84,8 +85,11 @@ export async function startSite(stack: AsyncDisposableStack) {
       assert(command, messageOf(resource, "Ready"));
       return await succeeds(rig.shell(`${command} --yes ${flags}`));
     },
-    /** Returns the connection Secret of `RESOURCE` or `RESOURCE-USER`. */
-    secret: async (name: string): Promise<Secret> => (await ns.secret(`${name}-connection`))!,
+    /** Returns the connection Secret of `RESOURCE` or `RESOURCE/USER`. */
+    async secret(login: string): Promise<Secret> {
+      const [name = "", user] = login.split("/");
+      return (await ns.secret(secretName((await ns.get(name))!, user)!))!;
+    },
     /** Runs SQL on whichever server a Secret names. */
     async query(as: string | Secret, text: string) {
       const { username, password, database, port } = typeof as === "string" ? await site.secret(as) : as;
@@ -98,4 +102,12 @@ export async function startSite(stack: AsyncDisposableStack) {
     },
   };
   return site;
+}
+
+/** Returns a function that runs steps which depend on each other, and skips those after a failure. */
+export function storyOf(t: Deno.TestContext) {
+  let isIntact = true;
+  return async (name: string, fn: () => Promise<void>) => {
+    isIntact = await t.step({ name, fn, ignore: !isIntact });
+  };
 }

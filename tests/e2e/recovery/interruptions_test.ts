@@ -1,0 +1,106 @@
+/** Servers that are lost during a transfer, and recoveries that must not happen or do not get to their end. */
+import { assertEquals, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { isSleeping } from "../move/rig.ts";
+import { leftovers, sql, STORE } from "../postgres/support.ts";
+import { GATE } from "../support/local_jobs.ts";
+import { until } from "../support/namespace.ts";
+import { FIRST_CLUSTER, startSite, storyOf } from "./rig.ts";
+
+const SPEC = { className: "shared", version: "15" };
+
+Deno.test("a lost server", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const site = await startSite(stack);
+  const { ns, rig } = site;
+  const { from: old, to: next } = rig;
+  const step = storyOf(t);
+  const reaches = (phase: string) =>
+    ns.waitFor("db", ({ status }) => status?.transfer?.phase === phase, phase);
+  const assertOn = async ({ port }: typeof old) => {
+    await ns.ready("db");
+    assertEquals([(await site.secret("db")).port, await site.query("db", "TABLE gated")], [`${port}`, [{
+      n: 1,
+    }]]);
+  };
+  /** Confirms a request without the plugin, which would wait for its end. */
+  const request = async (intent: object) => {
+    const { metadata: { uid }, status } = (await ns.get("db"))!;
+    const send = (generation?: number) =>
+      ns.annotate(
+        "db",
+        ANNOTATION.transfer,
+        JSON.stringify({ ...intent, uid, providerId: status!.providerId, generation, time: new Date() }),
+      );
+    await send();
+    await send(((await reaches("Checked")).status!.transfer as { generation: number }).generation);
+  };
+  /** Keeps a move between its switch and its opening, until only this server is listed. */
+  const moveUntilOnly = async (survivor: typeof old) => {
+    const table = "ALTER TABLE externaldatabase.records";
+    await sql(next, `${table} ADD CONSTRAINT unopened CHECK (record::jsonb ? 'copy')`, STORE);
+    await request({ kind: "Move", version: "18" });
+    await reaches("Finishing");
+    await rig.configure(undefined, {}, [survivor]);
+    await sql(next, `${table} DROP CONSTRAINT unopened`, STORE);
+    await ns.annotate("db", ANNOTATION.reconcile, `${survivor.port}`);
+    await reaches("Complete");
+  };
+  await ns.provision("db", SPEC);
+  await site.query("db", GATE);
+
+  await step("leaves the old database to reopen if it was a move's target, after the switch", async () => {
+    await moveUntilOnly(old);
+    await site.followAdvice("db");
+    await assertOn(old);
+    await rig.configure();
+    await until("the unopened database is removed", async () => (await leftovers(next)).length === 0);
+  });
+
+  await step("lets a move end if it was its source, after the switch", async () => {
+    await moveUntilOnly(next);
+    await assertOn(next);
+    await rig.configure();
+    await ns.waitFor("db", ({ status }) => status?.leftBehind?.[0]?.kind === "Moved");
+  });
+
+  await step("ends a trial, and its recovery can be canceled but not repeated", async () => {
+    await sql(next, "CREATE ROLE hold");
+    await site.list([next], { backups: { ...site.backups, verifyInterval: "7d" } });
+    await until("the trial waits", () => isSleeping(next));
+    await site.replace(next);
+    const { status } = await site.awaitsRecovery("db");
+    await sql(next, "CREATE ROLE hold");
+    await request({ kind: "Recovery", backup: status!.backups![0]!.id });
+    await until("the recovery waits", () => isSleeping(next));
+    await assertRejects(() => site.query("db", "SELECT"));
+    await site.edb("cancel db");
+    assertEquals(await leftovers(next), ["role hold"]);
+    await sql(next, "DROP ROLE hold");
+    await site.edb("recover shared --yes");
+    await assertOn(next);
+
+    // A status from before the recovery is what a second cluster would have.
+    await site.restart(() =>
+      ns.patch("db/status", [{
+        op: "replace",
+        path: "/status",
+        value: { ...status, scheduledTransfer: undefined },
+      }])
+    );
+    assertStringIncludes(await site.refused("recover shared --yes"), "already has this database");
+  });
+
+  await step("lets a new resource start empty only once Create is added to it", async () => {
+    const { database } = await site.secret("db");
+    await site.loseCluster(() => site.replace(next));
+    await site.list([next], { recovery: { previousClusters: [FIRST_CLUSTER] } });
+    for (const ifExists of ["Create", undefined]) {
+      await ns.apply("db", { ...SPEC, ifExists });
+      await site.awaitsRecovery("db");
+    }
+    assertEquals(await leftovers(next), []);
+    await ns.provision("db", { ...SPEC, ifExists: "Create" });
+    assertNotEquals((await site.secret("db")).database, database);
+  });
+});
