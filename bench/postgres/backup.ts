@@ -62,7 +62,7 @@ async function speed(megabytes: number): Promise<string[][]> {
   for (let n = 0; n < SAMPLES; n++) {
     // A scheduled backup runs at the start and after each restore.
     await rig.until("db", () => backupsOf(rig, "db").length > 2 * n);
-    const bareDump = await bare("pg_dump", "--format=custom", `--file=${file}`, uri);
+    const bareDump = await bare("pg_dump", "--format=custom", "--compress=1", `--file=${file}`, uri);
     await rig.provision(`bare-${n}`, { backupPolicy: "None" });
     const bareLoad = await bare(
       "pg_restore",
