@@ -113,6 +113,33 @@ function moving(name: string, fires: string[], fate: JobFate, jobMinutes: number
   };
 }
 
+/** A database is due for a backup and a trial every ten minutes. */
+function backingUp(
+  name: string,
+  fires: string[],
+  prepare?: (transfers: SimulatedTransfers) => void,
+): Scenario {
+  const backups = {
+    url: "s3://bucket",
+    secretRef: { name: "bucket" },
+    interval: "10m",
+    verifyInterval: "10m",
+  };
+  return {
+    name,
+    fires,
+    minutes: 85,
+    cloud: { recovery: true },
+    fleet: 1,
+    deps(world) {
+      const { transfers, deps } = twoServers(world, { provider: "postgres", backups });
+      transfers.jobs.fate = () => ["succeeds", 0];
+      prepare?.(transfers);
+      return deps;
+    },
+  };
+}
+
 export const SCENARIOS: readonly Scenario[] = [
   {
     name: "normal operation with edits, drift, deletions, a short outage and brief throttling",
@@ -212,6 +239,14 @@ export const SCENARIOS: readonly Scenario[] = [
     editScrape: (text, minute) =>
       `${text}\nexternaldatabase_unpinned_roles{class="simulated",server="db:5432"} ${minute < 10 ? 0 : 1}\n`,
   },
+  backingUp("backups and trials succeed", []),
+  backingUp("no backup can be loaded", ["ExternalDatabaseBackupUnverified"], ({ jobs }) => {
+    jobs.fate = () => ["unloadable", 0];
+  }),
+  backingUp("the bucket can never be listed", [
+    "ExternalDatabaseBackupOverdue",
+    "ExternalDatabaseBackupUnverified",
+  ], ({ bucket }) => bucket.fault = "down"),
   moving("a move takes 45 minutes", [], "succeeds", 45),
   moving("a move takes three hours", ["ExternalDatabaseMoveStuck"], "succeeds", 180),
   moving("a move fails, and reopens its database", [], "fails", 10),

@@ -1,0 +1,82 @@
+/** The plugin takes, lists, restores and copies backups. @module */
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { backup } from "../../../src/plugin/backup.ts";
+import { cancel } from "../../../src/plugin/cancel.ts";
+import { copy } from "../../../src/plugin/copy.ts";
+import { move } from "../../../src/plugin/move.ts";
+import { restore } from "../../../src/plugin/restore.ts";
+import { status } from "../../../src/plugin/status.ts";
+import { MINUTE } from "../../support/fleet.ts";
+import { runPlugin } from "../../support/plugin.ts";
+import { requestTransfer } from "../../support/transfers/requests.ts";
+import { type BackupRig, backupTest, SWEEP } from "./backup_rig.ts";
+
+const LATEST = "--from=backup/latest";
+const results = (rig: BackupRig) =>
+  rig.status().transferHistory?.map(({ kind, phase }) => `${kind} ${phase}`);
+
+backupTest("the latest backup of a missing database becomes a copy that gets no backups", {}, async (rig) => {
+  const { world } = rig;
+  await rig.backedUp("orders", { backupPolicy: "Scheduled", onMissing: "Report" });
+  assertStringIncludes(await runPlugin(world, backup, "orders"), `backup/${rig.listed()[1]}`);
+  world.cloud.remove(rig.status().providerId!);
+  await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * SWEEP);
+  await runPlugin(world, copy, `orders opened ${LATEST}`);
+  assertEquals(rig.status("opened").copiedFrom!.source!.backup, rig.listed()[1]);
+  assertEquals(world.condition("opened", "BackedUp"), "False/BackupsDisabled");
+});
+
+backupTest("only a well-formed ID reaches the operator, listed or not", {}, async (rig) => {
+  await rig.backedUp();
+  for (const from of ["", "orders", "backup/monday"]) {
+    await assertRejects(() => runPlugin(rig.world, copy, `orders opened --from=${from}`), Error, "no backup");
+  }
+  await assertRejects(() =>
+    runPlugin(rig.world, restore, "orders --yes --from=backup/20200101T000000Z-123abc")
+  );
+  assertEquals([rig.status().transfer?.phase, rig.world.get("opened")], ["Refused", undefined]);
+});
+
+backupTest("the commands point out a failed trial and an earlier database", {}, async (rig) => {
+  const { world } = rig;
+  const value = { time: new Date(world.clock.now()).toISOString(), error: "A function is missing." };
+  rig.bucket.tamper(rig.fileOf(await rig.backedUp(), "trial"), { value });
+  await world.run(SWEEP);
+  assertMatch(await runPlugin(world, status, "orders"), /TrialFailed.*\nbackup\/\S+ +Backup +\d.* failed /s);
+  await world.delete("orders");
+  rig.create("orders", { ifExists: "Create", backupPolicy: "None" });
+  await world.available("orders");
+  assertStringIncludes(await runPlugin(world, status, "orders"), "(earlier database)");
+  assertMatch(
+    await runPlugin(world, restore, `orders --yes ${LATEST}`),
+    /^Warning.*trial.*\nWarning.*earlier/,
+  );
+});
+
+for (
+  const [command, flags, expected] of [
+    [restore, ` --yes ${LATEST}`, ["Restore Complete", "Backup Canceled"]],
+    [move, " --yes", ["Move Complete", "Backup Canceled"]],
+    [cancel, "", ["Backup Canceled"]],
+    [backup, "", ["Backup Complete"]],
+  ] as const
+) {
+  backupTest(`${command.name} during a requested backup leads to ${expected}`, {}, async (rig) => {
+    await rig.backedUp();
+    rig.jobs.fate = (kind) => ["succeeds", kind === "Backup" ? 5 * MINUTE : 0];
+    requestTransfer(rig.transfers, "orders", { kind: "Backup" });
+    await rig.world.run(MINUTE);
+    await runPlugin(rig.world, command, `orders${flags}`);
+    assertEquals(results(rig), [...expected]);
+  });
+}
+
+backupTest("backup replaces no restore, whether that is accepted yet or not", {}, async (rig) => {
+  requestTransfer(rig.transfers, "orders", { kind: "Restore", backup: await rig.backedUp() });
+  rig.jobs.fate = () => ["succeeds", 2 * MINUTE];
+  for (const ms of [MINUTE, SWEEP]) {
+    await assertRejects(() => runPlugin(rig.world, backup, "orders"));
+    await rig.world.run(ms);
+  }
+  assertEquals(results(rig), ["Restore Complete"]);
+});
