@@ -8,7 +8,7 @@ import { ManualClock } from "../../../support/manual_clock.ts";
 import type { Database } from "../../../../src/providers/provider.ts";
 
 const history = { namespace: "default", name: "orders", uid: "u-1", dropped: 0, entries: [] };
-const stores = { cache: {}, failures: [] };
+const stores = { cache: {}, failures: [], context: () => ({ object, view: {} }) };
 const object = buildResource({ spec: { version: "14", sizeGb: 20 } });
 
 function detail(runner: object, resources: readonly ExternalDatabase[] = []) {
