@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { chart, RESYNC } from "./setup.ts";
+import { chart, IGNORE, RESYNC } from "./setup.ts";
 import { Available } from "./states/available.ts";
 import { Creating } from "./states/creating.ts";
 import { Deleting } from "./states/deleting.ts";
@@ -24,6 +24,7 @@ export const databaseMachine = chart.createMachine({
     "resync": { actions: RESYNC },
     "read.due": { actions: RESYNC },
     "resource.specChanged": { actions: RESYNC },
+    "backup.due": IGNORE,
     "resource.removed": [{ guard: "leftUnrecordedCreate", target: ".Deleting" }, { target: ".Finalized" }],
   },
   states: { Pending, Creating, Available, Drifted, Deleting, Finalized },

@@ -665,7 +665,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a check replaces the data (lost-rows)": {
     file: "src/statechart/transfer/events.ts",
-    edit: ["requestOf(ctx.object)?.generation === undefined", "false"],
+    edit: ["request?.generation === undefined", "false"],
     test: ["tests/scenarios/copies/restore_test.ts", "a restore and its undo"],
   },
   "a suspension leaves a move's database closed (one-writer)": {

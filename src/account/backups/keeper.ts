@@ -14,6 +14,7 @@ import { backoffMs } from "../../util/backoff.ts";
 import { equal } from "../../util/equal.ts";
 import type { Random } from "../../util/random.ts";
 import { messageOf, sentence } from "../../util/text.ts";
+import { sleep } from "../../util/wait.ts";
 import { PollTrigger } from "../poll_trigger.ts";
 import { guardedBucket } from "./guarded_bucket.ts";
 import { sweep, type SweepOptions } from "./sweep.ts";
@@ -21,6 +22,7 @@ import { sweep, type SweepOptions } from "./sweep.ts";
 /** The object that tests the permissions. No namespace can have its name. */
 const PROBE = "_probe.age";
 const RETRY_BASE_MS = 2_000;
+const INFORMED_MS = { step: 500, limit: 10_000 } as const;
 const NOT_LISTED = "The operator has not listed the bucket yet.";
 
 /** Options for a {@linkcode BackupKeeper}. */
@@ -202,12 +204,11 @@ export class BackupKeeper {
   }
 
   async #sweep(connection: Connection, catalog: Catalog, signal: AbortSignal): Promise<void> {
-    const { resources, account, log } = this.options;
+    const { log } = this.options;
     try {
       if (!connection.mayDelete) await catalog.bucket.delete(PROBE, signal);
       connection.mayDelete = true;
-      const isInformed = resources.isSynced() && account.listed && account.blockedReason === undefined;
-      if (this.settings === undefined || !isInformed) return;
+      if (!await this.#becomesInformed(signal) || this.settings === undefined) return;
       connection.unclaimed = await sweep(this.options, catalog, this.settings.keepMs, signal);
       connection.expiryProblem = undefined;
     } catch (error) {
@@ -215,6 +216,16 @@ export class BackupKeeper {
       connection.expiryProblem = sentence(messageOf(error));
       log.log("warn", "Cannot remove expired backups", { code: "BucketFailed", error: messageOf(error) });
     }
+  }
+
+  /** Waits briefly for the first lists, and for the watch events that have not reached their actors yet. */
+  async #becomesInformed(signal: AbortSignal): Promise<boolean> {
+    const { resources, account, clock } = this.options;
+    for (let waitedMs = 0; waitedMs < INFORMED_MS.limit; waitedMs += INFORMED_MS.step) {
+      if (resources.isSynced() && account.listed && account.blockedReason === undefined) return true;
+      await sleep(clock, INFORMED_MS.step, signal);
+    }
+    return false;
   }
 
   #fail(connection: Connection, error: unknown): void {

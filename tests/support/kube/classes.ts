@@ -35,7 +35,6 @@ export const NO_CLASS_CRD: ClassesDeps = {
     secret: notInstalled,
   },
   createProvider: notInstalled,
-  openBucket: notInstalled,
   ownNamespace: "operator",
   openBucket: noBuckets,
 };

@@ -25,6 +25,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
   const fields = [
     "account",
     "adopted",
+    "backups",
     "binding",
     "className",
     "conditions",
@@ -43,6 +44,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "providerId",
     "providerState",
     "replaced",
+    "scheduledTransfer",
     "state",
     "transfer",
     "transferHistory",

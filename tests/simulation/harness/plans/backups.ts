@@ -35,7 +35,12 @@ export function drawBackups(plan: Plan): Plan {
     });
     if (rng.chance(0.6)) actions.push({ at: at + rng.int(-5_000, 20_000), ...rng.pick(trouble) });
   }
-  // A longer run gets no more rounds, which keeps it cheap.
+  // To keep a run cheap, most other resources want no backups, and a longer run gets no more rounds.
+  const others = plan.actions.map((action): TimedAction =>
+    "spec" in action && action.name !== "spare" && rng.chance(0.8)
+      ? { ...action, spec: { ...action.spec, backupPolicy: "None" } }
+      : action
+  );
   const part = (...divisors: number[]) => `${Math.ceil(plan.chaosMs / MINUTE / rng.pick(divisors))}m`;
   return {
     ...plan,
@@ -45,6 +50,6 @@ export function drawBackups(plan: Plan): Plan {
       verifyInterval: part(1, 3),
       latencyMs: rng.pick([0, 50, 2_000]),
     },
-    actions: [...plan.actions, ...actions].sort((a, b) => a.at - b.at),
+    actions: [...others, ...actions].sort((a, b) => a.at - b.at),
   };
 }
