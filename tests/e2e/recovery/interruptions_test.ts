@@ -5,7 +5,8 @@ import { isSleeping } from "../move/rig.ts";
 import { leftovers, sql, STORE } from "../postgres/support.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
-import { FIRST_CLUSTER, startSite, storyOf } from "./rig.ts";
+import { inOrder } from "../support/steps.ts";
+import { FIRST_CLUSTER, startSite } from "./rig.ts";
 
 const SPEC = { className: "shared", version: "15" };
 
@@ -14,7 +15,7 @@ Deno.test("a lost server", async (t) => {
   const site = await startSite(stack);
   const { ns, rig } = site;
   const { from: old, to: next } = rig;
-  const step = storyOf(t);
+  const step = inOrder(t);
   const reaches = (phase: string) =>
     ns.waitFor("db", ({ status }) => status?.transfer?.phase === phase, phase);
   const assertOn = async ({ port }: typeof old) => {

@@ -5,7 +5,8 @@ import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
 import type { PostgresServer } from "../support/postgres.ts";
-import { FIRST_CLUSTER, type Site, startSite, storyOf } from "./rig.ts";
+import { inOrder } from "../support/steps.ts";
+import { FIRST_CLUSTER, type Site, startSite } from "./rig.ts";
 
 const BASE = { className: "shared", version: "15" };
 const READER = { name: "reader", access: "ReadOnly", username: "db_reader" };
@@ -42,7 +43,7 @@ Deno.test("a recovery", async (t) => {
   const statusOf = async (name: string) => (await ns.get(name))!.status!;
   const revoked: Secret[] = [];
   const legacy = { ...BASE, providerId: "" };
-  const step = storyOf(t);
+  const step = inOrder(t);
 
   await step("reopens what a move left behind, even after a check has taken its name", async () => {
     await ns.provision("moved", {
@@ -166,7 +167,7 @@ Deno.test("a recovery", async (t) => {
     await site.replace(next);
     await site.awaitsRecovery("shop");
     await ns.kubectl(
-      `delete secret ${(await statusOf("shop")).userBindings!.find(({ user }) => user === "reader")!.name}`,
+      "delete secret shop-reader",
     );
     await site.followAdvice("shop");
     await assertRows(site, SHOP_USERS, next);

@@ -103,11 +103,3 @@ export async function startSite(stack: AsyncDisposableStack) {
   };
   return site;
 }
-
-/** Returns a function that runs steps which depend on each other, and skips those after a failure. */
-export function storyOf(t: Deno.TestContext) {
-  let isIntact = true;
-  return async (name: string, fn: () => Promise<void>) => {
-    isIntact = await t.step({ name, fn, ignore: !isIntact });
-  };
-}
