@@ -21,8 +21,8 @@ export function recoveryAdvice(ctx: Context): string {
   const point = recoveryPoint(ctx);
   const { name, namespace } = object.metadata;
   return point === undefined
-    ? `If its server is lost, look for a restore point with "kubectl edb status ${name} -n ${namespace}".`
-    : `If its server is lost, recover the data of ${point.dataTime} with "${restoreCommand(object, point)}".`;
+    ? `If the server is lost, look for a restore point with "kubectl edb status ${name} -n ${namespace}".`
+    : `If the server is lost, recover the data of ${point.dataTime} with "${restoreCommand(object, point)}".`;
 }
 
 /** Returns the condition of a new resource whose earlier database has only its backups left. */

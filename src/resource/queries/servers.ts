@@ -74,7 +74,7 @@ function notListed(
   const cause = `Server ${identity}${
     endpoint === undefined ? "" : ` (${endpoint})`
   } is not in the list of servers`;
-  if (unidentified.length === 0) return `${cause}. An administrator must add it`;
+  if (unidentified.length === 0) return `${cause}. If it still exists, an administrator must add it`;
   return `${cause}, unless it is ${
     unidentified.map(({ address }) => address).join(" or ")
   }, which is unavailable`;

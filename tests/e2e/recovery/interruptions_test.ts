@@ -8,7 +8,7 @@ import { until } from "../support/namespace.ts";
 import { inOrder } from "../support/steps.ts";
 import { FIRST_CLUSTER, startSite } from "./rig.ts";
 
-const SPEC = { className: "shared", version: "15" };
+const SPEC = { className: "shared", version: "15", username: "db_chosen" };
 
 Deno.test("a lost server", async (t) => {
   await using stack = new AsyncDisposableStack();
@@ -26,15 +26,9 @@ Deno.test("a lost server", async (t) => {
   };
   /** Confirms a request without the plugin, which would wait for its end. */
   const request = async (intent: object) => {
-    const { metadata: { uid }, status } = (await ns.get("db"))!;
-    const send = (generation?: number) =>
-      ns.annotate(
-        "db",
-        ANNOTATION.transfer,
-        JSON.stringify({ ...intent, uid, providerId: status!.providerId, generation, time: new Date() }),
-      );
-    await send();
-    await send(((await reaches("Checked")).status!.transfer as { generation: number }).generation);
+    await site.request("db", intent);
+    const { generation } = (await reaches("Checked")).status!.transfer as { generation: number };
+    await site.request("db", { ...intent, generation });
   };
   /** Keeps a move between its switch and its opening, until only this server is listed. */
   const moveUntilOnly = async (survivor: typeof old) => {

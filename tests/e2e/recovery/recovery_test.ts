@@ -9,12 +9,12 @@ import { inOrder } from "../support/steps.ts";
 import { FIRST_CLUSTER, type Site, startSite } from "./rig.ts";
 
 const BASE = { className: "shared", version: "15" };
-const READER = { name: "reader", access: "ReadOnly", username: "db_reader" };
+const READER = { name: "reader", access: "ReadOnly" };
 const writer = (name: string) => ({ name, access: "ReadWrite" });
 const SHOP = {
   ...BASE,
   databaseName: "shop",
-  username: "db_shop",
+
   rotation: { overlap: "1h" },
   users: [writer("late"), READER],
 };
@@ -42,7 +42,7 @@ Deno.test("a recovery", async (t) => {
   const { ns, rig: { from: old, to: next } } = site;
   const statusOf = async (name: string) => (await ns.get(name))!.status!;
   const revoked: Secret[] = [];
-  const legacy = { ...BASE, providerId: "" };
+  const legacy = { ...BASE, providerId: "", users: [{ ...READER, username: "db_reader" }] };
   const step = inOrder(t);
 
   await step("reopens what a move left behind, even after a check has taken its name", async () => {
@@ -90,22 +90,28 @@ Deno.test("a recovery", async (t) => {
     await site.query("shop", "INSERT INTO orders VALUES (2)");
     await old.halt();
     await site.refused("restore shop --from=backup/latest --version=18 --yes");
-    assertEquals((await statusOf("shop")).providerId, shop);
+    // The plugin does not even ask.
+    await site.request("shop", {
+      kind: "Recovery",
+      backup: (await statusOf("shop")).backups![0]!.id,
+      version: "18",
+      generation: 0,
+    });
+    await ns.waitFor("shop", ({ status }) => status?.transfer?.phase === "Refused");
   });
 
   await step("needs --version for a newer server, names a conflict, and goes on after it", async () => {
-    const before = await credentials(site, ["legacy"]);
+    const before = await credentials(site, ["legacy", "legacy/reader"]);
     await site.list([next]);
     for (const name of ["shop", "legacy", "moved"]) await site.awaitsRecovery(name);
     assertStringIncludes(await site.refused("restore shop --from=backup/latest --yes"), "--version=18");
     await sql(next, "CREATE DATABASE shop");
     const output = await site.refused("recover shared --version=18 --yes");
-    console.log(output); //DEBUG
     assertStringIncludes(output, "name shop is taken");
     assertStringIncludes(output, "did not create them: legacy.");
     await sql(next, "DROP DATABASE shop");
-    await assertRows(site, ["legacy"], next);
-    assertEquals(await credentials(site, ["legacy"]), before);
+    await assertRows(site, ["legacy", "legacy/reader"], next);
+    assertEquals(await credentials(site, ["legacy", "legacy/reader"]), before);
     assertEquals((await ns.ready("legacy")).status!.policies!.deletionPolicy, "Retain");
   });
 
@@ -120,7 +126,7 @@ Deno.test("a recovery", async (t) => {
       await assertRejects(() => site.query({ ...secret, port: `${next.port}` }, "SELECT"));
     }
     await assertRejects(() => site.query("shop/reader", "BEGIN READ WRITE; DELETE FROM orders"));
-    assertEquals((await statusOf("legacy")).transferHistory!.length, 1);
+    assertEquals((await statusOf("legacy")).transferHistory!.map(({ notices }) => notices?.length), [1]);
     await ns.allReady();
   });
 
@@ -190,7 +196,7 @@ Deno.test("a recovery", async (t) => {
       "both have a point",
       async () => (await ns.list()).every(({ status }) => status?.recoveryPoint),
     );
-    console.log(await site.edb("recover shared --yes"));
+    await site.edb("recover shared --yes");
     await ns.allReady();
     await assertRows(site, [...SHOP_USERS, "legacy"], next);
     assertEquals([(await statusOf("shop")).adopted, (await statusOf("legacy")).adopted], [undefined, true]);

@@ -1,5 +1,6 @@
 /** An operator process whose class has a bucket, and the disasters that can befall its servers and its cluster. @module */
 import { assert, assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { secretName } from "../../../src/resource/model/users.ts";
 import { type Secret, startRig } from "../move/rig.ts";
 import { newServer, sql } from "../postgres/support.ts";
@@ -76,6 +77,15 @@ export async function startSite(stack: AsyncDisposableStack) {
       const { code, stdout, stderr } = await rig.shell(`kubectl edb ${line} -n ${ns.name}`);
       assertEquals(code, 1, stdout + stderr);
       return stdout + stderr;
+    },
+    /** Sets a request without the plugin, and does not wait. */
+    async request(name: string, fields: object): Promise<void> {
+      const { metadata: { uid }, status } = (await ns.get(name))!;
+      await ns.annotate(
+        name,
+        ANNOTATION.transfer,
+        JSON.stringify({ ...fields, uid, providerId: status?.providerId, time: new Date() }),
+      );
     },
     awaitsRecovery: (name: string) => ns.reaches(name, "Ready", "False/AwaitingRecovery"),
     /** Runs the command that a resource's condition recommends. */

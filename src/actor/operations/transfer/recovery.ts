@@ -113,9 +113,9 @@ export async function requireNoTwin(run: OperationRun, lost: Lost): Promise<void
     if (identity === undefined || problem !== undefined) continue;
     const read = await readById(run, idOnServer(lost.id, identity));
     if (read.kind === "absent" || !isLiveSide(read.database)) continue;
-    // Without a record, this is only a database with the same chosen name. The target's check reports that.
-    const isRecorded = TAG.uid in read.database.tags;
-    if (isRecorded && isSameDatabase(firstIdOf(read.database), firstIdOf(lost))) {
+    // A stranger's database with the same chosen name has no record and the wrong owner. The target's check reports it.
+    const isStranger = !(TAG.uid in read.database.tags) && read.database.state === "Failed";
+    if (!isStranger && isSameDatabase(firstIdOf(read.database), firstIdOf(lost))) {
       throw alreadyHeld(`Server ${address}`);
     }
   }

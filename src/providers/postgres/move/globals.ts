@@ -106,7 +106,7 @@ export async function readGlobals(
   );
   const roles = limits.map(({ name, limit }): Role => {
     const n = logins.indexOf(name);
-    const expected = n > 0 ? groupOf(found, userAt(found.record!, n).access) : undefined;
+    const expected = n >= 0 ? groupOf(found, userAt(found.record!, n).access) : undefined;
     const group = own.find((role) => role.name === name)!.memberships.find((role) => role === expected);
     return { name, limit, group, chosen: found.row.usernames?.[n] === undefined ? undefined : n };
   });
@@ -176,6 +176,6 @@ export async function lostGlobals(
   if (lost.length === 0) return [];
   const items = lost.slice(0, ITEMS_SHOWN).join(", ") + (lost.length > ITEMS_SHOWN ? " and more" : "");
   return [
-    `The operator cannot carry over ${items}. If you need that, ask an administrator to add it after the move.`,
+    `The operator cannot carry over ${items}. If you need that, ask an administrator to add it afterward.`,
   ];
 }
