@@ -35,6 +35,7 @@ export const NO_CLASS_CRD: ClassesDeps = {
     secret: notInstalled,
   },
   createProvider: notInstalled,
+  openBucket: notInstalled,
   ownNamespace: "operator",
   openBucket: noBuckets,
 };
