@@ -142,6 +142,27 @@ async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
   ]);
 }
 
+async function undumpable({ app, ns, ...w }: World) {
+  const before = await w.listed();
+  await app.admin("CREATE TABLE hidden ()");
+  await w.configure({ interval: "1s" });
+  assertStringIncludes(
+    messageOf(await ns.reaches("db", "BackedUp", "False/BackupFailed"), "BackedUp"),
+    "hidden",
+  );
+  await w.swept();
+  await ns.ready("db");
+  assertEquals(await w.stored(), before);
+  await app.admin("DROP TABLE hidden");
+  // An attempt that began earlier can still fail, so end the backoff of each failure.
+  await until("a retry succeeds", async () => {
+    const failure = (await ns.get("db"))!.status!.internal?.backupFailure;
+    if (failure !== undefined) await ns.annotate("db", ANNOTATION.reconcile, failure.time);
+    return failure === undefined;
+  });
+  await ns.reaches("db", "BackedUp", "True/BackedUp");
+}
+
 async function unloadable({ app, bucket, ns, ...w }: World) {
   await app.query(
     `CREATE FUNCTION ok() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN PERFORM FROM orders; RETURN true; END';
@@ -160,21 +181,6 @@ async function unloadable({ app, bucket, ns, ...w }: World) {
   await w.configure();
   await w.lists([cured]);
   await w.classIs("True/Available");
-}
-
-async function undumpable({ app, ns, ...w }: World) {
-  const before = await w.listed();
-  await app.admin("CREATE TABLE hidden ()");
-  await w.configure({ interval: "1s" });
-  assertStringIncludes(
-    messageOf(await ns.reaches("db", "BackedUp", "False/BackupFailed"), "BackedUp"),
-    "hidden",
-  );
-  await w.swept();
-  await ns.ready("db");
-  await ns.waitFor("db", ({ status }) => status?.scheduledTransfer === undefined);
-  assertEquals(await w.stored(), before);
-  await app.admin("DROP TABLE hidden");
 }
 
 async function keys({ bucket, ns, ...w }: World) {
@@ -273,8 +279,8 @@ const STEPS = {
   "a damaged backup is refused, and the others stay listed": damaged,
   "a killed program or operator leaves no backup": killed,
   "a restore ends a trial and keeps its backup from expiring, and 0s turns trials off": restoreDuringTrial,
-  "a failed trial gives the cure, and denied deletes stop only the expiry": unloadable,
   "the last good backup stays while backups fail": undumpable,
+  "a failed trial gives the cure, and denied deletes stop only the expiry": unloadable,
   "another cluster's backup is neither read nor expired": otherCluster,
   "a backup outlasts a wrong key, and is read with an older one": keys,
   "an outage stops no restore from a copy, and a move ends the backup that follows": outage,
