@@ -7,6 +7,7 @@ import { isPending, ownerUid } from "../../../../src/actor/connection_secret/sec
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { isOlderVersion } from "../../../../src/api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
+import { FILES } from "../../../../src/backups/layout.ts";
 import type { Operator } from "../../../../src/controller/manager.ts";
 import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
 import { isSameDatabase } from "../../../../src/providers/provider.ts";
@@ -85,6 +86,11 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   if (key === undefined || (id !== undefined && !world.transfers?.isIncomplete(id))) return false;
   const synced = condition(object, "Synced");
   if (status?.transfer?.phase === "Failed") return synced === "False/CopyFailed";
+  const backup = spec.restoreFrom?.backup;
+  if (backup !== undefined) {
+    const hasExpired = !world.transfers!.bucket.having(FILES.manifest).some((each) => each.endsWith(backup));
+    return hasExpired && synced === "False/NotAllowed";
+  }
   const source = world.store.find({ name: key.name, namespace: key.namespace ?? metadata.namespace });
   const sourceId = source?.status?.providerId;
   if (
