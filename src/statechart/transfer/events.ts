@@ -4,6 +4,7 @@
  * @module
  */
 import { isScheduled, type OpenTransfer } from "../../api/transfer.ts";
+import { kindOf } from "../../resource/conditions/transfer.ts";
 import type { Context } from "../../resource/context.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { openTransfer, requestOf } from "../../resource/model/transfer.ts";
@@ -43,7 +44,7 @@ export type TransferEventType = keyof typeof TRANSFER_EVENTS;
 /** Returns the event that describes the resource's request or transfer. */
 export function classifyTransfer(ctx: Context): TransferEventType {
   const event = classifyResource(ctx);
-  if (event === undefined) return classifyUnrequested(ctx);
+  if (event === undefined || isOnSchedule(ctx)) return classifyUnrequested(ctx);
   const isActive = isTerminating(ctx.object)
     ? event === "resource.deleting" && mustEndTransfer(ctx)
     : event === "resource.transferring";
@@ -54,6 +55,14 @@ export function classifyTransfer(ctx: Context): TransferEventType {
   if (refusalOf(ctx) !== undefined) return "request.refused";
   const request = requestOf(ctx.object);
   return request?.generation === undefined && request?.kind !== "Backup" ? "request.check" : "request.new";
+}
+
+/** Returns whether the machine has nothing but scheduled work, which need not end. */
+export function isOnSchedule(ctx: Context): boolean {
+  // A repoint can stay refused indefinitely, while applications use the current database.
+  return ctx.view.backups !== undefined &&
+    [undefined, "resource.repointed"].includes(classifyResource(ctx)) &&
+    isScheduled(kindOf(ctx));
 }
 
 function classifyUnrequested(ctx: Context): TransferEventType {

@@ -8,7 +8,7 @@
  * @module
  */
 import { raise } from "xstate";
-import { isCommitted, isScheduled } from "../../api/transfer.ts";
+import { isCommitted } from "../../api/transfer.ts";
 import { type ConditionValue, no } from "../../resource/conditions/condition.ts";
 import { polledReadiness } from "../../resource/conditions/readiness.ts";
 import {
@@ -42,7 +42,6 @@ import { nextAttemptAt, outageWaitEndsAt, transferOf } from "../../resource/quer
 import type { Operation } from "../../resource/vocabulary.ts";
 import { NEVER, NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
-import { classifyResource } from "../events.ts";
 import { TRANSFER } from "../path.ts";
 import {
   chart,
@@ -53,7 +52,7 @@ import {
   type StateOptions,
   waiting,
 } from "../setup.ts";
-import { classifyTransfer, type TransferEventType } from "./events.ts";
+import { classifyTransfer, isOnSchedule, type TransferEventType } from "./events.ts";
 
 /** How often a transfer that waits for its turn or for a server checks again, in milliseconds. It makes no request. */
 const QUEUE_CHECK_MS = 2_000;
@@ -238,11 +237,6 @@ export const transferMachine = chart.createMachine({
 
 function nextEvent(ctx: Context): TransferEventType {
   return isOnSchedule(ctx) && scheduledStepAt(ctx) > ctx.view.now ? "transfer.none" : classifyTransfer(ctx);
-}
-
-/** Returns whether the machine has nothing but scheduled work, which need not end. */
-function isOnSchedule(ctx: Context): boolean {
-  return ctx.view.backups !== undefined && classifyResource(ctx) === undefined && isScheduled(kindOf(ctx));
 }
 
 /** Returns when to raise `backup.due`, in monotonic milliseconds: when the next step of scheduled work would run. */

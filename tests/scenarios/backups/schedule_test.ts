@@ -150,3 +150,12 @@ backupTest("an imported database is backed up", {}, async (rig) => {
   const backup = await rig.backedUp("orders", { providerId });
   assertEquals(rig.stored(), [backup]);
 });
+
+backupTest("backups go on while a repoint is refused", {}, async (rig) => {
+  rig.create();
+  await rig.reach("ScheduledBackup");
+  rig.edit({ providerId: "a/unknown" });
+  await rig.verified();
+  await rig.skip(DAY);
+  assertEquals([rig.status().state, rig.listed().length, rig.transfers.leftovers()], ["Drifted", 2, []]);
+});

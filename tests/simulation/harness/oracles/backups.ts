@@ -102,7 +102,9 @@ export class BackupOracle {
 
   #isLast(folder: string): boolean {
     const { id, tags } = this.#manifest(folder).database;
-    const live = this.#sidesOf(id).find((each) => this.backend.storage.exists(each))?.cloud.tags;
+    const live = this.#sidesOf(id).find((each) =>
+      this.backend.storage.exists(each) && each.cloud.state !== "Deleting"
+    )?.cloud.tags;
     if (live === undefined || live[TAG.namespaceUid] !== tags[TAG.namespaceUid]) return false;
     if (this.#optedOut.has(live[TAG.uid] ?? "")) return false;
     const newer = this.#backupsOf(id).filter((each) =>

@@ -73,6 +73,8 @@ function transferLeftovers(world: PlannedWorld, { ledger }: SafetyOracle): strin
       a.do === "stripStatus" && keyOf(a.name).name === metadata.name
     );
     const isSuspended = spec.paused || (status?.account ?? ACCOUNT) !== ACCOUNT;
+    // The cleanup of an abandoned resource gives up at its first error.
+    if (metadata.annotations?.[ANNOTATION.abandon] === uid) return [];
     if (isStripped || isSuspended || ledger.isTainted(uid, "restored", "forced")) return [];
     return world.transfers?.leftovers(uid).map((what) => `${metadata.name} left ${what} behind`) ?? [];
   });
