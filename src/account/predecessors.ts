@@ -85,9 +85,13 @@ function standsForSuccessor(
 ): boolean {
   // The resource that had the successor reports it as missing instead.
   if ([status?.providerId, status?.lostProviderId].some((id) => isSameDatabase(id, old.id))) return false;
-  return accounts.every(({ inventory }) =>
-    successorOf(inventory, old) === undefined && lastLeftBehind(inventory, old) === old
-  );
+  return accounts.every((account) => {
+    const successor = successorOf(account.inventory, old);
+    if (successor === undefined) return lastLeftBehind(account.inventory, old) === old;
+    // Its own class learns first that the successor is gone, so that one decides.
+    const home = accounts.find(({ name }) => name === successor.tags[TAG.className]);
+    return home !== undefined && home !== account && listsToo(home, account, successor.id);
+  });
 }
 
 /** Returns whether `account` has listed the place where `other` found the database `id`. */

@@ -8,6 +8,7 @@ import { restorePointsOf } from "../../../src/api/restore_points.ts";
 import { move } from "../../../src/plugin/move.ts";
 import { restore } from "../../../src/plugin/restore.ts";
 import { status } from "../../../src/plugin/status.ts";
+import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
@@ -342,5 +343,19 @@ pointsTest(
     assertEquals(rig.writable(), []);
     await rig.follow(world.message("orders", "Ready"));
     assert(hasRow());
+  },
+);
+
+pointsTest(
+  "a namesake does not start empty because another class still lists the lost database",
+  async (rig) => {
+    const { world } = rig;
+    await rig.move();
+    rig.classes.apply("silver", SILVER);
+    await world.run(MINUTE);
+    world.cloud.remove(rig.id());
+    await world.delete("orders");
+    world.cluster.create("default", "orders", SPEC);
+    await world.reaches("orders", "Ready", "False/DatabaseExists");
   },
 );
