@@ -7,6 +7,7 @@ import { isPending, ownerUid } from "../../../../src/actor/connection_secret/sec
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
 import { isOlderVersion } from "../../../../src/api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
+import { FILES } from "../../../../src/backups/layout.ts";
 import type { Operator } from "../../../../src/controller/manager.ts";
 import type { SecretOwner } from "../../../../src/controller/secret_informer.ts";
 import { isSameDatabase } from "../../../../src/providers/provider.ts";
@@ -72,6 +73,8 @@ function transferLeftovers(world: PlannedWorld, { ledger }: SafetyOracle): strin
       a.do === "stripStatus" && keyOf(a.name).name === metadata.name
     );
     const isSuspended = spec.paused || (status?.account ?? ACCOUNT) !== ACCOUNT;
+    // The cleanup of an abandoned resource gives up at its first error.
+    if (metadata.annotations?.[ANNOTATION.abandon] === uid) return [];
     if (isStripped || isSuspended || ledger.isTainted(uid, "restored", "forced")) return [];
     return world.transfers?.leftovers(uid).map((what) => `${metadata.name} left ${what} behind`) ?? [];
   });
@@ -85,6 +88,11 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   if (key === undefined || (id !== undefined && !world.transfers?.isIncomplete(id))) return false;
   const synced = condition(object, "Synced");
   if (status?.transfer?.phase === "Failed") return synced === "False/CopyFailed";
+  const backup = spec.restoreFrom?.backup;
+  if (backup !== undefined) {
+    const hasExpired = !world.transfers!.bucket.having(FILES.manifest).some((each) => each.endsWith(backup));
+    return hasExpired && synced === "False/NotAllowed";
+  }
   const source = world.store.find({ name: key.name, namespace: key.namespace ?? metadata.namespace });
   const sourceId = source?.status?.providerId;
   if (
