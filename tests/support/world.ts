@@ -273,6 +273,17 @@ export class World implements Observed {
     this.store.annotate(keyOf(name), { [ANNOTATION.abandon]: this.get(name)!.metadata.uid });
   }
 
+  /** Kills the operator, and gives the next one a cluster with a new ID, new namespaces and only the same manifests. */
+  replaceCluster(): void {
+    const { store, kube } = this;
+    for (const process of [...this.processes]) process.crash("lost its cluster");
+    const objects = store.all();
+    for (const { metadata } of objects) store.vanish(metadata);
+    for (const { metadata } of objects) kube.recreateNamespace(metadata.namespace);
+    kube.previousClusters.push(kube.clusterId);
+    for (const { metadata: { namespace, name }, spec } of objects) store.create({ namespace, name }, spec);
+  }
+
   /** Changes fields of a resource's status, as a user would. */
   editStatus(name: string, change: ExternalDatabaseStatus): void {
     this.store.setStatus(keyOf(name), { ...this.get(name)!.status, ...change });

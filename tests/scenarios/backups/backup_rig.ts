@@ -25,12 +25,12 @@ type Settings = Partial<NonNullable<ClassSpec["backups"]>>;
 export const SWEEP = 6 * MINUTE;
 export const DAY = 24 * HOUR;
 
-/** Starts an operator whose class "gold" has the servers `a` and `b`, and backups. Names default to `orders`. */
-export function setUpBackups(world: World, initial: Settings = {}) {
+/** Starts an operator whose class "gold" has these servers, and backups. Names default to `orders`. */
+export function setUpBackups(world: World, initial: Settings = {}, servers = ["a", "b"]) {
   const transfers = new SimulatedTransfers(world, {
     random: seededRandom(1),
     fail: world.fail,
-    servers: ["a", "b"],
+    servers,
   });
   const { jobs, bucket, backupOracle } = transfers;
   jobs.fate = () => ["succeeds", 2_000];

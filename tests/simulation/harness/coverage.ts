@@ -50,6 +50,8 @@ const TRANSFER_STEPS = [
   ...TRANSFER_KINDS.flatMap((kind) => [`${kind} committed`, `${kind} Aborting`]),
   "backup restored",
   "backup expired",
+  "old database reopened",
+  "new resource recovered",
   "end marker written",
   "replaced data purged",
   "old database purged",

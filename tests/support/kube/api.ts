@@ -49,6 +49,8 @@ type OpenWatch = Pick<Watch<Watched>, "fail" | "silence">;
 
 /** An API server with scripted faults. */
 export class FakeKube {
+  /** The IDs of the clusters that this one has replaced. */
+  readonly previousClusters: string[] = [];
   readonly secrets: SecretStore;
   latencyMs = 0;
   fault: FaultHook = () => {};
@@ -78,6 +80,10 @@ export class FakeKube {
     this.#namespaceUids.set(name, `${this.namespaceUid(name)}-new`);
   }
 
+  get clusterId(): string {
+    return CLUSTER_ID + "-new".repeat(this.previousClusters.length);
+  }
+
   /** Resets the connection of every open watch. */
   breakWatches(): void {
     for (const watch of [...this.#watches]) watch.fail(new KubeError("network", "the connection was reset"));
@@ -102,7 +108,7 @@ export class FakeKube {
       patch: patch("patch"),
       patchStatus: patch("patchStatus"),
       crdState: ({ signal }) => this.send({ verb: "crdState" }, signal, () => store.crd),
-      clusterId: ({ signal }) => this.send({ verb: "clusterId" }, signal, () => CLUSTER_ID),
+      clusterId: ({ signal }) => this.send({ verb: "clusterId" }, signal, () => this.clusterId),
       namespace: (name, { signal }) =>
         this.send(
           { verb: "namespace" },

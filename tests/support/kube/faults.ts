@@ -60,7 +60,7 @@ export const HEALTHY_CLUSTER: KubeFaults = {
 
 /** Returns whether cloud tags name a different cluster. */
 export function belongsToAnotherCluster(tags: Readonly<Record<string, string>>): boolean {
-  return tags[TAG.cluster] !== undefined && tags[TAG.cluster] !== CLUSTER_ID;
+  return tags[TAG.cluster]?.startsWith(CLUSTER_ID) === false;
 }
 
 /** The client's request timeout. */

@@ -17,6 +17,7 @@ import type {
 } from "../../../src/providers/provider.ts";
 import type { BackupOracle } from "../../simulation/harness/oracles/backups.ts";
 import type { DataOracle } from "../../simulation/harness/oracles/data.ts";
+import type { LossOracle } from "../../simulation/harness/oracles/loss.ts";
 import type { Observed } from "../../simulation/harness/oracles/observed.ts";
 import type { FakeBucket } from "./bucket.ts";
 import type { Servers } from "./servers.ts";
@@ -35,6 +36,7 @@ export interface Backend {
   readonly bucket: FakeBucket;
   readonly oracle: DataOracle;
   readonly backupOracle: BackupOracle;
+  readonly lossOracle: LossOracle;
   /** What every check and every attempt reports. */
   readonly notices: readonly string[];
   /** Runs one transaction of a method on the server of the database `id`. It can fail, or take effect late. */

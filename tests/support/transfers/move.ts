@@ -5,6 +5,7 @@
  */
 import { TAG } from "../../../src/api/constants.ts";
 import {
+  type Arrival,
   type MoveStage,
   ProviderError,
   type Source,
@@ -82,7 +83,7 @@ export function moveSource(backend: Backend, transfer: TransferRef): Source<Blue
 
 export function moveTarget(backend: Backend, transfer: TransferRef): Target<Blueprint, Opened> {
   const { storage, step } = backend;
-  const { source: { id: oldId }, target: newId, owner, attempt } = transfer;
+  const { source: { id: oldId }, target: newId, owner, attempt, gone } = transfer;
   return {
     async check(source, options) {
       const trial = { ...transfer, attempt: 0 };
@@ -114,18 +115,20 @@ export function moveTarget(backend: Backend, transfer: TransferRef): Target<Blue
         return "open";
       }),
     async finish(windowSeconds, options) {
+      if (gone === "source") return await step("finish", newId, options, () => open(backend, newId));
       const old = await step("finish", oldId, options, () => storage.read(oldId));
       if (!hasSwitched(old, transfer)) throw rejected("The old server has no record of the switch.");
       if (old.ledger?.move?.stage === "retired") return;
-      await step("finish", newId, options, () => open(backend, newId, old));
+      if (gone !== "target") await step("finish", newId, options, () => open(backend, newId, old));
       await step("finish", oldId, options, () => release(backend, storage.read(oldId), windowSeconds));
     },
     async discard(options) {
       const target = await step("discard", newId, options, () => unopened(backend, transfer));
-      if (target?.copy === undefined) return;
+      if (target?.copy === undefined || (gone === "source" && target.copy.move?.isFilled)) return;
       const made = { ...transfer, attempt: target.copy.attempt };
       if (
-        made.attempt > 0 && !await step("discard", oldId, options, () => isAbandoned(backend, made, target))
+        made.attempt > 0 && gone !== "source" &&
+        !await step("discard", oldId, options, () => isAbandoned(backend, made, target))
       ) return;
       await step("discard", newId, options, () => discard(backend, made));
     },
@@ -146,22 +149,29 @@ function hasSwitched({ ledger }: Stored, { target }: TransferRef): boolean {
 }
 
 /** Returns the unopened database of this attempt or an earlier one of the same request. */
-function unopened({ storage }: Backend, { target, request, attempt }: TransferRef): Stored | undefined {
+export function unopened(
+  { storage }: Backend,
+  { target, request, attempt }: TransferRef,
+): Stored | undefined {
   const stored = storage.find(target);
   return stored?.copy?.move?.request === request && stored.copy.attempt <= attempt ? stored : undefined;
 }
 
-function makeEmpty(
+/** Makes the unopened target of a move or a recovery. */
+export function makeEmpty(
   backend: Backend,
-  { target: id, source, request, attempt }: TransferRef,
+  { target: id, source, request, attempt, recovery }: TransferRef,
   blueprint: Blueprint,
 ): void {
   const { storage, servers, world } = backend;
   const earlier = storage.find(id);
   if (earlier?.copy?.move !== undefined) {
+    const mayBeNewer = recovery
+      ? earlier.copy.move.isFilled
+      : (earlier.ledger?.generation ?? 0) > (blueprint.ledger?.generation ?? 0);
     const isLate = earlier.copy.move.request === request
       ? earlier.copy.attempt > 0 && earlier.copy.attempt >= attempt
-      : (earlier.ledger?.generation ?? 0) > (blueprint.ledger?.generation ?? 0);
+      : mayBeNewer && !earlier.copy.move.isRecovery;
     if (isLate) throw rejected("The server has the unfinished database of a later move.");
     remove(backend, earlier);
   } else if (earlier !== undefined && storage.exists(earlier)) {
@@ -174,11 +184,16 @@ function makeEmpty(
   Object.assign(storage.read(id), {
     data: emptyData(id),
     ledger: blueprint.ledger && { ...blueprint.ledger },
-    copy: { attempt, isOpened: true, move: { from: source.id, request, boot } },
+    copy: {
+      attempt,
+      isOpened: true,
+      move: { from: source.id, request, boot, ...(recovery && { from: recovery.from, isRecovery: true }) },
+    },
   });
 }
 
-function complete(backend: Backend, transfer: TransferRef): void {
+/** Checks a filled target before its commit. */
+export function complete(backend: Backend, transfer: TransferRef): void {
   const target = unopened(backend, transfer);
   if (target?.copy?.attempt !== transfer.attempt || !backend.storage.exists(target)) {
     throw rejected("Someone dropped or changed the new database during the move.");
@@ -186,6 +201,8 @@ function complete(backend: Backend, transfer: TransferRef): void {
   if (target.copy.move?.boot !== backend.servers.of(transfer.target)?.boot) {
     throw rejected("The new server restarted during the move.");
   }
+  if (!target.copy.isOpened) throw rejected("The attempt was aborted.");
+  target.copy.move!.isFilled = true;
   dropLogin(backend, transfer, "target");
 }
 
@@ -205,26 +222,34 @@ function switchOver({ storage, servers, world, oracle }: Backend, transfer: Tran
   oracle.committed(transfer, storage.find(transfer.target)?.data);
 }
 
-function open(backend: Backend, id: string, old: Stored): void {
+function open(backend: Backend, id: string, old?: Stored): void {
   const stored = backend.storage.read(id);
   if (!backend.storage.exists(stored)) throw new ProviderError("absent", `Database ${id} was dropped`);
   if (stored.copy === undefined) return;
+  const time = old?.ledger!.move!.switched!.time ?? new Date(backend.world.clock.now()).toISOString();
+  arrive(stored, { from: stored.copy.move!.from, time });
+  putIntoService(backend, stored, (old ?? stored).cloud.tags);
+}
+
+/** Records that the last request has brought the database here. */
+export function arrive(stored: Stored, arrival: Omit<Arrival, "request" | "generation">): void {
   const ledger = stored.ledger!;
   const { generation, last, arrivals = [] } = ledger;
-  const [from, { time }] = [old.cloud.id, old.ledger!.move!.switched!];
   ledger.last = { ...last, outcome: "committed" };
-  ledger.arrivals = [...arrivals.filter((each) => each.from !== from), {
-    from,
+  ledger.arrivals = [...arrivals.filter((each) => each.from !== arrival.from), {
+    ...arrival,
     request: last.request,
     generation,
-    time,
   }];
-  putIntoService(backend, stored, old.cloud.tags);
 }
 
 export function retire(backend: Backend): Transfers["retire"] {
   const { storage, world, oracle, step } = backend;
-  return (id, { owner, arrival: { request, generation, time }, to, address, windowSeconds }, options) =>
+  return (
+    id,
+    { owner, arrival: { request, generation, time, isRecovery }, to, address, windowSeconds },
+    options,
+  ) =>
     step("retire", id, options, () => {
       const old = storage.readOwned(id, owner);
       if ((old.ledger?.generation ?? 0) > generation || old.copy !== undefined || !storage.exists(old)) {
@@ -235,7 +260,7 @@ export function retire(backend: Backend): Transfers["retire"] {
         ...old.ledger,
         generation,
         last: { request, outcome: "committed", attempt: 0 },
-        move: { to, stage: "switched", switched: { time, address } },
+        move: { to, stage: "switched", switched: { time, address, hasReturned: isRecovery } },
       };
       world.sidelined.add(id);
       release(backend, old, windowSeconds);
@@ -266,7 +291,7 @@ function release({ storage, world }: Backend, old: Stored, windowSeconds: number
     old.cloud.id,
     Number.isFinite(seconds)
       ? { tags, state: "Locked", purgeAt: Math.ceil(world.clock.now() + seconds * 1_000) }
-      : { tags: { ...tags, [TAG.retained]: owner } },
+      : { tags: { ...tags, [TAG.retained]: owner }, state: "Available", purgeAt: undefined },
   );
 }
 
@@ -284,7 +309,8 @@ function isAbandoned(
   return last.attempt > attempt || (last.attempt === attempt && move?.digest === undefined);
 }
 
-function discard(backend: Backend, transfer: TransferRef): void {
+/** Drops the unopened database of this attempt or an earlier one. */
+export function discard(backend: Backend, transfer: TransferRef): void {
   const target = unopened(backend, transfer);
   if (target !== undefined) remove(backend, target);
 }

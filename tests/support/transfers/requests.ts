@@ -4,6 +4,7 @@
  * @module
  */
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { restorePointsOf } from "../../../src/api/restore_points.ts";
 import type { TransferIntent, TransferRequest } from "../../../src/api/transfer_request.ts";
 import { patched } from "../../../src/providers/provider.ts";
 import { keyOf } from "../../simulation/harness/plans/plan.ts";
@@ -16,12 +17,12 @@ export function requestTransfer(
   intent: TransferIntent,
   change: Partial<TransferRequest> = {},
 ): void {
-  const { metadata, status: { providerId = "" } = {} } = store.get(keyOf(name));
+  const { metadata, status: { providerId } = {} } = store.get(keyOf(name));
   const request = {
     ...intent,
     uid: metadata.uid,
     providerId,
-    generation: storage.find(providerId)?.ledger?.generation ?? 0,
+    generation: storage.find(providerId ?? "")?.ledger?.generation ?? 0,
     time: new Date(clock.now()).toISOString(),
     ...change,
   };
@@ -42,4 +43,12 @@ export function restoreOf({ world }: SimulatedTransfers, copy: string): Transfer
 /** Returns the intent to undo the last restore of the resource `name`. */
 export function undoOf({ world }: SimulatedTransfers, name: string): TransferIntent {
   return { kind: "Undo", replaced: world.store.get(keyOf(name)).status?.replaced?.at(-1)?.name ?? "" };
+}
+
+/** Returns the intent to recover the resource `name` from the point that its status advises, or else from its newest. */
+export function recoveryOf({ world }: SimulatedTransfers, name: string): TransferIntent | undefined {
+  const object = world.store.get(keyOf(name));
+  const { intent } =
+    restorePointsOf(object, []).find(({ name }) => name === (object.status?.recoveryPoint ?? name)) ?? {};
+  return intent?.kind === "Restore" ? { ...intent, kind: "Recovery" } : undefined;
 }

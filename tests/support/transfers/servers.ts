@@ -13,7 +13,7 @@ import {
   type ServerStatus,
 } from "../../../src/providers/provider.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
-import type { Clock } from "../../../src/util/clock.ts";
+import { type Clock, LONG_AGO } from "../../../src/util/clock.ts";
 import { aroundChanges } from "../provider_calls.ts";
 
 /** A SQL server. Unlike a real one, it creates a database of any version, so `version` matters only to a move. */
@@ -24,6 +24,10 @@ export class Server {
   boot = 0;
   /** The monotonic time at which the current outage began. */
   downSince: number | undefined;
+  /** Whether the class lists it. */
+  isListed = true;
+  /** The monotonic time at which it was last listed again. */
+  returnedAt = LONG_AGO;
 
   constructor(readonly identity: string, private readonly clock: Clock) {}
 
@@ -41,7 +45,20 @@ export class Server {
   }
 
   start(): void {
-    this.downSince = undefined;
+    if (this.isListed) this.downSince = undefined;
+  }
+
+  /** Stops the server, and removes it from the class. */
+  lose(): void {
+    this.stop();
+    this.isListed = false;
+  }
+
+  /** Lists and starts the server, with the data that it had. */
+  bringBack(): void {
+    if (!this.isListed) this.returnedAt = this.clock.monotonic();
+    this.isListed = true;
+    this.start();
   }
 
   /** The error of a call while the server is down. */
@@ -89,6 +106,15 @@ export class Servers {
     return this.all.find(({ identity }) => identity === serverOf(id));
   }
 
+  get listed(): Server[] {
+    return this.all.filter(({ isListed }) => isListed);
+  }
+
+  /** Returns whether the database's server was removed from the class. */
+  isGone(id: string): boolean {
+    return this.of(id)?.isListed === false;
+  }
+
   /** Throws `retryable` if the database's server is down. */
   reach(id: string): void {
     const server = this.of(id);
@@ -114,7 +140,7 @@ export class Servers {
       delete: reaching(inner.delete),
       info: async (options) => {
         const info = await inner.info(options);
-        const servers = this.all.map(({ status }) => status);
+        const servers = this.listed.map(({ status }) => status);
         if (this.all.some(({ isUp }) => isUp)) return { ...info, servers };
         throw new ProviderError("retryable", this.all[0]!.outage.message, { servers });
       },
@@ -148,7 +174,7 @@ export class Servers {
     const server = this.all[Number(position)]!;
     const nextPageToken = server === this.all.at(-1) ? undefined : `${Number(position) + 1}`;
     if (!server.isUp) {
-      const unreadable = requiredServers
+      const unreadable = requiredServers || !server.isListed
         ? []
         : [{ message: server.outage.message, unreachable: true } as const];
       return { items: [], unreadable, nextPageToken };

@@ -12,6 +12,7 @@ import {
   ProviderError,
   type ReplacedDatabase,
   type TransferRecord,
+  type TransferRef,
 } from "../../../src/providers/provider.ts";
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import type { Observed } from "../../simulation/harness/oracles/observed.ts";
@@ -34,7 +35,14 @@ export interface Ledger {
   /** The staging database that can still be committed. */
   staging?: Data | undefined;
   /** `digest` describes what the attempt's target was made from, until the attempt is aborted. */
-  move?: { to: string; stage: MoveStage; digest?: string | undefined; switched?: Switch } | undefined;
+  move?: {
+    to: string;
+    stage: MoveStage;
+    digest?: string | undefined;
+    switched?: Switch;
+    /** The attempt of a recovery that may reopen the database. */
+    reopening?: TransferRef | undefined;
+  } | undefined;
   arrivals?: readonly Arrival[] | undefined;
   recreatedAt?: string | undefined;
 }
@@ -43,6 +51,8 @@ export interface Ledger {
 export interface Switch {
   time: string;
   address: string | undefined;
+  /** Set if it was a recovery that replaced the database. */
+  hasReturned?: boolean | undefined;
 }
 
 /** A database and its record. The record outlasts a database that someone drops. */
@@ -52,7 +62,7 @@ export interface Stored {
   copy?: {
     attempt: number;
     isOpened: boolean;
-    move?: { from: string; request: string; boot: number | undefined };
+    move?: { from: string; request: string; boot: number | undefined; isRecovery?: true; isFilled?: true };
   } | undefined;
   ledger?: Ledger | undefined;
   staging?: Data | undefined;
@@ -150,7 +160,12 @@ export class Storage {
     const { copy, ledger, staging } = stored;
     if (copy !== undefined) {
       if (!isUp(database)) return database;
-      const move = copy.move && { from: copy.move.from, request: copy.move.request };
+      const move = copy.move &&
+        {
+          from: copy.move.from,
+          request: copy.move.request,
+          ...(copy.move.isRecovery && { isRecovery: true }),
+        };
       return {
         ...database,
         state: "Provisioning",
@@ -168,7 +183,7 @@ export class Storage {
       last,
       hasStaging: staging && true,
       move: move && { to: move.to, stage: move.stage, address: move.switched?.address },
-      left: left && { ...left, isOpen: false },
+      left: left && { ...left, isOpen: false, ...(move?.switched?.hasReturned && { hasReturned: true }) },
       arrivals,
       recreatedAt,
       replaced: this.replacedOf(stored),

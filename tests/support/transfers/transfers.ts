@@ -13,11 +13,13 @@ import {
   type Target,
   type TransferRef,
 } from "../../../src/providers/provider.ts";
+import { LONG_AGO } from "../../../src/util/clock.ts";
 import type { Random } from "../../../src/util/random.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import type { Coverage } from "../../simulation/harness/coverage.ts";
 import { BackupOracle } from "../../simulation/harness/oracles/backups.ts";
 import { DataOracle } from "../../simulation/harness/oracles/data.ts";
+import { LossOracle } from "../../simulation/harness/oracles/loss.ts";
 import type { Observed } from "../../simulation/harness/oracles/observed.ts";
 import { showing } from "../overlay.ts";
 import { aroundChanges } from "../provider_calls.ts";
@@ -27,6 +29,7 @@ import { FakeBucket } from "./bucket.ts";
 import { copyTarget, databaseSource } from "./copy.ts";
 import { SimulatedJobs } from "./jobs.ts";
 import { moveSource, moveTarget, purgeLeftBehind, retire } from "./move.ts";
+import { recoveryTarget } from "./recovery.ts";
 import { purgeReplaced, REPLACED_DATA, restoreTarget, undoTarget } from "./restore.ts";
 import { Servers } from "./servers.ts";
 import { emptyData, isUp, rejected, SOURCE_BYTES, Storage } from "./storage.ts";
@@ -38,6 +41,7 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Restore: { source: databaseSource, target: restoreTarget },
   Undo: { source: () => REPLACED_DATA, target: undoTarget },
   Move: { source: moveSource, target: moveTarget },
+  Recovery: { source: databaseSource, target: recoveryTarget },
   Backup: { source: databaseSource, target: backupTarget },
   ScheduledBackup: { source: databaseSource, target: backupTarget },
   Trial: { source: () => backupSource(undefined), target: trialTarget },
@@ -57,6 +61,7 @@ export class SimulatedTransfers implements Backend {
   readonly bucket: FakeBucket;
   readonly oracle: DataOracle;
   readonly backupOracle: BackupOracle;
+  readonly lossOracle: LossOracle;
   readonly jobs: SimulatedJobs;
   notices: readonly string[] = [];
   /** While a method has an entry, each of its steps fails with that error, and changes nothing. */
@@ -72,6 +77,7 @@ export class SimulatedTransfers implements Backend {
     this.oracle = new DataOracle(world, this.storage, this.servers, fail, coverage);
     this.bucket = new FakeBucket(world.clock);
     this.backupOracle = new BackupOracle(this, fail, coverage);
+    this.lossOracle = new LossOracle(this, fail, coverage);
     this.jobs = new SimulatedJobs(this, () => {
       if (random.next() >= this.faultRate) return undefined;
       return random.next() < 0.5 ? "before" : "after";
@@ -120,7 +126,8 @@ export class SimulatedTransfers implements Backend {
   /** Describes the Jobs, logins, open requests and unused targets that exist, for one resource or all. */
   leftovers(uid = ""): string[] {
     const { storage, jobs, world } = this;
-    const counts = (id: string) => world.database(id) !== undefined && !this.needsAdministrator(id);
+    const counts = (id: string) =>
+      !this.servers.isGone(id) && world.database(id) !== undefined && !this.needsAdministrator(id);
     const records = storage.all().filter(({ cloud }) => counts(cloud.id) && isUp(cloud)).flatMap(
       ({ cloud: { id, tags }, staging, copy, ledger }) => {
         const owner = tags[TAG.uid] ?? "";
@@ -129,7 +136,9 @@ export class SimulatedTransfers implements Backend {
         return ledger?.last.outcome === "open" && isRecorded ? `the request of ${id} ${owner}` : [];
       },
     );
-    const logins = storage.logins.keys().filter((login) => counts(login.split(" ")[0]!));
+    // The logins on a server that was lost are left to expire.
+    const wasLost = (id: string) => (this.servers.of(id)?.returnedAt ?? LONG_AGO) > LONG_AGO;
+    const logins = storage.logins.keys().filter((login) => counts(login.split(" ")[0]!) && !wasLost(login));
     return [...jobs.existing.entries().map(([name, job]) => `${name} ${job.uid}`), ...logins, ...records]
       .filter((what) => what.includes(uid));
   }
@@ -152,10 +161,19 @@ export class SimulatedTransfers implements Backend {
       ...changes,
       info: async (options) => {
         const info = await inner.info(options);
-        return { ...info, fields: [...info.fields ?? [], "restoreFrom.database", "restoreFrom.backup"] };
+        return {
+          ...info,
+          fields: [
+            ...info.fields ?? [],
+            "restoreFrom.database",
+            "restoreFrom.backup",
+            "restoreFrom.leftBehind",
+          ],
+        };
       },
       create: ({ copyFrom: _, ...request }, options) => {
         oracle.creating(request.tags[TAG.uid] ?? "");
+        this.lossOracle.creating(request.tags[TAG.uid] ?? "");
         return inner.create(request, options);
       },
       delete: (id, options) => {
@@ -177,6 +195,7 @@ export class SimulatedTransfers implements Backend {
           }
           const beforeSend = () => {
             options.beforeSend?.();
+            this.lossOracle.purging(id);
             oracle.purging(id);
             this.backupOracle.purging(id);
           };

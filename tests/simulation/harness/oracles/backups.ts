@@ -50,8 +50,13 @@ export class BackupOracle {
   purging(id: string): void {
     const stored = this.backend.storage.find(id);
     if (stored === undefined || stored.copy || leftOf(stored) || !this.backend.storage.exists(stored)) return;
-    const unmarked = this.#backupsOf(id).find((folder) => !this.#has(parentOf(folder), END_MARKER));
+    const unmarked = this.unended(id);
     if (unmarked !== undefined) this.fail("end-marker", `${id} is purged, but ${unmarked} has no end marker`);
+  }
+
+  /** Returns the folder of a backup of this database that has no end marker, if there is one. */
+  unended(id: string): string | undefined {
+    return this.#backupsOf(id).find((folder) => !this.#has(parentOf(folder), END_MARKER));
   }
 
   /** Lists the resources that are in sync, but still lack a backup or its trial. */

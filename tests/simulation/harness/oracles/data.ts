@@ -59,7 +59,7 @@ export class DataOracle {
   readonly #forgotten = new Set<string>();
   /** The databases that have lost rows to a fault since their last write, by {@linkcode nameOf}. */
   readonly #setBack = new Set<string>();
-  /** The old databases that a server's backup has put into service again. No client finds them. */
+  /** The old databases that a server's backup has put into service again, or that a recovery has replaced. No client finds them. */
   readonly #revived = new Set<Stored>();
   #rows = 0;
 
@@ -113,6 +113,12 @@ export class DataOracle {
     const isForgotten = ({ target, source, kind }: TransferRef) =>
       (kind === "Move" ? source.id : target) === id;
     for (const { request } of this.commits.filter(isForgotten)) this.#forgotten.add(request);
+  }
+
+  /** Notes that a recovery has replaced a database. */
+  superseded(old: Stored): void {
+    this.#revived.add(old);
+    this.world.sidelined.add(old.cloud.id);
   }
 
   /** Lists the old databases that are still open, although their resource is in sync with the new one. */
@@ -205,7 +211,7 @@ export class DataOracle {
     if (ageSeconds < windowSeconds) this.fail("last-copy", `${name} of ${id} is purged within its window`);
     const { recreatedAt = "" } = this.storage.read(id).ledger ?? {};
     const wasRecreated = recreatedAt >= replacedAt &&
-      this.#isNoticed(this.world.clock.now() - Date.parse(recreatedAt));
+      this.isNoticed(this.world.clock.now() - Date.parse(recreatedAt));
     if (wasRecreated || this.isLost(id)) {
       this.fail("last-copy", `${name} of ${id} is purged, although that is lost`);
     }
@@ -235,7 +241,10 @@ export class DataOracle {
   retiring(old: Stored): void {
     this.coverage?.add("transfers", "old database locked again");
     const next = this.#sidesOf(old.cloud.id).filter((each) => each !== old);
-    if (next.some(({ cloud }) => !this.isLost(cloud.id)) && (this.#revived.delete(old) || leftOf(old))) {
+    if (
+      next.some(({ cloud }) => !this.isLost(cloud.id)) &&
+      (this.#revived.delete(old) || old.ledger?.move?.switched)
+    ) {
       return;
     }
     this.fail("one-writer", `${old.cloud.id} is locked, although no other database has taken its place`);
@@ -280,11 +289,11 @@ export class DataOracle {
   isLost(id: string): boolean {
     if (this.world.database(id) !== undefined) return false;
     const lostAt = this.world.cloud.ledger.effects({ kind: "gone" }).findLast((each) => each.id === id)?.at;
-    return this.#isNoticed(this.world.clock.monotonic() - (lostAt ?? 0));
+    return this.isNoticed(this.world.clock.monotonic() - (lostAt ?? 0));
   }
 
   /** The operator learns of a change from its polls. */
-  #isNoticed(ageMs: number): boolean {
+  isNoticed(ageMs: number): boolean {
     return ageMs >= 2 * this.world.plan.pollMs + 70_000;
   }
 
@@ -319,18 +328,22 @@ export class DataOracle {
   #doubtAbout({ cloud: { id }, ledger }: Stored, old: Stored): string | undefined {
     const { downSince } = this.servers.of(id) ?? {};
     const { clock, cloud } = this.world;
-    if (downSince !== undefined && this.#isNoticed(clock.monotonic() - downSince)) {
+    if (downSince !== undefined && this.isNoticed(clock.monotonic() - downSince)) {
       return `${id} is unreachable`;
     }
     if ((ledger?.recreatedAt ?? "") >= leftOf(old)!.time) return `${id} was recreated`;
     const lock = cloud.ledger.effects({ kind: "lock" }).findLast((each) => each.id === id);
     const isDeleted = cloud.get(id)?.state === "Locked" && lock &&
-      this.#isNoticed(clock.monotonic() - lock.at);
+      this.isNoticed(clock.monotonic() - lock.at);
     return isDeleted ? `${id} can still be recovered` : undefined;
   }
 
   /** Checks the removal of a move's unopened target. */
-  discarding({ cloud, copy }: Stored): void {
+  discarding(target: Stored): void {
+    const { cloud, copy } = target;
+    // A recovery has reopened the old database, which has the same rows.
+    const old = this.storage.find(copy?.move?.from ?? "");
+    if (old && generationOf(old) > generationOf(target)) return;
     if (
       !this.commits.some(({ request, attempt }) =>
         request === copy?.move?.request && attempt === copy.attempt
@@ -359,7 +372,10 @@ export class DataOracle {
     const decider = this.storage.find(kind === "Move" ? transfer.source.providerId : transfer.target);
     // The record knows only the last request, and an abandoned resource does not wait for its server.
     const isKnown = kind === "Copy" ? decider !== undefined : decider?.ledger?.last.request === request;
-    if (!isKnown || metadata.annotations?.[ANNOTATION.abandon] === metadata.uid) return;
+    if (
+      !isKnown || this.servers.isGone(decider!.cloud.id) ||
+      metadata.annotations?.[ANNOTATION.abandon] === metadata.uid
+    ) return;
     this.#ended.add(request);
     if (this.#hasCommitted(request)) {
       this.fail("commit-once", `the ${kind} of ${metadata.name} committed, but is ${phase}`);

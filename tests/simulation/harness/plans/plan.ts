@@ -99,6 +99,8 @@ export type Action =
   | { readonly do: "backUp"; readonly name: string }
   /** Requests a restore from the `nth` listed backup or, with `copy`, creates that resource from it. */
   | { readonly do: "restoreBackup"; readonly name: string; readonly nth: number; readonly copy?: string }
+  /** Requests a recovery, whether or not the resource awaits one. */
+  | { readonly do: "recover"; readonly name: string; readonly onlyCheck?: boolean }
   /** Withdraws the request for a transfer. */
   | { readonly do: "cancel"; readonly name: string }
   // Changes and faults in the cluster.
@@ -108,6 +110,8 @@ export type Action =
   | { readonly do: "grant"; readonly namespace: string; readonly nth: number }
   /** Deletes a namespace that has no resources left, and gives its name to a new tenant. */
   | { readonly do: "recreateNamespace"; readonly namespace: string }
+  /** Applies the same manifests to a new cluster, whose class names the old one in `previousClusters`. */
+  | { readonly do: "loseCluster" }
   | { readonly do: "breakWatches" }
   | { readonly do: "silenceWatches" }
   | { readonly do: "compact" }
@@ -152,6 +156,9 @@ export type Action =
   /** Another login opens a session on the `nth` locked database, so that a purge is rejected. */
   | { readonly do: "session"; readonly nth: number; readonly ms: number }
   | { readonly do: "serverOutage"; readonly nth: number; readonly ms: number }
+  /** Removes a resource's server from the class, until `returnServers` or the end of the faults. */
+  | { readonly do: "loseServer"; readonly name: string }
+  | { readonly do: "returnServers" }
   | { readonly do: "bucketFault"; readonly fault: BucketFault; readonly ms: number }
   /** Backs up the `nth` server, and restores that backup `ms` later. */
   | { readonly do: "rollBack"; readonly nth: number; readonly ms: number }

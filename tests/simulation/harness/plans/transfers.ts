@@ -9,13 +9,18 @@ import type { Action, Plan, TimedAction } from "./plan.ts";
 const SHARE = 1 / 4;
 
 const MINUTE = 60_000;
-const SPEC: ExternalDatabaseSpec = { engine: "postgres", version: "14", sizeGb: 10, connectionSecretRef: {} };
+export const SPEC: ExternalDatabaseSpec = {
+  engine: "postgres",
+  version: "14",
+  sizeGb: 10,
+  connectionSecretRef: {},
+};
 const WEEK = 7 * 24 * 60 * MINUTE;
 
 /** Faults that SQL servers do not have: they have no accounts, and nothing clones a database with its record. */
 const CLOUD_ONLY: ReadonlySet<Action["do"]> = new Set(["switchAccount", "duplicate"]);
 
-const CALM_CLOUD = {
+export const CALM_CLOUD = {
   provisionMs: 100,
   modifyMs: 100,
   latencyMs: 50,

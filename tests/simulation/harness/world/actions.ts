@@ -4,7 +4,13 @@ import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { KubeError } from "../../../../src/kube/port.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
 import { API_ERRORS, type Fault, type FaultRule } from "../../../../src/providers/simulated/faults.ts";
-import { requestTransfer, restoreOf, undoOf, withdraw } from "../../../support/transfers/requests.ts";
+import {
+  recoveryOf,
+  requestTransfer,
+  restoreOf,
+  undoOf,
+  withdraw,
+} from "../../../support/transfers/requests.ts";
 import { backUp } from "../../../support/transfers/server_backup.ts";
 import {
   type Action,
@@ -106,6 +112,14 @@ function act(world: PlannedWorld, action: Action): void {
         { kind: "Move" },
         action.onlyCheck ? { generation: undefined } : {},
       );
+    case "recover":
+      return recover(world, action);
+    case "loseServer":
+      return loseServer(world, action.name);
+    case "returnServers":
+      return transfers!.servers.all.forEach((server) => server.bringBack());
+    case "loseCluster":
+      return world.replaceCluster();
     case "cancel":
       return withdraw(transfers!, action.name);
     case "serverOutage": {
@@ -261,6 +275,19 @@ function act(world: PlannedWorld, action: Action): void {
       cloud.insert({ name: action.name, tags: { [TAG.crName]: action.name, owner: "someone" } });
       return;
   }
+}
+
+function recover(
+  { transfers }: PlannedWorld,
+  { name, onlyCheck }: Action & { readonly do: "recover" },
+): void {
+  const intent = recoveryOf(transfers!, name);
+  if (intent) requestTransfer(transfers!, name, intent, onlyCheck ? { generation: undefined } : {});
+}
+
+function loseServer({ store, transfers }: PlannedWorld, name: string): void {
+  const { servers } = transfers!;
+  (servers.of(store.find(keyOf(name))?.status?.providerId ?? "") ?? servers.listed[0])?.lose();
 }
 
 function rollBack(world: PlannedWorld, { nth, ms }: Action & { readonly do: "rollBack" }): void {

@@ -131,6 +131,15 @@ export class PlannedWorld extends World {
       this.#grants.some((grant) => grant.namespace === namespace && grant.providerIds.includes(id));
   }
 
+  override get trustsNames(): boolean {
+    return this.kube.previousClusters.length > 0 || super.trustsNames;
+  }
+
+  override replaceCluster(): void {
+    super.replaceCluster();
+    this.#applyClass();
+  }
+
   #setUpBucket({ keep, latencyMs }: NonNullable<Plan["backups"]>): void {
     const { bucket, backupOracle } = this.transfers!;
     const hasWrongClock = this.plan.skews !== undefined ||
@@ -148,7 +157,9 @@ export class PlannedWorld extends World {
       ...(!this.#faultsEnded && durations),
     };
     const spec = this.plan.backups ? { provider: "postgres", backups } : { provider: "simulated" };
-    this.#classes?.apply("standard", { ...spec, adoption: [...this.#grants] }, {
+    const previousClusters = [...this.kube.previousClusters];
+    const recovery = previousClusters.length > 0 && { recovery: { previousClusters } };
+    this.#classes?.apply("standard", { ...spec, ...recovery, adoption: [...this.#grants] }, {
       isDefault: true,
     });
   }
@@ -224,7 +235,7 @@ export class PlannedWorld extends World {
       this.transfers!.bucket.fault = undefined;
       this.#applyClass();
     }
-    for (const server of this.transfers?.servers.all ?? []) server.start();
+    for (const server of this.transfers?.servers.all ?? []) server.bringBack();
     this.cloud.configure({
       account: ACCOUNT,
       loseAnswers: 0,
