@@ -6,9 +6,10 @@
 import { TAG } from "../api/constants.ts";
 import { firstIdOf } from "../api/provider_id.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
+import { type Arrival, type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
 import { hasSkipped } from "../resource/model/predecessors.ts";
 import type { Inventory } from "./inventory.ts";
+import type { ClassScope } from "./scope.ts";
 
 /** A database, which may be missing, and the resource that has or last had it. */
 export interface Heir {
@@ -62,6 +63,25 @@ export function successorOf(inventory: Inventory, old: Database): Database | und
   ).sort((a, b) => generationOf(b) - generationOf(a));
   // A further move may be filling its target.
   return later.find(({ copy }) => copy === undefined) ?? later[0];
+}
+
+/** Returns the move or the recovery with which `next` took the old database's place. */
+export function arrivalAfter(old: Database, next: Database, scope: ClassScope): Arrival | undefined {
+  const generation = generationOf(old);
+  // Another cluster can have rehearsed a recovery, and another tenant's import can have the ID of a dropped one.
+  const isHeir = scope.includes(next) &&
+    (next.handmade === undefined || old.tags[TAG.namespace] === next.tags[TAG.namespace]);
+  return next.transfers?.arrivals?.find((each) =>
+    each.isRecovery
+      ? isHeir && each.generation > generation
+      : each.from === old.id && each.generation >= generation
+  );
+}
+
+/** Returns whether a recovery has replaced a database, whose own record does not say so yet. */
+export function hasReturned(inventory: Inventory, old: Database, scope: ClassScope): boolean {
+  const next = isLeftBehind(old) ? undefined : successorOf(inventory, old);
+  return next !== undefined && arrivalAfter(old, next, scope)?.isRecovery === true;
 }
 
 /** Returns the old database of the last known move, whose record names the newest ID. */

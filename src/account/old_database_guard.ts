@@ -25,7 +25,7 @@ import type { Logger } from "../telemetry/log.ts";
 import { messageOf, quote, sentence } from "../util/text.ts";
 import type { ProviderClient } from "./client.ts";
 import type { Inventory } from "./inventory.ts";
-import { successorOf } from "./left_behind.ts";
+import { arrivalAfter, hasReturned, successorOf } from "./left_behind.ts";
 import type { ListResult, PollConsumer } from "./poller.ts";
 import type { AccountResources } from "./resources.ts";
 import type { ClassScope } from "./scope.ts";
@@ -61,7 +61,7 @@ export class OldDatabaseGuard implements PollConsumer {
     const byUid = new Map(Array.from(resources.all(), (object) => [object.metadata.uid, object]));
     const warned = new Map<string, string>();
     for (const listed of all) {
-      const suspect = isOpen(listed) && scope.includes(listed) && this.#suspect(listed, byUid);
+      const suspect = this.#mayNeedRetiring(listed) && scope.includes(listed) && this.#suspect(listed, byUid);
       if (!suspect) continue;
       const outcome = await this.#close(suspect).catch((error: unknown) =>
         `The operator cannot lock it: ${sentence(messageOf(error))} ${KEEP_OUT}`
@@ -77,9 +77,15 @@ export class OldDatabaseGuard implements PollConsumer {
     this.#warned = warned;
   }
 
+  /** A database that was deleted before its recovery is closed, but must lose its purge time. */
+  #mayNeedRetiring(old: Database): boolean {
+    const { inventory, scope } = this.options;
+    return isOpen(old) || (old.state === "Locked" && hasReturned(inventory, old, scope));
+  }
+
   #suspect(old: Database, byUid: ReadonlyMap<string, ExternalDatabase>): Suspect | undefined {
     const next = successorOf(this.options.inventory, old);
-    const arrival = next && this.#arrivalAfter(old, next);
+    const arrival = next && arrivalAfter(old, next, this.options.scope);
     const resource = byUid.get((arrival && next ? next : old).tags[TAG.uid] ?? "");
     if (resource !== undefined && changesServer(openTransfer(resource)?.kind)) return undefined;
     if (arrival && next) return { old, successor: { id: next.id, arrival }, resource };
@@ -89,29 +95,16 @@ export class OldDatabaseGuard implements PollConsumer {
     return hasMoved || isLeftBehind(old) ? { old, resource } : undefined;
   }
 
-  /** Returns the move or the recovery with which `next` took the old database's place. */
-  #arrivalAfter(old: Database, next: Database): Arrival | undefined {
-    const generation = old.transfers?.generation ?? 0;
-    // Another cluster can have rehearsed a recovery, and another tenant's import can have the ID of a dropped one.
-    const isHeir = this.options.scope.includes(next) &&
-      (next.handmade === undefined || old.tags[TAG.namespace] === next.tags[TAG.namespace]);
-    return next.transfers?.arrivals?.find((each) =>
-      each.isRecovery
-        ? isHeir && each.generation > generation
-        : each.from === old.id && each.generation >= generation
-    );
-  }
-
   /** Returns what was done, or `undefined` if the list was out of date. */
   async #close({ old: { id }, successor, resource }: Suspect): Promise<string | undefined> {
     const { client, resources, servers, stopped } = this.options;
     const how = { priority: "poll", context: { signal: stopped }, precondition: () => {} } as const;
     const read = async (id: string) => (await client.get(id, how.priority, how.context)).value;
     const old = await read(id);
-    if (!isOpen(old)) return undefined;
+    if (!this.#mayNeedRetiring(old)) return undefined;
     const next = successor && await read(successor.id);
     if (
-      successor === undefined || next?.state !== "Available" || next.problem || next.transfers?.recreatedAt
+      successor === undefined || next === undefined || !hasData(next, successor.arrival)
     ) {
       return `It stays open, because the database that took its place is not seen in service. ${KEEP_OUT}`;
     }
@@ -132,12 +125,18 @@ export class OldDatabaseGuard implements PollConsumer {
     await client.transfer(id, (transfers, o) => transfers.retire(id, request, o), how);
     await read(id); // This updates the inventory.
     resources.resync("all");
-    return `The operator has locked it, because ${quote(next.id)} is in service. ` +
+    return `The operator has locked it, because ${quote(next.id)} has taken its place. ` +
       "Anything that was written to it meanwhile stays there, in a restore point.";
   }
 }
 
 const KEEP_OUT = "Make sure that no application writes to it by mistake.";
+
+/** A deleted database counts after a recovery, because the returned one then stays for as long as it does. */
+function hasData({ state, problem, transfers }: Database, { isRecovery }: Arrival): boolean {
+  if (problem || transfers?.recreatedAt) return false;
+  return state === "Available" || (state === "Locked" && isRecovery === true);
+}
 
 /** Returns whether a database's logins work, or its record's own move has not ended. */
 function isOpen(database: Database): boolean {

@@ -25,7 +25,7 @@ import type { BackupKeeper } from "./backups/keeper.ts";
 import type { CircuitBreaker } from "./circuit_breaker.ts";
 import type { MutationCall, ProviderClient } from "./client.ts";
 import type { Inventory } from "./inventory.ts";
-import { databaseAsHeir, lastLeftBehind, leftBehindOf, successorOf } from "./left_behind.ts";
+import { databaseAsHeir, hasReturned, lastLeftBehind, leftBehindOf, successorOf } from "./left_behind.ts";
 import { PollTrigger } from "./poll_trigger.ts";
 import type { Poller } from "./poller.ts";
 import { dependsOn } from "./purge_dependents.ts";
@@ -188,6 +188,9 @@ export class Purger {
     if (database.state === "Deleting") {
       await this.#endBackups(database, unconditional(signal));
       return void await this.#drop(database, unconditional(signal));
+    }
+    if (hasReturned(account.inventory, database, this.#o.scope)) {
+      return "A recovery has replaced it, and it has the only copy of the writes since its last backup.";
     }
     if (await this.#extendWindow(database, purge, signal)) return undefined;
     if (database.dropStatement !== undefined) return void await this.#reportDrop(database, purge, signal);

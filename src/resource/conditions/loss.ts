@@ -9,7 +9,7 @@ import { newestFirst } from "../../backups/manifest.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { newDatabaseText, specOf } from "../model/spec.ts";
-import { lostBackups, lostSeries } from "../queries/loss.ts";
+import { lostBackups, lostSeries, outdatedBy } from "../queries/loss.ts";
 import { recoveryPoint } from "../queries/restore_points.ts";
 import { type ConditionValue, no, transient, unknown } from "./condition.ts";
 import { otherTenant } from "./predecessors.ts";
@@ -27,6 +27,15 @@ export function recoveryAdvice(ctx: Context): string {
 
 /** Returns the condition of a new resource whose earlier database has only its backups left. */
 export function backupsExist(ctx: Context): ConditionValue {
+  const [outdated] = lostSeries(ctx).flatMap((series) => outdatedBy(ctx, series) ?? []);
+  if (outdated !== undefined) {
+    return no(
+      "AwaitingRecovery",
+      `Database ${quote(outdated)} was replaced by one that has backups, but is on no listed server. ` +
+        "To recover that, ask an administrator to remove the older one's server from the class until the recovery ends. " +
+        "To use the older data instead, set spec.providerId to its ID.",
+    );
+  }
   const fix = lostBackups(ctx).length > 0 ? recoveryAdvice(ctx) : obstacle(ctx);
   return no(
     "AwaitingRecovery",

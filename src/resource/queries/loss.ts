@@ -39,11 +39,23 @@ export function awaitsBucket(ctx: Context): boolean {
   return mayExpectBackups(ctx) && ctx.view.backups?.series === undefined;
 }
 
-/** Returns the series, of any tenant, that have a new resource's name, no end marker and no database on a listed server. */
+/** Returns the series, of any tenant, that have a new resource's name, no end marker and no current database on a listed server. */
 export function lostSeries(ctx: Context): readonly SeriesContents[] {
   const { backups, predecessors, isHeld } = ctx.view;
   if (!mayExpectBackups(ctx) || predecessors === undefined) return [];
-  return backups?.unended?.filter((series) => !isHeld?.(series.databaseKey) && isExpected(ctx, series)) ?? [];
+  return backups?.unended?.filter((series) =>
+    isHeld?.(series.databaseKey) ? outdatedBy(ctx, series) !== undefined : isExpected(ctx, series)
+  ) ?? [];
+}
+
+/** Returns the ID of the database that the resource would take back, if a backup shows that a lost one had replaced it. */
+export function outdatedBy(ctx: Context, { backups: [newest] }: SeriesContents): string | undefined {
+  const returning = requestedId(ctx.object) === undefined ? recoveryTarget(ctx) : undefined;
+  if (newest === undefined || returning === undefined) return undefined;
+  const { database } = newest;
+  const isLater = isGone(ctx.view, database.id) &&
+    database.generation > (returning.transfers?.generation ?? 0);
+  return isLater && isSameDatabase(firstIdOf(database), firstIdOf(returning)) ? returning.id : undefined;
 }
 
 /** Returns the backups in {@linkcode lostSeries} that the resource may recover, newest first. */

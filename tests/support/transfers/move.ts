@@ -247,7 +247,7 @@ export function retire(backend: Backend): Transfers["retire"] {
   const { storage, world, oracle, step } = backend;
   return (
     id,
-    { owner, arrival: { request, generation, time, isRecovery }, to, address, windowSeconds },
+    { owner, arrival: { from, request, generation, time, isRecovery }, to, address, windowSeconds },
     options,
   ) =>
     step("retire", id, options, () => {
@@ -256,11 +256,12 @@ export function retire(backend: Backend): Transfers["retire"] {
         throw rejected("The database has changed since its move.");
       }
       oracle.retiring(old);
+      const switchedAt = from === id ? time : new Date(world.clock.now()).toISOString();
       old.ledger = {
         ...old.ledger,
         generation,
         last: { request, outcome: "committed", attempt: 0 },
-        move: { to, stage: "switched", switched: { time, address, hasReturned: isRecovery } },
+        move: { to, stage: "switched", switched: { time: switchedAt, address, hasReturned: isRecovery } },
       };
       world.sidelined.add(id);
       release(backend, old, windowSeconds);

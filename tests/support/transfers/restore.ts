@@ -24,7 +24,7 @@ import {
   requireOpen,
   requireRestorable,
 } from "./backend.ts";
-import { type Data, emptyData, rejected, type Stored } from "./storage.ts";
+import { type Data, emptyData, leftOf, rejected, type Stored } from "./storage.ts";
 
 export const REPLACED_DATA: Source<undefined> = {
   describe: () => Promise.resolve({ bytes: 0, details: undefined }),
@@ -98,7 +98,7 @@ function swapping(backend: Backend, transfer: TransferRef): Omit<Target, "check"
       step("discard", id, options, () => {
         const stored = storage.read(id);
         const { ledger } = stored;
-        if ((ledger?.last.outcome === "open" && ledger.staging) || ledger?.move) return;
+        if ((ledger?.last.outcome === "open" && ledger.staging) || (ledger?.move && !leftOf(stored))) return;
         dropLogin(backend, transfer, "target");
         stored.staging = undefined;
         if (ledger) ledger.staging = undefined;

@@ -195,7 +195,8 @@ export class Storage {
 /** Returns the restore point that a database is once a move has left it behind. */
 export function leftOf({ ledger }: Stored): { name: string; time: string } | undefined {
   if (ledger?.move?.stage !== "retired") return undefined;
-  return { name: `moved_${ledger.generation}`, time: ledger.move.switched!.time };
+  const { time, hasReturned } = ledger.move.switched!;
+  return { name: `moved_${hasReturned ? Date.parse(time) : ledger.generation}`, time };
 }
 
 /** Returns the data of one of the restore points that a move has left behind. */

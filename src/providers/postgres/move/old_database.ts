@@ -71,18 +71,22 @@ export async function release(
 
 /** Implements `Transfers.retire`. */
 export async function retire(step: Step, request: RetireRequest): Promise<void> {
-  const { arrival: { request: id, generation, time, isRecovery }, to, address } = request;
+  const { arrival: { from, request: id, generation, time, isRecovery }, to, address } = request;
   const found = await readOwned(step, request.owner);
   if (found.conflict !== undefined) throw cannotMove(found.conflict);
   if (generationOf(found.record) > generation || found.record.copy !== undefined || !found.exists) {
     throw cannotMove("The database has changed since its move.");
   }
+  // The time names the restore point, and one recovery can supersede several databases.
+  const switchedAt = from === found.database.id
+    ? time
+    : leftDataOf(found)?.time ?? found.row.now.toISOString();
   await regainRoles(step.session, found);
   await closeOld(step.session, found, {
     ...found.record.transfers,
     generation,
     last: { request: id, outcome: "committed", attempt: 0 },
-    move: { to, stage: "switched", switchedAt: time, address, hasReturned: isRecovery },
+    move: { to, stage: "switched", switchedAt, address, hasReturned: isRecovery },
   });
   await release(step, request.windowSeconds);
 }

@@ -206,7 +206,7 @@ async function discard(step: Step): Promise<void> {
   const found = await step.readRecord();
   const { transfers } = found.record;
   if (transfers?.last.outcome === "open" && transfers.staging !== undefined) return;
-  if (transfers?.move !== undefined) return;
+  if (transfers?.move !== undefined && transfers.move.stage !== "retired") return;
   await regainRoles(step.session, found);
   await removeStaging(step, found);
   if (transfers?.staging === undefined) return;
