@@ -24,6 +24,8 @@ const PLANS = "tests/simulation/transfers_test.ts";
 const BACKUP_PLANS = "tests/simulation/backups_test.ts";
 const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
 const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
+const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
+const LOST_CLUSTER = "tests/scenarios/recovery/lost_cluster_test.ts";
 const POINTS = "tests/scenarios/copies/restore_points_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
 
@@ -840,5 +842,50 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/actor/operations/backup_source.ts",
     edit: [" && mayRead(each)", ""],
     test: [BACKUP_TENANCY, "created again"],
+  },
+  "a new resource ignores a lost database's backups (await-recovery)": {
+    file: "src/statechart/guards/creation.ts",
+    edit: ["lostSeries(ctx).length > 0", "false"],
+    test: [LOST_CLUSTER, "the same manifest"],
+  },
+  "a create does not wait for the bucket (await-recovery)": {
+    file: "src/statechart/guards/creation.ts",
+    edit: ["awaitsBucket(ctx) || ", ""],
+    test: [LOST_CLUSTER, "first list"],
+  },
+  "a check starts a recovery (recover-asked)": {
+    file: "src/statechart/transfer/events.ts",
+    edit: ['request?.kind !== "Backup"', "false"],
+    test: [LOST_SERVER, "mere check"],
+  },
+  "a recovery ignores the listed servers' databases (recover-once)": {
+    file: "src/providers/database.ts",
+    edit: ["!isLeftBehind(database) && database.copy?.move === undefined", "false"],
+    test: [LOST_SERVER, "recovered twice"],
+  },
+  "a recovery loads an older backup (recovered-rows)": {
+    file: "src/actor/operations/backup_source.ts",
+    edit: ["each.id === id &&", "(each.id < id || each.request === undefined) &&"],
+    test: [LOST_SERVER, "that it names"],
+  },
+  "a returned database gets a purge time (returned-kept)": {
+    file: "src/account/old_database_guard.ts",
+    edit: ["successor.arrival.isRecovery ? undefined : ", ""],
+    test: [LOST_SERVER, "only with its successor"],
+  },
+  "a deleted database is purged after its recovery (returned-kept)": {
+    file: "src/account/purger.ts",
+    edit: ["hasReturned(account.inventory, database, this.#o.scope)", "false"],
+    test: [LOST_SERVER, "outlasts its window"],
+  },
+  "a returned database stays open": {
+    file: "src/account/left_behind.ts",
+    edit: ["isHeir && each.generation > generation", "false"],
+    test: [LOST_SERVER, "only with its successor"],
+  },
+  "a recovery ignores a server that was never read": {
+    file: "src/actor/operations/transfer/recovery.ts",
+    edit: ["unread !== undefined", "false"],
+    test: [LOST_SERVER, "every listed server"],
   },
 };

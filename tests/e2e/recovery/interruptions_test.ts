@@ -3,6 +3,7 @@ import { assertEquals, assertNotEquals, assertRejects, assertStringIncludes } fr
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { isSleeping } from "../move/rig.ts";
 import { leftovers, sql, STORE } from "../postgres/support.ts";
+import { succeeds } from "../support/helm.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
 import { inOrder } from "../support/steps.ts";
@@ -97,5 +98,22 @@ Deno.test("a lost server", async (t) => {
     assertEquals(await leftovers(next), []);
     await ns.provision("db", { ...SPEC, ifExists: "Create" });
     assertNotEquals((await site.secret("db")).database, database);
+  });
+
+  await step("returns a deleted database as a restore point, if that was recovered meanwhile", async () => {
+    const spec = { className: "shared", version: "15" };
+    await site.list([old]);
+    await ns.provision("deleted", spec);
+    await ns.waitFor("deleted", ({ status }) => status?.backups?.[0]?.verifiedAt !== undefined);
+    await site.query("deleted", "CREATE TABLE late AS SELECT 1 AS n");
+    await succeeds(rig.shell(`kubectl delete externaldatabase deleted -n ${ns.name}`));
+    await site.list([next]);
+    await ns.apply("deleted", spec);
+    await site.followAdvice("deleted", "--version=18");
+    await site.list([old, next]);
+    const { status } = await ns.waitFor("deleted", ({ status }) => status?.leftBehind !== undefined);
+    const { name, purgeAt } = status!.leftBehind![0]!;
+    await site.edb(`restore deleted --from=${name} --yes`);
+    assertEquals([purgeAt, await site.query("deleted", "TABLE late")], [undefined, [{ n: 1 }]]);
   });
 });

@@ -30,7 +30,7 @@ export class BackupOracle {
   readonly #optedOut = new Set<string>();
 
   constructor(
-    private readonly backend: Pick<Backend, "world" | "storage" | "bucket" | "oracle">,
+    private readonly backend: Pick<Backend, "world" | "storage" | "servers" | "bucket" | "oracle">,
     private readonly fail: (oracle: string, what: string) => void,
     private readonly coverage?: Coverage,
   ) {
@@ -107,6 +107,8 @@ export class BackupOracle {
 
   #isLast(folder: string): boolean {
     const { id, tags } = this.#manifest(folder).database;
+    // The purge had begun when the server was lost.
+    if (this.backend.servers.isGone(id) && this.#has(parentOf(folder), END_MARKER)) return false;
     const live = this.#sidesOf(id).find((each) =>
       this.backend.storage.exists(each) && each.cloud.state !== "Deleting"
     )?.cloud.tags;

@@ -59,7 +59,6 @@ function drawRound(rng: Rng, start: number, spec: ExternalDatabaseSpec): TimedAc
   const actions: TimedAction[] = [
     { at: lostAt - rng.int(0, rng.pick([8_000, MINUTE])), ...rng.pick(before) },
     { at: lostAt, do: "loseServer", name },
-    { at: lostAt + 1, do: "reapply", name, spec },
   ];
   if (rng.chance(0.4)) {
     actions.push({ at: lostAt + rng.pick([0, rng.int(0, 4 * MINUTE)]), do: "loseCluster" });
@@ -67,6 +66,7 @@ function drawRound(rng: Rng, start: number, spec: ExternalDatabaseSpec): TimedAc
   if (rng.chance(0.6)) actions.push({ at: lostAt + rng.int(MINUTE, 5 * MINUTE - 1), do: "returnServers" });
   for (const minute of [1, 2, 3]) {
     const at = lostAt + minute * MINUTE + rng.int(0, 30_000);
+    actions.push({ at: at - MINUTE + 1, do: "create", name, spec });
     for (const name of NAMES) actions.push({ at, do: "recover", name, onlyCheck: rng.chance(0.15) });
     const trouble: Action[] = [
       { do: "crash", nth: 0 },

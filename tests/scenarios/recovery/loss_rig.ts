@@ -1,0 +1,76 @@
+/**
+ * The set-up of the scenarios in which a server is lost.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { serverOf } from "../../../src/api/provider_id.ts";
+import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
+import { inWorld, type World } from "../../support/world.ts";
+import { setUpBackups, SWEEP } from "../backups/backup_rig.ts";
+
+/** Like `setUpBackups`, with the servers `a`, `b` and `c`. New databases go to the first that is up. */
+function setUpLoss(world: World) {
+  const rig = setUpBackups(world, {}, ["a", "b", "c"]);
+  const { transfers, status } = rig;
+  const server = (id: string) => transfers.servers.of(id)!;
+  const waits = async (name = "orders") => {
+    await world.reaches(name, "Ready", "False/AwaitingRecovery", 2 * SWEEP, 1_000);
+    await world.run(SWEEP);
+  };
+  const advised = () => recoveryOf(transfers, "orders")!;
+  return {
+    ...rig,
+    server,
+    /** Waits until a resource awaits a recovery, and for the poll after that. */
+    waits,
+    advised,
+    /** Loses the server of `orders`, and returns the ID of its database. */
+    async lose() {
+      const id = status().providerId!;
+      server(id).lose();
+      await waits();
+      return id;
+    },
+    async bringBack(id: string) {
+      server(id).bringBack();
+      await world.run(2 * SWEEP);
+    },
+    /** Loses the server `a` and the cluster, and starts an operator whose class may take over. */
+    loseAll() {
+      server("a").lose();
+      world.replaceCluster();
+      rig.configure({}, { recovery: { previousClusters: [...world.kube.previousClusters] } });
+      return rig.start();
+    },
+    /** Recovers `orders`, and returns the ID of its database once that is available. */
+    async recover(intent = advised()) {
+      assertEquals(await rig.ask(intent), "Complete", status().transfer?.message);
+      await world.available("orders");
+      return status().providerId!;
+    },
+    /** Makes a request, and waits for a phase. */
+    begin(intent = advised(), phase = "Filling") {
+      requestTransfer(transfers, "orders", intent);
+      return world.waitFor(() => status().transfer?.phase === phase, SWEEP, 10);
+    },
+    ends: (phase: string) => world.waitFor(() => status().transfer?.phase === phase, 3 * SWEEP, 1_000),
+    /** Returns the servers, listed or not, on which a database accepts writes. */
+    open: () =>
+      transfers.storage.all().filter((each) => transfers.storage.acceptsWrites(each)).map(({ cloud }) =>
+        serverOf(cloud.id)
+      ).sort(),
+  };
+}
+
+export type LossRig = ReturnType<typeof setUpLoss>;
+
+/** Runs `body` in a new world. */
+export function withLossRig(body: (rig: LossRig) => Promise<void>): Promise<void> {
+  return inWorld({ recovery: true, provisionMs: 100, modifyMs: 100 }, (world) => body(setUpLoss(world)));
+}
+
+/** Defines a test that starts with the resource `orders` on the server `a`, and the ID of its verified backup. */
+export function lossTest(name: string, body: (rig: LossRig, backup: string) => Promise<void>): void {
+  Deno.test(name, () => withLossRig(async (rig) => await body(rig, await rig.backedUp())));
+}

@@ -1,0 +1,133 @@
+/**
+ * A new resource finds backups with its name: when it waits, and who may recover them.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { DAY, SWEEP } from "../backups/backup_rig.ts";
+import { type LossRig, lossTest } from "./loss_rig.ts";
+
+lossTest("the same manifest waits in a new cluster, and gets its data back", async (rig) => {
+  rig.loseAll();
+  await rig.waits();
+  await rig.skip(15 * DAY);
+  await rig.recover();
+  await rig.bringBack("a");
+  assertEquals(rig.open(), ["b"]);
+});
+
+lossTest("a waiting resource takes back its database if the server returns", async (rig) => {
+  const id = rig.status().providerId!;
+  rig.loseAll();
+  await rig.waits();
+  await rig.bringBack(id);
+  assertEquals([rig.status().providerId, rig.open()], [id, ["a"]]);
+});
+
+/** Recovers `orders` and loses it again, with the cluster. Returns the ID of the first database, which is back. */
+async function loseTwice(rig: LossRig): Promise<string> {
+  const first = await rig.lose();
+  await rig.recover();
+  await rig.ask({ kind: "Backup" });
+  rig.loseAll();
+  rig.server("b").lose();
+  await rig.bringBack("a");
+  return first;
+}
+
+lossTest("a new resource gets a database that a recovery has replaced if it names that", async (rig) => {
+  rig.edit({ providerId: await loseTwice(rig) });
+  await rig.world.available("orders");
+});
+
+lossTest("a new resource does not take back a database that a recovery has replaced", async (rig) => {
+  await loseTwice(rig);
+  assertEquals([rig.status().providerId, await rig.ask(rig.advised())], [undefined, "Refused"]);
+  rig.server("a").lose();
+  await rig.waits();
+  await rig.recover();
+  await rig.bringBack("a");
+  assertEquals(rig.status().leftBehind?.[0]?.kind, "Returned");
+});
+
+lossTest("a new cluster can reopen what a move left behind", async (rig) => {
+  const old = rig.status().providerId;
+  await rig.ask({ kind: "Move" });
+  rig.loseAll();
+  rig.server("b").lose();
+  await rig.bringBack("a");
+  assertEquals(await rig.recover(), old);
+});
+
+lossTest("a create waits for the bucket's first list, but not for later ones", async (rig) => {
+  rig.bucket.fault = "down";
+  rig.loseAll();
+  await rig.world.run(SWEEP);
+  assertEquals(rig.open(), ["a"]);
+  rig.bucket.fault = undefined;
+  await rig.waits();
+  rig.bucket.fault = "down";
+  await rig.world.run(SWEEP);
+  rig.create("sales");
+  await rig.world.available("sales");
+});
+
+lossTest("a manifest that cannot be decrypted counts as a backup", async (rig) => {
+  rig.setKeys("wrong");
+  rig.loseAll();
+  await rig.waits();
+  rig.setKeys("first");
+  await rig.waits();
+  await rig.recover();
+});
+
+lossTest("a resource that starts empty leaves the lost database's backups", async (rig, backup) => {
+  rig.loseAll();
+  await rig.waits();
+  rig.edit({ ifExists: "Create" });
+  await rig.verified();
+  await rig.skip(15 * DAY);
+  assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+});
+
+lossTest("a cluster that does not replace the old one waits, but cannot recover", async (rig, backup) => {
+  rig.loseAll();
+  rig.configure({});
+  await rig.waits();
+  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", backup })], [[], "Refused"]);
+});
+
+lossTest("a namespace that is created again recovers only with namespaceMatch Name", async (rig, backup) => {
+  await rig.lose();
+  rig.world.abandon("orders");
+  await rig.world.delete("orders");
+  rig.world.kube.recreateNamespace("default");
+  rig.create();
+  await rig.waits();
+  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", backup })], [[], "Refused"]);
+  rig.configure({}, { recovery: { namespaceMatch: "Name" } });
+  await rig.waits();
+  await rig.recover();
+});
+
+lossTest("another namespace cannot recover from a tenant's backup", async (rig, backup) => {
+  await rig.backedUp("other/orders");
+  await rig.lose();
+  assertEquals(await rig.ask({ kind: "Recovery", backup }, "other/orders"), "Refused");
+});
+
+lossTest("a preview's namespace that is created again does not wait", async ({ world, edit, create }) => {
+  edit({ recoveryWindow: "0s" });
+  await world.delete("orders");
+  world.kube.recreateNamespace("default");
+  create();
+  await world.available("orders");
+  assertEquals(world.transitions.filter(({ reason }) => reason === "AwaitingRecovery"), []);
+});
+
+lossTest("a purged database does not return, but its namesake can restore it", async (rig, backup) => {
+  rig.edit({ recoveryWindow: "0s" });
+  await rig.world.delete("orders");
+  await rig.backedUp();
+  assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+});

@@ -1,0 +1,146 @@
+/**
+ * A resource loses its server, is recovered, and sees the server return. The oracles check the rows.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
+import { END_MARKER } from "../../../src/backups/layout.ts";
+import { DAY, SWEEP } from "../backups/backup_rig.ts";
+import { lossTest } from "./loss_rig.ts";
+
+lossTest("a lost database is neither recreated nor recovered after a mere check", async (rig, backup) => {
+  rig.edit({ onMissing: "Recreate" });
+  const id = await rig.lose();
+  await rig.skip(15 * DAY);
+  assertEquals(await rig.ask(rig.advised(), "orders", { generation: undefined }), "Checked");
+  assertEquals([rig.open(), rig.stored()], [["a"], [backup]]);
+  await rig.bringBack(id);
+  await rig.world.available("orders");
+  assertEquals(rig.status().providerId, id);
+});
+
+lossTest("a recovery loads the backup that it names, and keeps the password", async (rig) => {
+  const password = () => rig.world.secrets.read("orders-connection")!["password"];
+  const before = password();
+  await rig.ask({ kind: "Backup" });
+  await rig.ask({ kind: "Backup" });
+  await rig.lose();
+  const id = await rig.recover({ kind: "Recovery", backup: rig.stored()[1]! });
+  assertEquals(password(), before);
+  assert(rig.world.database(id)!.login);
+});
+
+lossTest("the advised point is never a backup whose trial failed", async (rig, backup) => {
+  rig.jobs.fate = () => ["unloadable", 2_000];
+  await rig.skip(8 * DAY);
+  assert(rig.status().backups!.at(-1)!.trialFailedAt);
+  await rig.lose();
+  assertEquals(rig.status().recoveryPoint, BACKUP_PREFIX + backup);
+  assertEquals([await rig.ask({ kind: "Recovery", backup: rig.stored().at(-1)! }), rig.open()], ["Failed", [
+    "a",
+  ]]);
+  await rig.recover();
+});
+
+lossTest("a recovery is refused until every listed server was read", async (rig) => {
+  await rig.lose();
+  rig.server("c").stop();
+  rig.process.restart();
+  await rig.waits();
+  assertEquals(await rig.ask(rig.advised()), "Refused");
+  await rig.bringBack("c");
+  await rig.recover();
+});
+
+lossTest("a database is not recovered twice, even if its status forgets the first time", async (rig) => {
+  await rig.lose();
+  const [status, intent] = [rig.status(), rig.advised()];
+  await rig.recover();
+  assertEquals(await rig.ask(intent), "Refused");
+  rig.world.editStatus("orders", status);
+  rig.process.restart();
+  await rig.waits();
+  assertEquals([await rig.ask(intent), rig.open()], ["Refused", ["a", "b"]]);
+});
+
+lossTest("a returned database is locked, and purged only with its successor", async (rig) => {
+  const old = await rig.lose();
+  await rig.recover();
+  await rig.bringBack(old);
+  assertEquals(rig.open(), ["b"]);
+  rig.edit({ recoveryWindow: "5m" });
+  await rig.skip(7 * DAY);
+  assertEquals(rig.status().leftBehind?.map(({ kind, purgeAt }) => [kind, purgeAt]), [[
+    "Returned",
+    undefined,
+  ]]);
+  await rig.world.delete("orders");
+  assert(rig.world.database(old));
+  await rig.world.run(SWEEP);
+  assertEquals(rig.world.cloud.databases(), []);
+});
+
+lossTest("after a second loss, a returned database is reopened only by name", async (rig, backup) => {
+  const old = await rig.lose();
+  rig.jobs.fate = (kind) => [kind === "Recovery" ? "succeeds" : "pending", 2_000];
+  await rig.recover();
+  await rig.bringBack(old);
+  const second = await rig.lose();
+  assertEquals(rig.status().recoveryPoint, BACKUP_PREFIX + backup);
+  assertEquals(await rig.recover({ kind: "Recovery", leftBehind: rig.status().leftBehind![0]!.name }), old);
+  await rig.bringBack(second);
+  assertEquals(rig.open(), ["a"]);
+});
+
+lossTest("two lost databases that return become two restore points", async (rig) => {
+  for (let n = 0; n < 2; n++) {
+    await rig.lose();
+    await rig.recover();
+  }
+  rig.server("a").bringBack();
+  await rig.bringBack("b");
+  assertEquals([rig.open(), new Set(rig.status().leftBehind?.map(({ name }) => name)).size], [["c"], 2]);
+});
+
+lossTest("a returned database stays open while the recovered one is missing", async (rig) => {
+  const old = await rig.lose();
+  rig.world.cloud.remove(await rig.recover());
+  await rig.bringBack(old);
+  assertEquals(rig.open(), ["a"]);
+});
+
+lossTest("a database that returns after its resource's deletion is locked too", async (rig) => {
+  const old = await rig.lose();
+  const id = await rig.recover();
+  await rig.world.delete("orders");
+  await rig.bringBack(old);
+  assertEquals(rig.open(), []);
+  rig.create();
+  await rig.world.available("orders");
+  assertEquals(rig.status().providerId, id);
+});
+
+lossTest("a deleted database that returns after its recovery outlasts its window", async (rig) => {
+  const old = rig.status().providerId!;
+  await rig.world.delete("orders");
+  rig.server(old).lose();
+  await rig.world.run(SWEEP);
+  rig.create();
+  await rig.waits();
+  await rig.recover();
+  await rig.skip(7 * DAY);
+  await rig.bringBack(old);
+  assertEquals([rig.status().leftBehind?.[0]?.providerId, rig.bucket.having(END_MARKER)], [old, []]);
+});
+
+lossTest("a lost database's last backup stays until a new one is verified", async (rig, backup) => {
+  await rig.lose();
+  rig.jobs.fate = () => ["unloadable", 2_000];
+  await rig.recover();
+  await rig.skip(15 * DAY);
+  assertEquals(rig.stored()[0], backup);
+  rig.jobs.fate = () => ["succeeds", 2_000];
+  await rig.skip(8 * DAY);
+  assert(!rig.stored().includes(backup));
+});
