@@ -19,7 +19,7 @@ import type { Discontinuity } from "../../resource/stores/resource_store.ts";
 import { EVENTS } from "../../statechart/events.ts";
 import { invokingPath, pathOf, topOf } from "../../statechart/path.ts";
 import { activeOf, type DatabaseSnapshot, statePathOf } from "../../statechart/snapshot.ts";
-import { TRANSFER_EVENTS } from "../../statechart/transfer/events.ts";
+import { isOnSchedule, TRANSFER_EVENTS } from "../../statechart/transfer/events.ts";
 import { type Failure, OperationError } from "../../resource/stores/backoff.ts";
 import type { Operation } from "../../resource/vocabulary.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -168,7 +168,9 @@ export class History {
       const event = events.join(", ") || "read.due";
       const drift = history.followDrift(events, to);
       const route = { event, guards, from, via, to, drift, ready: ready.reason, synced: synced.reason };
-      this.#advance(history, route, cause);
+      const isBackFromRoutine = invokingPath(from) !== from && history.current?.isRoutine === true;
+      const isRoutine = invokingPath(to) === to ? isBackFromRoutine : isOnSchedule(context);
+      this.#advance(history, route, cause, isRoutine && cause === "" && drift === undefined);
     });
   }
 
@@ -299,13 +301,13 @@ export class History {
     this.#advance(history, { event, guards: [], from: to, via: [], to, ready, synced }, cause);
   }
 
-  #advance(history: ResourceHistory, route: Route, cause: string): void {
+  #advance(history: ResourceHistory, route: Route, cause: string, isRoutine = false): void {
     const { generation } = history.object.metadata;
     const now = this.clock.monotonic();
     // The previous step is complete now, so it can be merged with identical earlier steps.
     if (history.current?.n) history.mergeRepeats();
     const durationMs = Math.round(now - history.enteredAt);
-    history.current = new Step(route, cause, this.clock.now(), durationMs, generation);
+    history.current = new Step(route, cause, this.clock.now(), durationMs, generation, isRoutine);
     if (route.from !== route.to) history.enteredAt = now;
     if (route.from !== route.to || cause !== "") this.#append(history);
   }

@@ -33,6 +33,8 @@ export class Step {
     readonly at: number,
     readonly durationMs: number,
     readonly generation: number,
+    /** Whether it only belongs to a scheduled backup or a trial. */
+    readonly isRoutine = false,
   ) {}
 }
 
@@ -94,9 +96,12 @@ export class ResourceHistory {
     return "found";
   }
 
-  /** Evicts the oldest steps beyond `limit`. */
+  /** Evicts the oldest steps beyond `limit`. Routine ones go first, or a few backups would push out all others. */
   trim(limit: number): void {
-    if (this.steps.length > limit) this.#dropped += this.steps.splice(0, this.steps.length - limit).length;
+    for (; this.steps.length > limit; this.#dropped++) {
+      const routine = this.steps.findIndex((step) => step.isRoutine && step !== this.current);
+      this.steps.splice(Math.max(0, routine), 1);
+    }
   }
 
   /**
@@ -119,7 +124,7 @@ export class ResourceHistory {
   toJSON(): HistoryAnswer {
     const { namespace, name, uid } = this.object.metadata;
     const time = (ms?: number) => ms === undefined ? undefined : new Date(ms).toISOString();
-    const entries = this.steps.map(({ route, at, lastAt, ...step }) => ({
+    const entries = this.steps.map(({ route, at, lastAt, isRoutine: _, ...step }) => ({
       ...step,
       ...route,
       at: time(at)!,

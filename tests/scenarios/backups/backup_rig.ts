@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { History } from "../../../src/actor/history/history.ts";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { parseDuration } from "../../../src/api/duration.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
@@ -44,7 +45,9 @@ export function setUpBackups(world: World, initial: Settings = {}) {
   configure({});
   setKeys("first");
   const createProvider = () => transfers.wrap(world.provider());
+  const history = new History(world.clock);
   const deps = {
+    history,
     jobs,
     provider: undefined,
     classes: { port: classes, ownNamespace: OWN_NAMESPACE, createProvider, openBucket: bucket.open },
@@ -70,6 +73,7 @@ export function setUpBackups(world: World, initial: Settings = {}) {
     start,
     configure,
     setKeys,
+    history,
     status,
     create,
     verified,

@@ -159,3 +159,14 @@ backupTest("backups go on while a repoint is refused", {}, async (rig) => {
   await rig.skip(DAY);
   assertEquals([rig.status().state, rig.listed().length, rig.transfers.leftovers()], ["Drifted", 2, []]);
 });
+
+backupTest(
+  "scheduled backups do not push other steps out of the history",
+  { interval: "1m" },
+  async (rig) => {
+    await rig.backedUp();
+    await rig.world.run(20 * MINUTE);
+    const { entries, dropped } = rig.history.of(rig.world.get("orders")!.metadata.uid)!.toJSON();
+    assertEquals([dropped > 0, entries[0]!.n], [true, 1]);
+  },
+);
