@@ -351,9 +351,9 @@ pointsTest(
   async (rig) => {
     const { world } = rig;
     await rig.move();
-    rig.classes.apply("silver", SILVER);
+    rig.classes.apply("silver", { ...SILVER, defaults: { pollInterval: "1h" } });
     await world.run(MINUTE);
-    world.cloud.remove(rig.id());
+    await rig.drop();
     await world.delete("orders");
     world.cluster.create("default", "orders", SPEC);
     await world.reaches("orders", "Ready", "False/DatabaseExists");
