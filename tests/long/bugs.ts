@@ -302,7 +302,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/copies/restore_test.ts", "about to be sent"],
   },
   "a restore takes a later copy with the same name": {
-    file: "src/actor/operations/transfer/ends.ts",
+    file: "src/actor/operations/transfer/point.ts",
     edit: ["copy?.metadata.uid !== uid", "!copy"],
     test: ["tests/scenarios/copies/restore_test.ts", "an earlier copy"],
   },
@@ -562,7 +562,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [MOVE, "the old database reopens"],
   },
   "a move switches although the new server has restarted": {
-    file: "src/providers/postgres/move/target.ts",
+    file: "src/providers/postgres/move/new_database.ts",
     edit: ["record.copy.move.boot !== found.row.boot", "false"],
     test: [MOVE_STEPS, "a crash of the new server"],
   },
@@ -612,27 +612,27 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [MOVE_STEPS, "unless the old server proves"],
   },
   "a move's late attempt empties a later one's database": {
-    file: "src/providers/postgres/move/target.ts",
+    file: "src/providers/postgres/move/new_database.ts",
     edit: ["attempt > 0 && attempt >= transfer.attempt", "false"],
     test: [MOVE_STEPS, "the late calls"],
   },
   "a move's late request empties a later one's database": {
-    file: "src/providers/postgres/move/target.ts",
+    file: "src/providers/postgres/move/new_database.ts",
     edit: ["generationOf(earlier.record) > generationOf(source.record)", "false"],
     test: [MOVE_STEPS, "the late calls"],
   },
   "a move switches to an earlier attempt's database": {
-    file: "src/providers/postgres/move/target.ts",
+    file: "src/providers/postgres/move/new_database.ts",
     edit: ["found?.record.copy.attempt !== transfer.attempt", "found === undefined"],
     test: [MOVE_STEPS, "the database of an earlier attempt"],
   },
   "a move switches to a database that was dropped": {
-    file: "src/providers/postgres/move/target.ts",
+    file: "src/providers/postgres/move/new_database.ts",
     edit: [" || found.record.instance !== found.row.instance", ""],
     test: [MOVE_STEPS, "the new database was"],
   },
   "a move back drops replaced data": {
-    file: "src/providers/postgres/move/target.ts",
+    file: "src/providers/postgres/move/new_database.ts",
     edit: [" ?? allSiblings(earlier)[0]?.name", ""],
     test: [MOVE_STEPS, "a restore had replaced"],
   },
@@ -755,7 +755,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a reopened old database is locked although the new one was recreated": {
     file: "src/account/old_database_guard.ts",
-    edit: [" || next.transfers?.recreatedAt", ""],
+    edit: [" || transfers?.recreatedAt", ""],
     test: [POINTS, "Warning if the new one was recreated"],
   },
   "a reopened old database is locked although its resource is paused": {
