@@ -65,8 +65,13 @@ function backupDueAt(
   settings: BackupSettings,
   database: Database,
 ): number {
-  if (newest?.database.generation !== (database.transfers?.generation ?? 0)) return NOW;
-  return fromWallTime(ctx, Date.parse(newest.dataTime) + settings.intervalMs);
+  if (newest === undefined) return NOW;
+  const takenAt = fromWallTime(ctx, Date.parse(newest.dataTime));
+  if (newest.database.generation === (database.transfers?.generation ?? 0)) {
+    return takenAt + settings.intervalMs;
+  }
+  // While the clock is behind that backup, no other would become the newest, and they would never stop.
+  return takenAt > ctx.view.now ? takenAt : NOW;
 }
 
 /** After a failed trial, each new backup gets one, to show whether the cause was cured. */

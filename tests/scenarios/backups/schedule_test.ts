@@ -170,3 +170,11 @@ backupTest(
     assertEquals([dropped > 0, entries[0]!.n], [true, 1]);
   },
 );
+
+backupTest("a move is followed by one backup, even if the clock was set back a little", {}, async (rig) => {
+  await rig.backedUp();
+  rig.world.clock.jumpWall(-50_000);
+  await rig.ask({ kind: "Move" });
+  await rig.world.run(SWEEP);
+  assertEquals(rig.stored().length, 2);
+});

@@ -226,7 +226,7 @@ function open(backend: Backend, id: string, old?: Stored): void {
   const stored = backend.storage.read(id);
   if (!backend.storage.exists(stored)) throw new ProviderError("absent", `Database ${id} was dropped`);
   if (stored.copy === undefined) return;
-  const time = old?.ledger!.move!.switched!.time ?? new Date(backend.world.clock.now()).toISOString();
+  const time = old?.ledger?.move?.switched?.time ?? new Date(backend.world.clock.now()).toISOString();
   arrive(stored, { from: stored.copy.move!.from, time });
   putIntoService(backend, stored, (old ?? stored).cloud.tags);
 }
