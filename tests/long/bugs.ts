@@ -878,6 +878,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["hasReturned(account.inventory, database, this.#o.scope)", "false"],
     test: [LOST_SERVER, "outlasts its window"],
   },
+  "a returned database expires its successor's backups": {
+    file: "src/account/backups/expiry.ts",
+    edit: ["expired(later, true)", "expired(later, false)"],
+    test: [LOST_CLUSTER, "last backup"],
+  },
   "a returned database stays open": {
     file: "src/account/left_behind.ts",
     edit: ["isHeir && each.generation > generation", "false"],

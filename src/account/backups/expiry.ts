@@ -10,7 +10,13 @@ import type { SeriesContents } from "../../backups/catalog.ts";
 import type { Folder, Series } from "../../backups/layout.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { Database } from "../../providers/provider.ts";
-import { backupPolicyOf, expiryTimes, isBackupOf, tenantIn } from "../../resource/model/backups.ts";
+import {
+  backupPolicyOf,
+  expiryTimes,
+  isBackupOf,
+  isOfSuccessor,
+  tenantIn,
+} from "../../resource/model/backups.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
 import { specOf } from "../../resource/model/spec.ts";
 import { phaseTime, REQUEST_EXPIRY_MS } from "../../resource/model/transfer.ts";
@@ -58,12 +64,17 @@ export function expiryOf({ series, database, resource, scope, settings, now }: B
       unclaimed: series.filter((each) => !ended.includes(each) && ownIn(each).length > 0),
     };
   }
-  const own = series.flatMap(ownIn);
+  // A lost database that has returned must not decide about the backups of the one that replaced it.
+  const { own = [], later = [] } = Object.groupBy(
+    series.flatMap(ownIn),
+    (each) => isOfSuccessor(each, database) ? "later" : "own",
+  );
   const current = own.filter((backup) => isBackupOf(tenantIn(database), backup, scope.recovery));
   const isWanted = resource === undefined || backupPolicyOf(resource) === "Scheduled";
   const isBack = resource !== undefined && !isTerminating(resource) && database.state === "Available";
   return {
     backups: [
+      ...expired(later, true),
       ...expired(current, isWanted),
       ...expired(own.filter((each) => !current.includes(each)), false),
     ],

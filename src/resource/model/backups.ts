@@ -85,6 +85,11 @@ export function predatesRecovery(backup: Backup, database: Database | undefined)
   return backup.database.generation < (lastRecovery(database)?.generation ?? 0);
 }
 
+/** Returns whether a backup of this database was taken on another server, after a move or a recovery had replaced it. */
+export function isOfSuccessor({ database: backedUp }: Backup, { id, transfers }: Database): boolean {
+  return backedUp.id !== id && backedUp.generation > (transfers?.generation ?? 0);
+}
+
 /** Returns whether the class tries the backups of a database of this size. */
 export function getsTrial(usedBytes: number, { verifyIntervalMs, verifyMaxBytes }: BackupSettings): boolean {
   return verifyIntervalMs > 0 && usedBytes <= verifyMaxBytes;

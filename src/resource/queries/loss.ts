@@ -8,6 +8,7 @@ import { databaseNameIn, firstIdOf, isSameDatabase, serverOf } from "../../api/p
 import type { SeriesContents } from "../../backups/catalog.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { Context } from "../context.ts";
+import { isOfSuccessor } from "../model/backups.ts";
 import { hasSkipped } from "../model/predecessors.ts";
 import { incarnationOf, isTerminating } from "../model/resource.ts";
 import { isObserveOnly, requestedId } from "../model/spec.ts";
@@ -54,7 +55,7 @@ export function outdatedBy(ctx: Context, { backups: [newest] }: SeriesContents):
   if (newest === undefined || returning === undefined) return undefined;
   const { database } = newest;
   const isLater = isGone(ctx.view, database.id) &&
-    database.generation > (returning.transfers?.generation ?? 0);
+    isOfSuccessor(newest, returning);
   return isLater && isSameDatabase(firstIdOf(database), firstIdOf(returning)) ? returning.id : undefined;
 }
 

@@ -50,6 +50,18 @@ lossTest("a new resource does not take back a database that a recovery has repla
   assertEquals(rig.status().leftBehind?.[0]?.kind, "Returned");
 });
 
+lossTest("a returned database does not expire its successor's last backup", async (rig) => {
+  rig.loseAll();
+  await rig.waits();
+  await rig.recover();
+  await rig.ask({ kind: "Backup" });
+  await rig.lose();
+  const last = rig.stored().at(-1);
+  await rig.bringBack("a");
+  await rig.skip(15 * DAY);
+  assertEquals(rig.stored().at(-1), last);
+});
+
 lossTest("a new cluster can reopen what a move left behind", async (rig) => {
   const old = rig.status().providerId;
   await rig.ask({ kind: "Move" });

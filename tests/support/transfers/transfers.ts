@@ -113,12 +113,13 @@ export class SimulatedTransfers implements Backend {
 
   /**
    * Returns whether the operator rightly leaves a database to a person, and its logins to expire. It is a move's
-   * target whose old database is lost or has forgotten the move, or a server's backup has brought it back.
+   * target whose old database is lost or has forgotten the move, or a server's backup or return has brought it back.
    */
   needsAdministrator(id: string): boolean {
-    const { attempt = 0, move } = this.storage.find(id)?.copy ?? {};
+    const stored = this.storage.find(id);
+    const { attempt = 0, move } = stored?.copy ?? {};
     const { everSetBack } = this.oracle;
-    if (everSetBack.has(id)) return true;
+    if (everSetBack.has(id) || (stored && this.oracle.isSuperseded(stored))) return true;
     if (move === undefined || attempt === 0) return false;
     return this.world.database(move.from) === undefined || everSetBack.has(move.from);
   }

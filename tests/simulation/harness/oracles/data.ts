@@ -121,6 +121,11 @@ export class DataOracle {
     this.world.sidelined.add(old.cloud.id);
   }
 
+  /** Returns whether another database has replaced this one, which has not been locked for that. */
+  isSuperseded(stored: Stored): boolean {
+    return this.#revived.has(stored);
+  }
+
   /** Lists the old databases that are still open, although their resource is in sync with the new one. */
   stillOpen(): string[] {
     return [...this.#revived].flatMap((old) => {
@@ -304,7 +309,8 @@ export class DataOracle {
   /** Returns the existing database that has taken an old one's place, after any number of moves. */
   #liveSideOf(old: Stored): Stored | undefined {
     return this.#sidesOf(old.cloud.id).find((each) =>
-      each !== old && this.storage.exists(each) && !leftOf(each) && generationOf(each) >= generationOf(old)
+      each !== old && this.storage.exists(each) && !leftOf(each) && !this.isSuperseded(each) &&
+      generationOf(each) >= generationOf(old)
     );
   }
 

@@ -38,6 +38,8 @@ export function drawLosses(plan: Plan): Plan {
     ...plan,
     chaosMs,
     adoption: "none",
+    // A clock that is far behind would reach the time of a backup in the idle phase, and rightly change the status.
+    ...(plan.skews && { skews: plan.skews.map((ms) => Math.round(ms / 60)) }),
     pollMs: Math.min(plan.pollMs, MINUTE),
     ...(rng.chance(0.7) && { kube: HEALTHY_CLUSTER }),
     cloud: { ...plan.cloud, ...CALM_CLOUD, autogrowAfterMs: 0, minorUpgradeAfterMs: 0 },
