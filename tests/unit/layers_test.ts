@@ -80,9 +80,18 @@ Deno.test("the core names no provider, and none of a provider's states or error 
 
 Deno.test("the folders of the PostgreSQL provider import in one direction", () => {
   /** Each rank imports only from later ones. The files beside the folders come first or last. */
-  const ranks = [["copy", "restore", "move"], ["transfer"], ["dump"], ["lifecycle"], ["users"], ["server"], [
-    "catalog",
-  ]];
+  const ranks = [
+    ["backup", "recovery"],
+    ["copy", "restore", "move"],
+    ["transfer"],
+    ["dump"],
+    ["lifecycle"],
+    ["users"],
+    ["server"],
+    [
+      "catalog",
+    ],
+  ];
   const entryPoints = ["definition.ts", "provider.ts", "transfers.ts"];
   const partOf = (file: string) => /^providers\/postgres\/([^/]+)/.exec(file)?.[1];
   const rankOf = (part: string) => {

@@ -353,7 +353,11 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
         await narrow.restart();
         await narrow.create(name, spec);
       }
-      await narrow.reports("first", "ProviderUnavailable", "not in the list");
+      await narrow.reports(
+        "first",
+        provider === "postgres" ? "AwaitingRecovery" : "ProviderUnavailable",
+        "not in the list",
+      );
       await narrow.setCredentials({ servers: `${b.url}\n${a.url}` });
       await narrow.restart();
       await narrow.ready("first");

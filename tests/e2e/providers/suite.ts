@@ -84,7 +84,7 @@ const SCENARIOS = {
     const { status } = await cluster.available("orders");
     cluster.changes = [];
     cluster.switchAccount(cluster.backend.other);
-    await cluster.syncReason("orders", status?.account === "postgres" ? "ProviderUnavailable" : "Conflict");
+    await cluster.syncReason("orders", status?.account === "postgres" ? "AwaitingRecovery" : "Conflict");
     await cluster.delete("orders", { wait: false });
     await cluster.assertIdle();
     assert(await cluster.get("orders") !== undefined);

@@ -355,7 +355,7 @@ restoreTest(
   "a server that has only just stopped answering ends the command at once",
   async ({ world, transfers, command, data }) => {
     transfers.errors.set("check", new ProviderError("retryable", "connection refused"));
-    await assertRejects(() => command("--from=copy --timeout=10s"), Error, "kubectl edb copy copy");
+    await assertRejects(() => command("--from=copy --timeout=10s"), Error, "remove it from the class");
     transfers.errors.clear();
     await world.available("source");
     await command();

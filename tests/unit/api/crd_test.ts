@@ -43,6 +43,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "policies",
     "providerId",
     "providerState",
+    "recoveryPoint",
     "replaced",
     "scheduledTransfer",
     "state",

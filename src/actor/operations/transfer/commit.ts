@@ -5,9 +5,8 @@
  */
 import { TAG } from "../../../api/constants.ts";
 import { commitsInBucket, type OpenTransfer } from "../../../api/transfer.ts";
-import { deciderOf } from "../../../providers/capabilities/transfers.ts";
 import { isLiveSide } from "../../../providers/database.ts";
-import { ProviderError } from "../../../providers/provider.ts";
+import { deciderOf, ProviderError } from "../../../providers/provider.ts";
 import type { Observation } from "../../../resource/model/database.ts";
 import { replacedWindowSeconds } from "../../../resource/model/replaced.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";

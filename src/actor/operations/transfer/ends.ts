@@ -7,7 +7,7 @@
 import type { ProviderClient } from "../../../account/client.ts";
 import type { TransferSource } from "../../../api/transfer.ts";
 import type { TransferIntent } from "../../../api/transfer_request.ts";
-import type { RecoveryPlan } from "../../../providers/capabilities/transfers.ts";
+import type { RecoveryPlan } from "../../../providers/provider.ts";
 import {
   destinationsOf,
   moveObstacle,
