@@ -185,7 +185,7 @@ Deno.test("a recovery", async (t) => {
     stack.use(site.bucket.deny("DELETE"));
     await site.loseCluster(() => site.replace(next));
     await ns.apply("shop", SHOP);
-    await ns.apply("legacy", legacy);
+    await ns.apply("legacy", { ...legacy, providerId: "legacy" });
     assertStringIncludes(messageOf(await site.awaitsRecovery("shop"), "Ready"), "previousClusters");
     const id = (await site.bucket.list(`${ns.name}/shop/`))[0]!.split("/").at(-2);
     await site.refused(`restore shop --from=backup/${id} --version=18 --yes`);

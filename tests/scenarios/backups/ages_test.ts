@@ -37,7 +37,7 @@ for (const settings of [{ verifyInterval: "0s" }, { verifyMaxSizeGb: 0 }]) {
     `with ${JSON.stringify(settings)}, a large database has no age of verification`,
     settings,
     async (rig) => {
-      rig.bucket.fault = "down";
+      rig.bucket.fault = "full";
       rig.create();
       await rig.world.available("orders");
       rig.world.cloud.edit(rig.status().providerId!, { usedGb: 2 });

@@ -148,6 +148,8 @@ backupTest("a class without its bucket's Secret says so, and stays Ready", {}, a
   const { world, classes } = rig;
   classes.deleteSecret(OWN_NAMESPACE, "bucket");
   rig.create();
+  await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable");
+  rig.edit({ ifExists: "Create" });
   await world.available("orders");
   await world.run(MINUTE);
   assertEquals([rig.backupsReady(), classes.condition("gold", "Ready")], [

@@ -123,6 +123,20 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       ],
       fix: [edit({ version: "14.2" })],
     },
+    awaitingRecovery: {
+      steps: [
+        jobs("succeeds"),
+        (w) => w.useBucket(),
+        create({ deletionPolicy: "Retain" }),
+        (w) => w.reaches("orders", "BackedUp", "True/BackedUp"),
+        (w) => w.delete("orders"),
+        removeAll,
+        restart,
+        create(),
+      ],
+      fix: [edit({ ifExists: "Create" })],
+      creates: 2,
+    },
     copyGone: {
       steps: [
         ...source,

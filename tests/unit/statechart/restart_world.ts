@@ -7,6 +7,7 @@ import type { Database, ProviderInfo } from "../../../src/providers/provider.ts"
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { statePathOf } from "../../../src/statechart/snapshot.ts";
 import { seededRandom } from "../../../src/util/random.ts";
+import { FakeClasses } from "../../support/kube/classes.ts";
 import { SimulatedRepairs } from "../../support/repairs.ts";
 import { SimulatedTransfers } from "../../support/transfers/transfers.ts";
 import { type Process, World } from "../../support/world.ts";
@@ -23,6 +24,7 @@ export class RestartWorld extends World {
   servers: ProviderInfo["servers"];
   readonly transfers: SimulatedTransfers;
   readonly repairs = new SimulatedRepairs();
+  #classes: FakeClasses | undefined;
   #process: Process | undefined;
   #afterStep: (() => void) | undefined;
 
@@ -35,6 +37,15 @@ export class RestartWorld extends World {
 
   get #runner() {
     return [...this.#process!.operator.supervisor.runners].find((r) => r.object.metadata.name === "orders");
+  }
+
+  /** Restarts the operator with a default class that has backups. */
+  useBucket(): void {
+    const backups = { url: "s3://bucket/prefix", secretRef: { name: "bucket" } };
+    this.#classes = new FakeClasses(this.clock);
+    this.#classes.apply("gold", { provider: "postgres", backups }, { isDefault: true });
+    this.#classes.writeSecret("operator", "bucket", { ageIdentity: "key" });
+    this.restartProcess();
   }
 
   /** Kills the operator and starts a new one. */
@@ -69,6 +80,16 @@ export class RestartWorld extends World {
         ...aroundChanges(provider, (send) => send().then(named)),
         list: (...args) => provider.list(...args).then((page) => ({ ...page, items: page.items.map(named) })),
       },
+      ...(this.#classes &&
+        {
+          provider: undefined,
+          classes: {
+            port: this.#classes,
+            ownNamespace: "operator",
+            createProvider: () => provider,
+            openBucket: this.transfers.bucket.open,
+          },
+        }),
     });
   }
 
