@@ -96,11 +96,10 @@ export class Inventory {
     );
   }
 
-  /** Returns whether a server has the live data of the database with this key in the bucket. It can be locked or retained. */
-  holds(databaseKey: string): boolean {
-    return this.#byKey.get(databaseKey)?.some(({ database }) =>
-      database === undefined || isLiveSide(database)
-    ) ?? false;
+  /** Returns the IDs of the databases with the live data for this key in the bucket. They can be locked or retained. */
+  holdersOf(databaseKey: string): string[] {
+    return (this.#byKey.get(databaseKey) ?? [])
+      .filter(({ database }) => database === undefined || isLiveSide(database)).map(({ id }) => id);
   }
 
   /** Returns the databases of the namespace's other resources that one of these Secrets leads to, or last did. */

@@ -12,6 +12,7 @@ import { expectsDataOf } from "../../resource/model/predecessors.ts";
 import { type ActiveTransfer, activeTransferOf } from "../../resource/model/transfer.ts";
 import { enginesOf } from "../../resource/queries/engine.ts";
 import { soleMatch } from "../../resource/queries/recovery.ts";
+import { isGone } from "../../resource/queries/loss.ts";
 import { type ClassView, DEFAULT_MISSING_GRACE, type View } from "../../resource/view.ts";
 import type { OperatorParts } from "./parts.ts";
 
@@ -48,7 +49,11 @@ export class Views {
       class: object === undefined ? { name: account.name } : classes.view(object),
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
       activeTransfers: () => this.#activeTransfers(uid),
-      isHeld: (databaseKey) => [account, ...others].some(({ inventory }) => inventory.holds(databaseKey)),
+      // An inventory keeps the databases of an unlisted server until a poll has reached all the others.
+      isHeld: (databaseKey) =>
+        [account, ...others].some((each) =>
+          each.inventory.holdersOf(databaseKey).some((id) => !isGone(each.view(uid), id))
+        ),
       backups: object && account.backups.view(object),
     };
   }

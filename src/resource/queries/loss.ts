@@ -18,7 +18,7 @@ import { mayBeUndo } from "./discovery.ts";
 import { recoveryTarget } from "./recovery.ts";
 
 /** Returns whether the server of the database with this ID is gone: it is not listed, and no silent server may be it. */
-export function isGone({ servers }: View, id: string | undefined): boolean {
+export function isGone({ servers }: Pick<View, "servers">, id: string | undefined): boolean {
   if (id === undefined || servers === undefined) return false;
   return servers.every(({ identity, spare }) => identity === undefined ? spare : identity !== serverOf(id));
 }

@@ -53,6 +53,12 @@ lossTest("a recovery is refused until every listed server was read", async (rig)
   await rig.recover();
 });
 
+lossTest("a recovery works while a server that was read earlier is down", async (rig) => {
+  rig.server("c").stop();
+  await rig.lose();
+  await rig.recover();
+});
+
 lossTest("a database is not recovered twice, even if its status forgets the first time", async (rig) => {
   await rig.lose();
   const [status, intent] = [rig.status(), rig.advised()];

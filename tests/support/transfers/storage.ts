@@ -83,6 +83,8 @@ export class Storage {
   /** The password of each temporary login, by `<database ID> <source or target> <resource UID>`. */
   readonly logins = new Map<string, string>();
   readonly #stored = new Map<string, Stored>();
+  /** The removed records, which a response that was already on its way must still show. */
+  readonly #forgotten = new Map<string, Stored | undefined>();
 
   constructor(private readonly world: Observed) {}
 
@@ -131,6 +133,7 @@ export class Storage {
 
   /** Removes a record and its logins. */
   forget(id: string): void {
+    this.#forgotten.set(id, this.#stored.get(id));
     this.#stored.delete(id);
     for (const name of this.logins.keys()) if (name.startsWith(`${id} `)) this.logins.delete(name);
   }
@@ -155,7 +158,7 @@ export class Storage {
 
   /** Adds what the record says to a database of the cloud. */
   show(database: Database): Database {
-    const stored = this.find(database.id);
+    const stored = this.find(database.id) ?? this.#forgotten.get(database.id);
     if (stored === undefined) return database;
     const { copy, ledger, staging } = stored;
     if (copy !== undefined) {
