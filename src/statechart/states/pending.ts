@@ -92,12 +92,12 @@ export const Pending: StateConfig = {
       [
         { guard: "foundObserved", target: "recordingObserved" },
         { guard: "observesOnly", target: "observing" },
-        { guard: "hasLostDatabase", target: "lost" },
+        { guard: "needsNamespaceUid", target: "identifyingTenant" },
+        { guard: "hasLostDatabase", target: "awaitingRecovery" },
         { guard: "isTokenSpent", target: "renewingToken" },
         { guard: "mayRecover", target: "unlocking" },
         { guard: "mayAdopt", target: "adopting" },
         { guard: "foundTagged", target: "checkingTagged" },
-        { guard: "needsNamespaceUid", target: "identifyingTenant" },
         { guard: "hasPredecessor", target: "databaseExists" },
         { guard: "isCopyGone", target: "copyGone" },
         { guard: "isNameTaken", target: "nameTaken" },
@@ -156,10 +156,6 @@ export const Pending: StateConfig = {
         "Reads the namespace's UID, to tell this tenant's earlier databases from those of an earlier namespace.",
       synced: () => unknown("Pending", "Reading the namespace."),
     }),
-    lost: choice("An earlier database with this namespace and name has only its backups left.", [
-      { guard: "needsNamespaceUid", target: "identifyingTenant" },
-      { target: "awaitingRecovery" },
-    ]),
     awaitingRecovery: waiting({
       description: "Reports the command that recovers the database, and how to start empty. Creates nothing.",
       wakeAt: ({ view }) => view.now + PREDECESSOR_RECHECK_MS,

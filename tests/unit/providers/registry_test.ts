@@ -118,7 +118,7 @@ function reached({ roots, modules }: Graph, follows: (specifier: string) => bool
   return found;
 }
 
-Deno.test("pg, mysql2 and the AWS SDK are loaded only through the providers' dynamic imports", async () => {
+Deno.test("pg, mysql2 and the AWS SDK are loaded only on demand, by the providers and the backups", async () => {
   const main = fileURLToPath(new URL("../../../main.ts", import.meta.url));
   const { stdout } = await new Deno.Command(Deno.execPath(), {
     args: ["info", "--json", ...mapFlags(), main],
@@ -133,7 +133,7 @@ Deno.test("pg, mysql2 and the AWS SDK are loaded only through the providers' dyn
   graph.modules = graph.modules.filter(({ specifier }) =>
     !/demo\/(tools\/psql|postgres\/server)\.ts$/.test(specifier)
   );
-  const eager = reached(graph, (name) => !name.includes("/src/providers/"));
+  const eager = reached(graph, (name) => !/\/src\/(providers|backups)\//.test(name));
   assert([...eager].some((name) => name.endsWith("/src/providers/index.ts")));
   assertEquals(libraries(eager), [false, false, false]);
 });
