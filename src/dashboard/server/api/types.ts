@@ -169,6 +169,8 @@ export interface ConditionView {
 /** A restore point. It has no `command` if it cannot be restored now. */
 export interface RestorePointView extends Omit<RestorePoint, "intent"> {
   readonly command?: string | undefined;
+  /** Whether the operator recommends this point if the database is missing or lost. */
+  readonly isAdvised?: boolean;
 }
 
 /** Response of `/api/databases/{namespace}/{name}`. */

@@ -8,7 +8,7 @@ import { backupTimes } from "../../../resource/queries/backup_times.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
-import type { ConditionView, DatabaseDetail, FieldComparison } from "../api/types.ts";
+import type { ConditionView, DatabaseDetail, FieldComparison, RestorePointView } from "../api/types.ts";
 import {
   comparedFields,
   driftOf,
@@ -28,7 +28,13 @@ import {
 } from "./rows.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { deletionEffect } from "../../../api/deletion_effect.ts";
-import { isRestorable, restoreCommand, restorePointsOf } from "../../../api/restore_points.ts";
+import {
+  bestPoint,
+  isRestorable,
+  restoreCommand,
+  type RestorePoint,
+  restorePointsOf,
+} from "../../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../../api/schema.ts";
 import { restoresInPlace } from "../../../resource/queries/restore_points.ts";
 import { excerptOf } from "../api/snapshot.ts";
@@ -66,12 +72,7 @@ export function detailOf(
     observedGeneration: object.status?.observedGeneration || undefined,
     deletionRequestedAt: object.metadata.deletionTimestamp,
     deletion: deletionEffect(object, points, clock.now()),
-    restorePoints: excerptOf(points.map(({ intent: _, ...point }) => ({
-      ...point,
-      command: isRestorable(point) && restoresInPlace(stores.context())
-        ? restoreCommand(object, point)
-        : undefined,
-    }))),
+    restorePoints: excerptOf(pointViews(runner, points)),
     backups: backupTimes(stores.context()),
     policies: effectivePolicies(runner),
     copies: Array.isArray(object.status?.observed?.related) ? object.status.observed?.related : undefined,
@@ -87,6 +88,19 @@ export function detailOf(
       : { kind: "none" },
     history,
   };
+}
+
+function pointViews(runner: RunnerView, points: readonly RestorePoint[]): RestorePointView[] {
+  const { object, stores } = runner;
+  const isLost = storedCondition(object, "Ready")?.reason === "AwaitingRecovery";
+  const advised = isLost ? object.status?.recoveryPoint : bestPoint(points)?.name;
+  return points.map(({ intent, ...point }) => {
+    // Replaced data is on the database's own server.
+    const unready = isLost && intent.kind === "Undo" ? "on the lost server" : point.unready;
+    const view = { ...point, unready };
+    if (!isRestorable(view) || !restoresInPlace(stores.context())) return view;
+    return { ...view, command: restoreCommand(object, point), isAdvised: point.name === advised };
+  });
 }
 
 function conditionOf(runner: RunnerView, type: ConditionType): ConditionView[] {

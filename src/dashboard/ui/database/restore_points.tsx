@@ -16,6 +16,7 @@ const KINDS: Readonly<Record<RestorePointView["kind"], string>> = {
   Copy: "Copy",
   Replaced: "Replaced by a restore",
   Moved: "Left behind by a move",
+  Returned: "On a lost server that has returned",
   Backup: "Backup",
 };
 
@@ -39,7 +40,8 @@ export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Eleme
             <p class="muted">
               {KINDS[kind]}
               {isOfEarlierDatabase && " of an earlier database"}
-              {unready && ` (${displayText(unready)})`} · data from{" "}
+              {unready && ` (${displayText(unready)})`} · {kind === "Returned" ? "replaced" : "data from"}
+              {" "}
               <RelativeTime at={displayText(dataTime)} /> · {purgeAt === undefined ? "no expiry" : (
                 <>
                   expires <RelativeTime at={purgeAt} />
@@ -84,8 +86,8 @@ function Verification({ verifiedAt, trialFailedAt }: NonNullable<RestorePointVie
   );
 }
 
-/** Shows the command that restores the newest data, if there is a restore point. */
+/** Shows the command that restores the recommended point, if there is one. */
 export function BestRestore({ restorePoints }: Pick<Props, "restorePoints">): JSX.Element | null {
-  const command = restorePoints?.items.find((each) => each.command !== undefined)?.command;
+  const command = restorePoints?.items.find((each) => each.isAdvised)?.command;
   return command === undefined ? null : <Command text={displayText(command)} />;
 }

@@ -131,7 +131,7 @@ export function DatabaseContent({ detail, gone }: {
       {!gone && reason !== "Available" && (
         <div class={`panel lead tone-${health.tone}`}>
           <ReasonLink reason={reason} /> {displayText(message)}
-          {reason === "ExternalMissing" && <BestRestore {...detail} />}
+          {(reason === "ExternalMissing" || reason === "AwaitingRecovery") && <BestRestore {...detail} />}
         </div>
       )}
       <Replacement {...detail} />

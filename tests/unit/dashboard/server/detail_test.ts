@@ -184,3 +184,26 @@ Deno.test("lists a moved and renamed database's copies, with a command for those
   // RDS has copies, but no restore in place.
   assertEquals(pointsWith(["restoreFrom.database"]), [["unfinished", undefined], ["saved", undefined]]);
 });
+
+Deno.test("advises neither a returned database nor data on a lost server", () => {
+  const day = (n: number) => `2026-01-0${n}T00:00:00Z`;
+  const advice = (reason: string) => {
+    const status = {
+      conditions: [{ type: "Ready", status: "False", reason, message: "", lastTransitionTime: day(4) }],
+      recoveryPoint: "moved",
+      replaced: [{ name: "replaced", replacedAt: day(2) }],
+      leftBehind: [
+        { name: "moved", kind: "Moved", dataTime: day(1) },
+        { name: "returned", kind: "Returned", dataTime: day(3) },
+      ],
+    };
+    const view = { provider: { fields: ["restoreFrom.database", "recoveryWindow"] } };
+    const context = () => ({ object, view });
+    const { restorePoints } = detail({ object: { ...object, status }, stores: { ...stores, context } });
+    return restorePoints?.items.filter(({ command }) => command).map((
+      { name, isAdvised },
+    ) => [name, isAdvised]);
+  };
+  assertEquals(advice("ExternalMissing"), [["returned", false], ["replaced", true], ["moved", false]]);
+  assertEquals(advice("AwaitingRecovery"), [["returned", false], ["moved", true]]);
+});

@@ -207,6 +207,10 @@ Deno.test("a missing database's page offers the newest usable restore point, and
   const detail = sampleDetail(row);
   assertEquals(await commandsOf(detail), [detail.restorePoints!.items[1]!.command]);
   assertEquals(await commandsOf({ ...detail, restorePoints: { total: 0, items: [] } }), []);
+
+  const lost = { ...row, reason: "AwaitingRecovery" } as const;
+  fleet([lost]);
+  assertEquals(await commandsOf(sampleDetail(lost)), [detail.restorePoints!.items[1]!.command]);
 });
 
 Deno.test("a drifted database shows its Synced message as the problem, and can be found by it", async () => {

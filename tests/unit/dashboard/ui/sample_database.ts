@@ -105,6 +105,7 @@ export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDe
           dataTime: at(-3_600, now),
           purgeAt: at(601_200, now),
           command: restore(MOVED),
+          isAdvised: true,
         },
         { name: "saved", kind: "Copy", dataTime: at(-86_400, now), command: restore("saved") },
       ],
