@@ -4,6 +4,7 @@
  * - `speed [MEGABYTES]` compares a backup and a restore with the bare programs.
  * - `memory [MEGABYTES]` reports the uploader's peak memory for a dump of that size.
  * - `round [DATABASES]` backs up many small databases, and counts the bucket's requests afterward.
+ * - `recovery [MEGABYTES] [DATABASES]` compares `kubectl edb recover` with as many bare loads at once.
  *
  * @module
  */
@@ -11,6 +12,8 @@ import { delay } from "@std/async";
 // @ts-types="@types/pg"
 import pg from "pg";
 import { streamerFlags } from "../../src/kube/streamer_flags.ts";
+import { JOBS_PER_SERVER } from "../../src/resource/model/transfer.ts";
+import { OPERATOR, sql } from "../../tests/e2e/postgres/support.ts";
 import { applyAll } from "../../tests/e2e/support/helm.ts";
 import { INSTALLATIONS } from "../../tests/e2e/support/local_jobs.ts";
 import { CLASSES, request } from "../../tests/e2e/support/namespace.ts";
@@ -23,8 +26,9 @@ import { buildBundle } from "../../tools/release/bundle.ts";
 import { ROOT } from "../../tools/release/packages.ts";
 import { usageOf } from "../process_usage.ts";
 import { table } from "../report.ts";
+import { applyDefaultClass } from "./default_class.ts";
 import { fill, pluginOf } from "./restore.ts";
-import { PostgresRig } from "./rig.ts";
+import { PostgresRig, serverInRam } from "./rig.ts";
 
 const MAJOR = 18;
 const SAMPLES = 3;
@@ -33,10 +37,10 @@ const TIMEOUT_MS = 3_600_000;
 const WINDOW_SECONDS = 60;
 const LOCAL_JOBS = { flags: ["--local-jobs"] };
 
-const [name = "", size = "200"] = Deno.args;
-const measure = { speed, memory, round }[name];
+const [name = "", size = "200", fleetSize = "20"] = Deno.args;
+const measure = { speed, memory, round, recovery }[name];
 if (measure === undefined || !(Number(size) > 0)) {
-  throw new Error("Usage: backup.ts speed|memory|round [SIZE]");
+  throw new Error("Usage: backup.ts speed|memory|round|recovery [SIZE] [DATABASES]");
 }
 await using stack = new AsyncDisposableStack();
 const s3 = stack.use(await startS3());
@@ -55,8 +59,6 @@ async function speed(megabytes: number): Promise<string[][]> {
   const size = await fill(pool, megabytes).finally(() => pool.end());
   await turnOnBackups(rig, directSecret, { verifyInterval: "0s" });
 
-  const bare = (program: string, ...args: string[]) =>
-    seconds(() => runOrThrow(`${INSTALLATIONS}/${MAJOR}/bin/${program}`, args, { timeoutMs: TIMEOUT_MS }));
   const file = `${rig.kube.dir}/dump`;
   const samples = { Backup: [] as number[][], Restore: [] as number[][] };
   for (let n = 0; n < SAMPLES; n++) {
@@ -138,6 +140,55 @@ async function round(count: number): Promise<string[][]> {
   stack.use(await rig.startOperator(LOCAL_JOBS));
   await phase("After a restart", () => delay(WINDOW_SECONDS * 1_000));
   return rows;
+}
+
+/** The command's time includes the backups that start as soon as a database is recovered. */
+async function recovery(megabytes: number): Promise<string[][]> {
+  const rig = await PostgresRig.start(stack, { checkout: ROOT, unbundled: false }, MAJOR);
+  stack.use(await rig.startOperator(LOCAL_JOBS));
+  const edb = await pluginOf(rig);
+  const names = Array.from({ length: Number(fleetSize) }, (_, n) => `db-${n}`);
+  let size = "";
+  for (const name of names) {
+    await rig.provision(name);
+    const pool = new pg.Pool({ connectionString: await rig.uri(name) });
+    size = await fill(pool, megabytes).finally(() => pool.end());
+  }
+  const file = `${rig.kube.dir}/dump`;
+  await bare("pg_dump", "--format=custom", "--compress=1", `--file=${file}`, await rig.uri("db-0"));
+  await turnOnBackups(rig, directSecret, { verifyInterval: "0s" });
+  for (const name of names) await rig.until(name, () => backupsOf(rig, name).length > 0);
+  await rig.server.halt();
+
+  const bareTime = await bareLoads(file, names);
+  await applyDefaultClass(rig.kube, stack.use(await serverInRam(MAJOR)).urlOf(OPERATOR));
+  for (const name of names) {
+    await rig.until(name, () => rig.resources.get(name)?.status?.recoveryPoint !== undefined);
+  }
+  const time = await seconds(() => edb("recover", "postgres", "--yes"));
+  return [
+    ["Databases", "kubectl edb recover, s", "Bare pg_restore, s", "Ratio"],
+    [`${names.length} of ${size}`, ...[time, bareTime, time / bareTime].map((value) => value.toFixed(2))],
+  ];
+}
+
+/** Returns the seconds that it takes to create these databases on a new server, and to load a dump into each. */
+async function bareLoads(file: string, names: readonly string[]): Promise<number> {
+  await using server = await serverInRam(MAJOR);
+  const queue = names.values();
+  const work = async () => {
+    for (const database of queue) {
+      await sql(server, `CREATE DATABASE "${database}"`);
+      await bare("pg_restore", "--no-owner", "--no-acl", "-d", server.urlOf({ database }), file);
+    }
+  };
+  return await seconds(() => Promise.all(Array.from({ length: JOBS_PER_SERVER.perNamespace }, work)));
+}
+
+function bare(program: string, ...args: string[]): Promise<number> {
+  return seconds(() =>
+    runOrThrow(`${INSTALLATIONS}/${MAJOR}/bin/${program}`, args, { timeoutMs: TIMEOUT_MS })
+  );
 }
 
 async function turnOnBackups({ kube }: PostgresRig, stringData: object, settings = {}): Promise<void> {

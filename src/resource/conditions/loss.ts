@@ -9,15 +9,17 @@ import { newestFirst } from "../../backups/manifest.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { newDatabaseText, specOf } from "../model/spec.ts";
+import { openTransfer } from "../model/transfer.ts";
 import { lostBackups, lostSeries } from "../queries/loss.ts";
 import { recoveryPoint } from "../queries/restore_points.ts";
 import { type ConditionValue, no, transient, unknown } from "./condition.ts";
 import { otherTenant } from "./predecessors.ts";
 import { causeThen } from "./provider_failure.ts";
 
-/** Returns a sentence with the command that recovers the resource's database. */
+/** Returns a sentence with the command that recovers the resource's database, unless that has begun. */
 export function recoveryAdvice(ctx: Context): string {
   const { object } = ctx;
+  if (openTransfer(object)?.kind === "Recovery") return "A recovery is under way.";
   const point = recoveryPoint(ctx);
   const { name, namespace } = object.metadata;
   return point === undefined

@@ -4,6 +4,7 @@
  * @module
  */
 import { isDuration } from "../../../api/duration.ts";
+import { isOpen } from "../../../api/transfer.ts";
 import { backupTimes } from "../../../resource/queries/backup_times.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
@@ -99,7 +100,8 @@ function pointViews(runner: RunnerView, points: readonly RestorePoint[]): Restor
     const unready = isLost && intent.kind === "Undo" ? "on the lost server" : point.unready;
     const view = { ...point, unready };
     if (!isRestorable(view) || !restoresInPlace(stores.context())) return view;
-    return { ...view, command: restoreCommand(object, point), isAdvised: point.name === advised };
+    const isAdvised = point.name === advised && !isOpen(object.status?.transfer);
+    return { ...view, command: restoreCommand(object, point), isAdvised };
   });
 }
 
