@@ -56,11 +56,14 @@ export function destinationsOf(ctx: Context, database: Placed, request: MoveRequ
     .sort((a, b) => a.databases! - b.databases!);
 }
 
-/** Returns whether a move has no destination yet, but the first poll of a server may give it one. */
+/** Returns whether a move has no destination yet, but the first poll of a server may give it one. A recovery also awaits the bucket. */
 export function awaitsDestination(ctx: Context): boolean {
   const request = requestOf(ctx.object);
   const isUnread = ({ problem, databases }: ServerView) => problem === undefined && databases === undefined;
   if (request?.kind === "Recovery") {
+    // Otherwise, a restart would cost each queued recovery an attempt.
+    const { backups } = ctx.view;
+    if (backups !== undefined && backups.series === undefined && backups.problem === undefined) return true;
     // Any server or class may turn out to have the database.
     return ctx.view.servers?.some(isUnread) === true || ctx.view.awaitedClass !== undefined;
   }
