@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { isLost } from "../../../src/plugin/resource.ts";
 import { shellEnv, startShell } from "../../docs/run.ts";
 import { waitFailed } from "../../support/conditions.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -19,7 +20,7 @@ import { FIRST_CLUSTER, type Site, startSite } from "./rig.ts";
 
 const GUIDE = "docs/tasks/administrator/recover.md";
 
-/** Where the operator is killed. The early phases are slow, because a new attempt waits out the provider's effect bound. */
+/** Where the operator is killed. The early phases are slow: a kill in Preparing alone costs 40 seconds. */
 const PHASES = [
   ...LONG ? ["Queued", "Preparing", "Starting", "Filling"] : [],
   "Committing",
@@ -43,6 +44,8 @@ const LOGINS = [...NAMES, ...named("rotating").map((name) => `${name}/reader`)];
 
 const until = (what: string, holds: () => boolean | Promise<boolean>) =>
   eventually(what, holds, 300_000, 250);
+
+const isRecoverable = (each: ExternalDatabase) => isLost(each) && each.status?.recoveryPoint !== undefined;
 
 /** Waits until each of these resources matches. It cuts short the pause after an interrupted attempt. */
 async function untilEach({ ns }: Site, names: string[], matches: (resource: ExternalDatabase) => unknown) {
@@ -117,6 +120,18 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
   const credentials = () => Promise.all(["username", "password"].map((key) => inSecrets(key, surviving)));
   let databases: unknown[];
 
+  /** Kills the operator, and waits until the next has listed the bucket. Until then, `recover` skips new resources. */
+  async function restart(meanwhile?: () => Promise<void>): Promise<void> {
+    const waiting = (await ns.list()).filter(({ status }) => !status?.transfer).map(({ metadata }) =>
+      metadata.name
+    );
+    await site.restart(async () => {
+      for (const name of waiting) await ns.patch(`${name}/status`, { status: { recoveryPoint: null } });
+      await meanwhile?.();
+    });
+    await untilEach(site, waiting, isRecoverable);
+  }
+
   /** Recovers one database, and kills the operator in each phase. */
   async function killInEachPhase(name: string): Promise<void> {
     if (PHASES.includes("Filling")) await sql(next, "CREATE ROLE hold");
@@ -129,7 +144,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
         const unopened = "SELECT FROM externaldatabase.records WHERE record::jsonb ? 'copy'";
         await until("only the server knows", async () => (await sql(next, unopened, STORE)).length === 0);
       }
-      await site.restart(async () => {
+      await restart(async () => {
         if (phase === "Filling") await sql(next, "DROP ROLE hold");
         await holdAt(name, PHASES[index + 1] ?? null);
       });
@@ -143,15 +158,21 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
     await sql(next, "CREATE ROLE hold");
     {
       await using _ = start(command);
-      await until("a load waits", () => isSleeping(next));
+      await until("each request is loading or queued", async () => {
+        const phases = (await ns.list()).map(({ status }) => status?.transfer?.phase);
+        const count = (phase: string) => phases.filter((each) => each === phase).length;
+        return count("Filling") === 2 && count("Queued") === 3;
+      });
     }
-    await site.restart();
+    await restart();
     await using repeated = start(`${command} && echo SUCCEEDED`);
     await until("the command has its plan", () => repeated.output().includes("RESTORE POINT"));
     await sql(next, "DROP ROLE hold");
     await untilEach(site, NAMES, ({ status }) => status?.transferHistory);
     await repeated.finished;
     assertStringIncludes(repeated.output(), "SUCCEEDED");
+    const retried = (await ns.list()).filter(({ status }) => status!.transferHistory![0]!.failures === 1);
+    assertEquals(retried.length, 2, "only the loads lose an attempt");
   }
 
   /** Checks that each database was recovered once, under its name and with these rows, and that nothing else is left. */
@@ -203,7 +224,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
     await reader.follow(GUIDE, "Fence the lost server");
     await reader.follow(GUIDE, "Replace the server");
     await reader.run("kubectl apply -f manifests/");
-    await untilEach(site, NAMES, ({ status }) => status?.recoveryPoint);
+    await untilEach(site, NAMES, isRecoverable);
     if (LONG) await killInEachPhase("rotating");
     await recoverInTwoRuns();
     await assertRecovered([1]);
@@ -233,7 +254,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
         }
       });
       await reader.follow(GUIDE, "Rebuild the cluster");
-      await untilEach(site, NAMES, ({ status }) => status?.recoveryPoint);
+      await untilEach(site, NAMES, isRecoverable);
       assertEquals(await leftovers(next), []);
       if (isRehearsal) await killInEachPhase("imported");
       await reader.follow(GUIDE, "Recover the databases");
