@@ -120,6 +120,12 @@ export interface ActiveTransfer {
   readonly servers: readonly string[];
 }
 
+/** Returns whether a server with these transfers can run another Job for a namespace. */
+export function hasRoom(active: readonly ActiveTransfer[], namespace: string): boolean {
+  return active.length < JOBS_PER_SERVER.total &&
+    active.filter((each) => each.namespace === namespace).length < JOBS_PER_SERVER.perNamespace;
+}
+
 /** Returns a resource's transfer if it has a turn. It takes that with its running `operation`, before any status says so. */
 export function activeTransferOf(
   object: ExternalDatabase,

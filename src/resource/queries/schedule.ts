@@ -11,7 +11,7 @@ import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
 import { ownership } from "../model/ownership.ts";
-import { JOBS_PER_SERVER, RETRY_MS } from "../model/transfer.ts";
+import { hasRoom, JOBS_PER_SERVER, RETRY_MS } from "../model/transfer.ts";
 import { type BackupFacts, backupFacts, whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
@@ -96,14 +96,15 @@ function retryAt(ctx: Context, kind: ScheduledKind, { intervalMs }: BackupSettin
     Math.min(RETRY_MS * 3 ** (failure.count - 1), Math.max(intervalMs, RETRY_MS), MAX_RETRY_MS);
 }
 
-function hasTurn({ view }: Context, kind: ScheduledKind, { id }: Database): boolean {
+/** A tenant can make its Jobs slow, and restart them at will. Neither may stop the backups and trials of the others. */
+function hasTurn({ object, view, backoff }: Context, kind: ScheduledKind, { id }: Database): boolean {
+  // Everyone who waits gets one look before the resource takes the same turn again.
+  if (view.now < backoff.turnEndedAt[kind] + TURN_CHECK_MS) return false;
   const others = view.activeTransfers?.().filter(({ servers }) => servers.includes(serverOf(id))) ?? [];
-  if (kind === "Trial" && others.some((other) => other.kind === "Trial")) return false;
-  // One tenant's long transfers must not stop the backups of all the others.
-  const limit = others.some((other) => isScheduled(other.kind))
-    ? JOBS_PER_SERVER.scheduled
-    : JOBS_PER_SERVER.total;
-  return others.length < limit;
+  const scheduled = others.filter((other) => isScheduled(other.kind));
+  const { namespace } = object.metadata;
+  return hasRoom(others, namespace) && scheduled.length < JOBS_PER_SERVER.scheduled &&
+    !scheduled.some((other) => other.namespace === namespace || (kind === "Trial" && other.kind === kind));
 }
 
 /** Each resource looks at another moment, so a free turn is soon taken. */

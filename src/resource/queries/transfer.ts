@@ -27,9 +27,9 @@ import { isObserveOnly, specOf } from "../model/spec.ts";
 import {
   COMMIT_PATIENCE_MS,
   currentRequestId,
+  hasRoom,
   isUnanswered,
   JOB_DEADLINE_MS,
-  JOBS_PER_SERVER,
   mayHaveStoppedLogins,
   openTransfer,
   OUTAGE_PATIENCE_MS,
@@ -243,11 +243,7 @@ export function mustWaitForTurn({ object, view }: Context): boolean {
   // An undo has no Job, and a scheduled transfer is accepted only in its turn.
   if (transfer.kind === "Undo" || isScheduled(transfer.kind)) return false;
   const active = view.activeTransfers?.() ?? [];
-  return serversOf(transfer).some((server) => {
-    const others = active.filter(({ servers }) => servers.includes(server));
-    const own = others.filter(({ kind, namespace }) =>
-      namespace === object.metadata.namespace && !isScheduled(kind)
-    );
-    return others.length >= JOBS_PER_SERVER.total || own.length >= JOBS_PER_SERVER.perNamespace;
-  });
+  return serversOf(transfer).some((server) =>
+    !hasRoom(active.filter(({ servers }) => servers.includes(server)), object.metadata.namespace)
+  );
 }

@@ -5,7 +5,8 @@
  */
 import { assertEquals } from "@std/assert";
 import { FILES } from "../../../src/backups/layout.ts";
-import { assertQuiet, fleet, HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
+import { keyOf } from "../../simulation/harness/plans/plan.ts";
+import { assertQuiet, HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 backupTest("backups and trials follow their intervals, although the actor hibernates", {
@@ -70,7 +71,9 @@ backupTest(
 backupTest("a hundred databases that are due at once take turns, and leave one to users", {}, async (rig) => {
   const { world, jobs } = rig;
   rig.configure({}, { backups: undefined });
-  const names = await fleet(world, 100);
+  const names = Array.from({ length: 100 }, (_, n) => `team-${n % 4}/db-${n}`);
+  for (const name of names) world.cluster.create(keyOf(name).namespace, keyOf(name).name, {});
+  await world.available(...names);
   const running = new Map<string, string | undefined>();
   const most = { all: 0, trials: 0 };
   world.store.listen(({ object }) => {
@@ -82,7 +85,7 @@ backupTest("a hundred databases that are due at once take turns, and leave one t
   world.cluster.latencyMs = 20;
   rig.configure({});
   await world.waitFor(() => jobs.started === 2);
-  const waiting = names.find((name) => running.get(name) === undefined);
+  const waiting = names.find((name) => running.get(keyOf(name).name) === undefined);
   assertEquals([await rig.ask({ kind: "Backup" }, waiting), rig.stored().length], ["Complete", 1]);
   jobs.fate = () => ["succeeds", 0];
   await world.waitFor(() => rig.bucket.having(FILES.trial).length === 100, 10 * MINUTE, 5_000);
