@@ -14,6 +14,7 @@ import type { DumpDigests } from "./manifest.ts";
  *
  * - `absent`: the object does not exist. A missing bucket is `unavailable`.
  * - `unreadable`: no listed key opens the document, or it is cut, changed, too large, or was written for another path.
+ *   Or it was archived, or stored with a key that only its writer has.
  * - `unavailable`: anything else, such as an outage or a denied request. A write may have taken effect.
  */
 export class BucketError extends Error {
@@ -27,6 +28,12 @@ export class BucketError extends Error {
     super(message, options);
   }
 }
+
+/** A longer list fails, so that whoever can write to the bucket cannot exhaust the operator's memory. */
+export const MAX_OBJECTS = 200_000;
+
+/** With more objects, no backup begins. Neither a restore nor the expiry would work without the list. */
+export const CROWDED_OBJECTS = 0.9 * MAX_OBJECTS;
 
 /** An object in a list. */
 export interface ListedObject {

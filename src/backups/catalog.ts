@@ -47,6 +47,8 @@ interface Entry extends ListedObject {
 export class Catalog {
   /** Whether the whole bucket has been listed. */
   isListed = false;
+  /** The length of the last list, including objects that belong to no backup. */
+  listedObjects = 0;
   /** The objects of each series, by key. */
   #objects = new Map<string, Map<string, Entry>>();
   /** The changes since the last list began, which that list may lack. `undefined` stands for a deletion. */
@@ -88,6 +90,7 @@ export class Catalog {
     for (const [key, entry] of this.#changes) this.#put(key, entry);
     for (const series of this.#objects.keys()) this.#describe(series);
     this.isListed = true;
+    this.listedObjects = listed.length;
   }
 
   /** Writes a document. `beside` lists other new objects of its series. */

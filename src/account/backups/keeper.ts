@@ -5,7 +5,7 @@
  */
 import type { BackupSettings } from "../../api/backups.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type Bucket, BucketError } from "../../backups/bucket.ts";
+import { type Bucket, BucketError, CROWDED_OBJECTS } from "../../backups/bucket.ts";
 import { Catalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, END_MARKER } from "../../backups/layout.ts";
 import type { Database } from "../../providers/provider.ts";
@@ -24,6 +24,8 @@ const PROBE = "_probe.age";
 const RETRY_BASE_MS = 2_000;
 const INFORMED_MS = { step: 500, limit: 10_000 } as const;
 const NOT_LISTED = "The operator has not listed the bucket yet.";
+const CROWDED = `The bucket has over ${CROWDED_OBJECTS} objects below spec.backups.url. ` +
+  "An administrator must shorten spec.backups.keep, or remove objects.";
 
 /** Options for a {@linkcode BackupKeeper}. */
 export interface BackupKeeperOptions extends SweepOptions {
@@ -94,14 +96,14 @@ export class BackupKeeper {
   }
 
   get report(): BucketReport | undefined {
-    const { catalog, problem, expiryProblem, unclaimed = [] } = this.#connection ?? {};
+    const { catalog, expiryProblem, unclaimed = [] } = this.#connection ?? {};
     const unreadable =
       catalog?.all.flatMap((series) => series.unreadable.map(({ folder }) => folder)).sort() ?? [];
     return this.settings &&
       {
         url: this.settings.url,
         isListed: catalog?.isListed === true,
-        problem,
+        problem: this.#problem,
         expiryProblem,
         unreadable,
         unclaimed,
@@ -111,7 +113,7 @@ export class BackupKeeper {
   /** Returns what a resource's statechart knows about the bucket, if the class has one. */
   view({ metadata, status }: ExternalDatabase): BackupsView | undefined {
     if (this.settings === undefined) return undefined;
-    const { catalog, problem } = this.#connection ?? {};
+    const [catalog, problem] = [this.#connection?.catalog, this.#problem];
     if (!catalog?.isListed) return { settings: this.settings, problem, series: undefined };
     const ofDatabase = status?.providerId === undefined
       ? []
@@ -147,6 +149,11 @@ export class BackupKeeper {
         await catalog.write(`${series}/${END_MARKER}`, { time, tags }, signal);
       }
     });
+  }
+
+  get #problem(): string | undefined {
+    const { catalog, problem } = this.#connection ?? {};
+    return problem ?? ((catalog?.listedObjects ?? 0) > CROWDED_OBJECTS ? CROWDED : undefined);
   }
 
   #begin(): void {

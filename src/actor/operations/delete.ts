@@ -45,15 +45,15 @@ export function recordIntent(run: OperationRun): Promise<void> {
 }
 
 /** Deletes the database of a terminating resource. */
-export async function deleteDatabase(run: OperationRun): Promise<void> {
+export function deleteDatabase(run: OperationRun): Promise<void> {
   const { env, stores } = run;
-  // If this fails, the statechart locks the database instead, and the purger waits for the bucket.
-  if (everAvailable(run.ctx) && !awaitsEndMarker(run.ctx)) {
-    await env.backups.markEnded(databaseOf(run.ctx), run.signal);
-  }
-  await unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
+  return unlessCrdIsDeleted(run, mayDelete, async (mutation, database) => {
     const ctx = stores.context();
     const { object } = ctx;
+    // If this fails, the statechart locks the database instead, and the purger waits for the bucket.
+    if (mayDelete(ctx) && everAvailable(ctx) && !awaitsEndMarker(ctx)) {
+      await env.backups.markEnded(database, run.signal);
+    }
     if (
       database.configuration?.deletionProtection && specOf(object).deletionProtection === false &&
       database.state === "Available"

@@ -4,15 +4,13 @@
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
-import { type Bucket, BucketError, type ListedObject } from "../bucket.ts";
+import { type Bucket, BucketError, type ListedObject, MAX_OBJECTS } from "../bucket.ts";
 import { locationOf } from "../store/location.ts";
 import { openStore } from "../store/open.ts";
 import type { StreamerConfig } from "../streamer/streamer.ts";
 import { openDocument, sealDocument } from "./documents.ts";
 import { parseKeys } from "./keys.ts";
 
-/** Whoever can write to the bucket must not be able to exhaust the operator's memory. */
-const MAX_OBJECTS = 200_000;
 const MAX_KEY_CHARACTERS = MAX_OBJECTS * 200;
 
 /** See `OpenBucket`. */

@@ -12,9 +12,16 @@ import { ConnectionError } from "./s3_client.ts";
 const SECRET = "in the Secret of spec.backups";
 const CHECK_SERVER = `check the S3 server, and AWS_ENDPOINT_URL ${SECRET}`;
 
+/** What S3 answers to a read of an object that is archived, or that its writer stored with a key of its own (SSE-C). */
+const SEALED = ["InvalidObjectState", "InvalidRequest"];
+
 /** Returns the error for a request that needs the IAM permission `action`. */
 export function explainS3Error(cause: unknown, bucket: string, action: string): BucketError {
   if (cause instanceof BucketError) return cause;
+  if (action === "s3:GetObject" && cause instanceof Error && SEALED.includes(cause.name)) {
+    const message = "An object of the backup is archived, or has another writer's key. Use another backup.";
+    return new BucketError("unreadable", message, { cause });
+  }
   const [problem, fix] = cause instanceof ConnectionError ? unanswered(cause.cause) : answered(cause, action);
   return new BucketError("unavailable", `The bucket ${bucket} ${problem}. An administrator must ${fix}.`, {
     cause,

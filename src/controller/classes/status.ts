@@ -201,7 +201,7 @@ function backupsReady({ bucket }: ClassState): ConditionFields[] {
       "UnreadableBackups",
       `The backups in ${
         somePaths(unreadable)
-      } are damaged or have another key, so they are neither used nor expired. ` +
+      } are damaged or archived, or have another key, so they are neither used nor expired. ` +
         "Add their key to ageIdentity, after the current one. If nobody needs them, remove their folders.",
     );
   }

@@ -8,7 +8,7 @@ import type { Backup } from "../../backups/manifest.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { specOf } from "../model/spec.ts";
-import { type BackupFacts, backupFacts, isClassUnknown, whyNoBackups } from "../queries/backups.ts";
+import { type BackupFacts, backupFacts, whyNoBackups } from "../queries/backups.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
 
 /** How long a backup may wait for its turn and run before it is overdue, in milliseconds, unless the interval is longer. */
@@ -18,7 +18,7 @@ const MIN_GRACE_MS = 3_600_000;
 export function backedUp(ctx: Context): ConditionValue | undefined {
   const { object, view: { backups, wallNow } } = ctx;
   const stored = storedCondition(object, "BackedUp");
-  if (backups === undefined) return isClassUnknown(ctx) ? stored : undefined;
+  if (backups === undefined) return stored && withoutSettings(ctx, stored);
   const disabled = whyNoBackups(ctx);
   if (disabled !== undefined) return no("BackupsDisabled", disabled);
   if (specOf(object).paused) {
@@ -48,6 +48,12 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
     return no("BackupOverdue", `${last(newest)} ${cause}`);
   }
   return trialProblem(ctx, facts) ?? proof(facts, backups.settings);
+}
+
+function withoutSettings({ view }: Context, stored: ConditionValue): ConditionValue | undefined {
+  if (view.class.loading) return stored;
+  if (view.class.missing === undefined) return undefined;
+  return no("ClassMissing", "No backup can be taken until the class is usable. See the condition Synced.");
 }
 
 function last(newest: Backup | undefined): string {

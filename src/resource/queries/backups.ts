@@ -70,7 +70,7 @@ export function backupFacts(ctx: Context): BackupFacts | undefined {
 }
 
 /** Returns whether the class is unknown for now, so that the status must keep what it says about backups. */
-export function isClassUnknown({ view }: Context): boolean {
+function isClassUnknown({ view }: Context): boolean {
   return view.class.loading === true || view.class.missing !== undefined;
 }
 

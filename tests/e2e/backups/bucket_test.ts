@@ -287,6 +287,18 @@ Deno.test("a bucket verifies its server, reads every page, and ends a stalled re
   };
   assertEquals((await bucket.list("", signal)).map(({ key }) => key), ["a", "b+="]);
 
+  // One such object must not stop the backups and restores of a whole class.
+  for (
+    const [code, status, kind] of [["InvalidObjectState", 403, "unreadable"], [
+      "InvalidRequest",
+      400,
+      "unreadable",
+    ], ["AccessDenied", 403, "unavailable"]] as const
+  ) {
+    respond = () => new Response(`<Error><Code>${code}</Code></Error>`, { status });
+    await assertFails(bucket.read("a.age", signal), kind);
+  }
+
   respond = () => {
     expire();
     return new Response();

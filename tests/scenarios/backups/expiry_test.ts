@@ -4,6 +4,7 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import { CROWDED_OBJECTS } from "../../../src/backups/bucket.ts";
 import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
@@ -227,5 +228,39 @@ backupTest(
     await world.waitFor(() => world.database(old) === undefined, HOUR, MINUTE);
     assertEquals(rig.bucket.requests.filter((each) => each.endsWith(END_MARKER)), []);
     assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+  },
+);
+
+backupTest(
+  "a database that the deletion of the CRD retains keeps its backups once it is lost",
+  {},
+  async (rig) => {
+    const { world } = rig;
+    const backup = await rig.backedUp("orders", { recoveryWindow: "0s" });
+    const id = rig.status().providerId!;
+    world.cluster.crd = "terminating";
+    await world.delete("orders");
+    world.cloud.remove(id);
+    await rig.skip(15 * DAY);
+    assertEquals(rig.stored(), [backup]);
+  },
+);
+
+backupTest(
+  "a crowded bucket gets no backups until some have expired, and still restores",
+  {},
+  async (rig) => {
+    const { world, bucket, ask } = rig;
+    const backup = await rig.backedUp();
+    for (let n = 0; n < 2; n++) await ask({ kind: "Backup" });
+    await world.run(MINUTE);
+    for (let n = bucket.objects.size; n <= CROWDED_OBJECTS; n++) bucket.tamper(`${n}`);
+    await world.reaches("orders", "BackedUp", "False/BucketUnavailable", SWEEP, 1_000);
+    assertEquals([await ask({ kind: "Backup" }), await ask({ kind: "Restore", backup })], [
+      "Refused",
+      "Complete",
+    ]);
+    rig.configure({ keep: "1m" });
+    await world.reaches("orders", "BackedUp", "True/BackedUp", SWEEP, 1_000);
   },
 );

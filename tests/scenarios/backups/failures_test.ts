@@ -170,3 +170,12 @@ backupTest(
     await rig.world.reaches("orders", "BackedUp", "True/BackedUp");
   },
 );
+
+backupTest("a resource whose class is invalid does not pass for backed up", {}, async (rig) => {
+  const backup = await rig.backedUp();
+  rig.configure({ interval: "0s" });
+  await rig.world.reaches("orders", "BackedUp", "False/ClassMissing");
+  assertEquals(rig.listed(), [backup]);
+  rig.configure({});
+  await rig.world.reaches("orders", "BackedUp", "True/BackedUp");
+});

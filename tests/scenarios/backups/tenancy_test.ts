@@ -101,3 +101,12 @@ backupTest(
     assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", backup })], [backup, "Complete"]);
   },
 );
+
+backupTest("a database whose tags name another tenant is not backed up in a loop", {}, async (rig) => {
+  const { world } = rig;
+  const backup = await rig.backedUp();
+  const id = rig.status().providerId!;
+  world.cloud.edit(id, { tags: { ...world.database(id)!.tags, [TAG.namespaceUid]: "another" } });
+  await rig.skip(DAY);
+  assertEquals([world.condition("orders", "BackedUp"), rig.stored()], ["False/BackupFailed", [backup]]);
+});

@@ -73,6 +73,14 @@ export function beginBackup(
     throw new OperationError("rejected", "The database is missing. See the resource's conditions.");
   }
   const { id, engine, version, tags, transfers: { generation = 0 } = {} } = database;
+  // The resource would never find such a backup, and so would take one after another.
+  const namespaceUid = tags[TAG.namespaceUid];
+  if (namespaceUid !== (run.stores.resource.namespaceUid ?? namespaceUid)) {
+    throw new OperationError(
+      "rejected",
+      "The database is recorded for a namespace with another UID. Ask an administrator to check whose it is.",
+    );
+  }
   const description: BackupDescription = {
     database: { id, engine, version, tags, usedBytes, generation },
     details,
