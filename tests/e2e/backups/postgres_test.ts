@@ -299,3 +299,11 @@ withLive("a hostile description is refused", async (db, server, provider) => {
   await using copy = await newCopy(server, provider, db);
   assertEquals((await failure(db.startLoad(extension("cycle", false), copy.target()))).code, "CannotCopy");
 });
+
+withLive("a user whose large objects stop the backups can cure that", async (db, server) => {
+  const writer = await db.addLogin(WRITER);
+  await sql(server, "SELECT lo_from_bytea(77, 'kept')", writer);
+  await sql(server, advice((await failure(db.backUp())).message), writer);
+  await db.restoreBackup(await db.backUp());
+  assertEquals(await db.sql("SELECT encode(lo_get(77), 'escape') AS data"), [{ data: "kept" }]);
+});

@@ -40,7 +40,10 @@ const REFUSALS: readonly Finding[] = [[
 ], [
   "SELECT oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT 1 " +
   "FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT' AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))",
-  (names) => `The source's owner cannot read the large objects ${names}. Make it their owner.`,
+  (names) =>
+    `The source's owner cannot read the large objects ${names}. Run this as the user that created them: ` +
+    "DO $$ DECLARE id oid; BEGIN FOR id IN SELECT oid FROM pg_largeobject_metadata WHERE pg_has_role(lomowner, 'USAGE') " +
+    "LOOP EXECUTE format('GRANT SELECT ON LARGE OBJECT %s TO pg_database_owner', id); END LOOP; END $$;",
 ], [
   // A dump locks each table and sequence until it ends. The server's lock table overflows at about 1.6 times
   // its nominal size, and other tenants need some of it.
