@@ -89,7 +89,8 @@ async function makeEmpty(step: Step, transfer: TransferRef, source: Blueprint) {
   const roles = createRoles(source.globals, names.key, server.info!.version.major);
   await session.mutate([...roles, saveRecord(names, firstRecord(step, transfer, source))].join("; "));
   const { notices, ...plan } = await makeStaging(step, await readRecord(), id.name, source, source.locale);
-  requireAllRows(source, plan.skip);
+  // A recovery has no better data to keep, so it gives a notice instead, as a restore does.
+  if (transfer.kind === "Move") requireAllRows(source, plan.skip);
   await session.mutate(reopenDatabase(id.name, source.owner, null));
   const found = await readRecord();
   await applyGlobals(session, found, source.globals);
