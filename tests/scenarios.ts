@@ -3,6 +3,7 @@ import "./scenarios/backups/ages_test.ts";
 import "./scenarios/backups/commands_test.ts";
 import "./scenarios/backups/expiry_test.ts";
 import "./scenarios/backups/failures_test.ts";
+import "./scenarios/backups/fairness_test.ts";
 import "./scenarios/backups/giving_way_test.ts";
 import "./scenarios/backups/requests_test.ts";
 import "./scenarios/backups/schedule_test.ts";
