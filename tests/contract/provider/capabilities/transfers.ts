@@ -32,7 +32,7 @@ const LOGIN = { password: "temporary-password", seconds: 600 };
 const WINDOW_SECONDS = 3_600;
 
 /** Creates the databases of a transfer, and accepts it. */
-async function begin(subject: TransferSubject, kind: Exclude<TransferKind, "Undo">) {
+async function begin(subject: TransferSubject, kind: Extract<TransferKind, "Copy" | "Restore" | "Move">) {
   const { provider } = subject;
   const transfers = provider.transfers!;
   const create = async (change: Partial<CreateRequest> = {}, more = {}) => {
