@@ -160,7 +160,9 @@ export class DataOracle {
   unpurged(): string[] {
     return this.world.store.all().flatMap(({ spec, status }) => {
       const stored = this.storage.find(status?.providerId ?? "");
-      const isInSync = status?.conditions?.every((condition) => condition.status === "True");
+      const isInSync = status?.conditions?.every((each) =>
+        each.type === "BackedUp" || each.status === "True"
+      );
       const isKept = status?.policies?.deletionPolicy !== "Delete" || spec.deletionProtection;
       if (stored === undefined || !isInSync || isKept || stored.ledger?.recreatedAt) return [];
       return this.storage.replacedOf(stored)
