@@ -107,10 +107,12 @@ export class BackupOracle {
 
   #isLast(folder: string): boolean {
     const { id, tags } = this.#manifest(folder).database;
-    // The purge had begun when the server was lost.
-    if (this.backend.servers.isGone(id) && this.#has(parentOf(folder), END_MARKER)) return false;
+    // A purge cannot reach a lost server: it had only begun there, or it dropped the recovered database.
+    const isPurged = (side: string) =>
+      this.backend.servers.isGone(side) && this.#has(parentOf(folder), END_MARKER);
+    if (isPurged(id)) return false;
     const live = this.#sidesOf(id).find((each) =>
-      this.backend.storage.exists(each) && each.cloud.state !== "Deleting"
+      this.backend.storage.exists(each) && each.cloud.state !== "Deleting" && !isPurged(each.cloud.id)
     )?.cloud.tags;
     if (live === undefined || live[TAG.namespaceUid] !== tags[TAG.namespaceUid]) return false;
     if (this.#optedOut.has(live[TAG.uid] ?? "")) return false;
