@@ -122,6 +122,7 @@ function reopening({ storage, world }: Backend, transfer: TransferRef): Way {
       const tags = { ...plan.tags, [TAG.original]: id };
       world.cloud.edit(id, { tags, state: "Available", purgeAt: undefined });
       stored.cloud.login = undefined;
+      stored.wasReopened = true;
       world.sidelined.delete(id);
       return plan.from;
     },

@@ -68,6 +68,8 @@ export interface Stored {
   staging?: Data | undefined;
   /** `at` is in milliseconds since the epoch. */
   replaced: { name: string; at: number; windowSeconds: number | undefined; data: Data }[];
+  /** Whether a recovery has put it back into service. */
+  wasReopened?: true;
 }
 
 /** Returns the contents of a target that no Job has filled. */
@@ -191,7 +193,12 @@ export class Storage {
       recreatedAt,
       replaced: this.replacedOf(stored),
     };
-    return { ...database, transfers, ...(isUp(database) && departure(move?.stage)) };
+    return {
+      ...database,
+      transfers,
+      ...disabledLogins(stored, database),
+      ...(isUp(database) && departure(move?.stage)),
+    };
   }
 }
 
@@ -217,6 +224,12 @@ export function isUp({ state }: Pick<Database, "state">): boolean {
 /** Returns whether a database serves applications, or would if it had not been dropped. */
 export function isInService({ cloud, copy, ledger }: Stored): boolean {
   return isUp(cloud) && copy === undefined && (ledger?.move?.stage ?? "accepted") === "accepted";
+}
+
+/** A reopened database has an ID that the operator knows, so only its list of logins shows that its password is gone. */
+function disabledLogins({ cloud, wasReopened }: Stored, { access }: Database): Partial<Database> {
+  const hasPassword = cloud.login !== undefined || cloud.nextPassword !== undefined;
+  return access && wasReopened && !hasPassword ? { access: { ...access, logins: [] } } : {};
 }
 
 function departure(stage: MoveStage | undefined): Partial<Database> {
