@@ -59,6 +59,17 @@ export class BackupOracle {
     return this.#backupsOf(id).find((folder) => !this.#has(parentOf(folder), END_MARKER));
   }
 
+  /** Returns whether a database with this name has backups and no end marker, but no listed server has its data. */
+  hasLost({ namespace, name }: { namespace: string; name: string }): boolean {
+    const { bucket, storage, servers } = this.backend;
+    return bucket.having(FILES.manifest).some((folder) => {
+      const { id, tags } = this.#manifest(folder).database;
+      return tags[TAG.namespace] === namespace && tags[TAG.crName] === name &&
+        !this.#has(parentOf(folder), END_MARKER) &&
+        !this.#sidesOf(id).some((each) => storage.exists(each) && !servers.isGone(each.cloud.id));
+    });
+  }
+
   /** Lists the resources that are in sync, but still lack a backup or its trial. */
   unfinished(): string[] {
     return this.backend.world.store.all().flatMap(({ metadata: { name }, status = {} }) => {

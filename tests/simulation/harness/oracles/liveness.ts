@@ -110,6 +110,13 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   return compare(spec.version, record) === "beyond" && /Failed$/.test(synced);
 }
 
+/** Returns whether a resource without a database rightly waits, because someone dropped one that has backups. */
+function awaitsDroppedData({ transfers }: PlannedWorld, object: ExternalDatabase): boolean {
+  return condition(object, "Synced") === "False/AwaitingRecovery" &&
+    (object.status?.incarnation ?? 1) === 1 &&
+    transfers?.backupOracle.hasLost(object.metadata) === true;
+}
+
 function switchesAccount({ plan }: PlannedWorld): boolean {
   return plan.actions.some((a) => a.do === "switchAccount");
 }
@@ -280,6 +287,7 @@ function liveProblem(
   if (status.providerId === undefined) {
     if (spec.providerId !== undefined) return adoptionProblem(world, safety, object, spec.providerId);
     if (isAmbiguous(world, object)) return undefined;
+    if (awaitsDroppedData(world, object)) return undefined;
     const [existing, ...more] = world.cloud.databases(ACCOUNT).filter((d) => isExpected(world, object, d));
     if (existing !== undefined) {
       // One of them may be about to return, but cannot be tagged or still has an owner.
