@@ -40,6 +40,15 @@ export function awaitsBucket(ctx: Context): boolean {
   return mayExpectBackups(ctx) && ctx.view.backups?.series === undefined;
 }
 
+/**
+ * Returns whether the bucket's first response is still to come, and may show that a lost database had replaced the one
+ * that the resource would take back. A failing bucket does not keep a resource from data that exists.
+ */
+export function mayBeOutdated(ctx: Context): boolean {
+  return awaitsBucket(ctx) && ctx.view.backups?.problem === undefined &&
+    requestedId(ctx.object) === undefined && recoveryTarget(ctx) !== undefined;
+}
+
 /** Returns the series, of any tenant, that have a new resource's name, no end marker and no current database on a listed server. */
 export function lostSeries(ctx: Context): readonly SeriesContents[] {
   const { backups, predecessors, isHeld } = ctx.view;

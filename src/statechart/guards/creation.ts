@@ -27,7 +27,7 @@ import {
   predecessorsOf,
 } from "../../resource/queries/discovery.ts";
 import { missingEngine } from "../../resource/queries/engine.ts";
-import { awaitsBucket, lostSeries } from "../../resource/queries/loss.ts";
+import { awaitsBucket, lostSeries, mayBeOutdated } from "../../resource/queries/loss.ts";
 import {
   blockingDatabases,
   needsAuthorization,
@@ -138,7 +138,7 @@ export function needsSecretFirst(ctx: Context): boolean {
 export function mayAdopt(ctx: Context): boolean {
   if (adoptionTarget(ctx) === undefined || classLimit(ctx) !== undefined || foundTagged(ctx)) return false;
   if (adoptionRefusal(ctx) !== undefined) return false;
-  return isAdoptionStarted(ctx) || ctx.cache.lookedUpAt >= consistentAt(ctx);
+  return isAdoptionStarted(ctx) || (ctx.cache.lookedUpAt >= consistentAt(ctx) && !mayBeOutdated(ctx));
 }
 
 /** An earlier resource of this tenant with the same name left exactly one database, and it fits the spec. */

@@ -50,6 +50,26 @@ lossTest("a new resource does not take back a database that a recovery has repla
   assertEquals(rig.status().leftBehind?.[0]?.kind, "Returned");
 });
 
+lossTest("a take-back waits for the bucket's first response", async (rig) => {
+  await rig.lose();
+  await rig.recover();
+  await rig.ask({ kind: "Backup" });
+  rig.bucket.latencyMs = 10_000;
+  rig.loseAll();
+  rig.server("b").lose();
+  await rig.bringBack("a");
+  assertEquals(rig.status().providerId, undefined);
+  await rig.waits();
+});
+
+lossTest("a take-back goes on while the bucket fails", async (rig) => {
+  const id = rig.status().providerId!;
+  rig.bucket.fault = "slow";
+  rig.loseAll();
+  await rig.bringBack(id);
+  assertEquals(rig.status().providerId, id);
+});
+
 lossTest("a returned database does not expire its successor's last backup", async (rig) => {
   rig.loseAll();
   await rig.waits();
