@@ -163,3 +163,13 @@ lossTest("a purged database does not return, but its namesake can restore it", a
   await rig.backedUp();
   assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
 });
+
+lossTest("a namesake recovers a database that was dropped by hand", async (rig) => {
+  rig.edit({ onMissing: "Report" });
+  rig.world.cloud.remove(rig.status().providerId!);
+  await rig.world.run(2 * SWEEP);
+  await rig.world.delete("orders");
+  rig.create();
+  await rig.waits();
+  await rig.recover();
+});

@@ -72,7 +72,7 @@ function rebuilding(backend: Backend, transfer: TransferRef): Way {
     const { from, generation, sizeGb, tags } = transfer.recovery!;
     makeEmpty(backend, transfer, {
       cloud: {
-        ...backend.storage.read(from).cloud,
+        ...backend.storage.lastKnown(from).cloud,
         sizeGb,
         tags: { ...tags, [TAG.original]: "none" },
         login: undefined,

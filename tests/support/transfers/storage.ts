@@ -115,6 +115,11 @@ export class Storage {
     throw new ProviderError("absent", `Database ${id} does not exist`);
   }
 
+  /** Like `read`, but also returns a record that was removed, as a backup still describes it. */
+  lastKnown(id: string): Stored {
+    return this.find(id) ?? this.#forgotten.get(id) ?? this.read(id);
+  }
+
   /** Like `read`, but also throws `rejected` if the database is another resource's. */
   readOwned(id: string, owner: string): Stored {
     const stored = this.read(id);
