@@ -234,10 +234,16 @@ export const transferMachine = chart.createMachine({
     done: { description: "The parent evaluates the resource again.", type: "final" },
   },
   options: { maxIterations: 100 },
-}).provide({ actions: { classify: raise(({ context }) => ({ type: nextEvent(context) })) } });
+}).provide({
+  actions: { classify: raise(({ context, event }) => ({ type: nextEvent(context, event.type) })) },
+});
 
-function nextEvent(ctx: Context): TransferEventType {
-  return isOnSchedule(ctx) && scheduledStepAt(ctx) > ctx.view.now ? "transfer.none" : classifyTransfer(ctx);
+function nextEvent(ctx: Context, cause: string): TransferEventType {
+  const event = classifyTransfer(ctx);
+  if (!isOnSchedule(ctx)) return event;
+  // Only the parent starts scheduled work. After a move, it must first write the Secrets that applications wait for.
+  const followsOtherWork = event === "request.new" && cause !== "xstate.init";
+  return followsOtherWork || scheduledStepAt(ctx) > ctx.view.now ? "transfer.none" : event;
 }
 
 /** Returns when to raise `backup.due`, in monotonic milliseconds: when the next step of scheduled work would run. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { databaseOf, MINUTE } from "../../support/fleet.ts";
 import { restoreOf } from "../../support/transfers/requests.ts";
@@ -74,3 +74,18 @@ backupTest(
     assertEquals(await rig.ask(intent, "orders", { generation: transfer.generation }), "Complete");
   },
 );
+
+backupTest("after a move, the Secret gets its new address before the next backup begins", {}, async (rig) => {
+  const { world, status } = rig;
+  await rig.backedUp();
+  const secret = () => world.secrets.read("orders-connection");
+  const before = secret();
+  let atStart: typeof before;
+  world.store.listen(() => {
+    if (status().scheduledTransfer !== undefined) atStart ??= secret();
+  });
+  assertEquals(await rig.ask({ kind: "Move" }), "Complete");
+  await world.run(MINUTE);
+  assertNotEquals(secret(), before);
+  assertEquals(atStart, secret());
+});
