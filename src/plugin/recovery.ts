@@ -33,7 +33,9 @@ export async function recoverOne(
   const intent = { ...point, kind: "Recovery", version } as const;
   const checked = await check(invocation, database, intent);
   print(`This recovers ${nameOf(database)} from ${description}. ${checked.message}`);
-  print("Every later write is lost. The Secrets get the new address, and keep their passwords.");
+  print(
+    "Every later write is lost. The Secrets get the new address. Only a lost Secret gets a new password.",
+  );
   announceRestart(invocation, applications);
   for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
   await printCopyGaps(invocation, point);

@@ -189,6 +189,7 @@ const QUIET: ReadonlySet<string> = new Set<Reason>([
   "Restoring",
   "Moving",
   "Recovering",
+  "BackingUp",
   "Updating",
   "Deleting",
 ]);

@@ -59,7 +59,7 @@ export async function readLocale(session: Session, name: string): Promise<Locale
 /**
  * Makes an empty, closed database, and returns how to fill it. Throws `rejected` if it cannot hold the source.
  *
- * @param moved For a move, the locale on the old server. A restore keeps that of the live database, if that exists.
+ * @param moved For a move or a recovery, the locale on the old server. A restore keeps that of the live database, if that exists.
  */
 export async function makeStaging(
   step: Step,
@@ -70,6 +70,7 @@ export async function makeStaging(
 ): Promise<Omit<CopyPlan, "source" | "target"> & Differences> {
   const { session } = step;
   const { sharing, notices: unshared } = await planSharing(session, found, source.sharing, true);
+  const isMove = moved !== undefined && !found.database.copy?.move?.isRecovery;
   const locale = moved ?? await readLocale(session, found.name) ?? (source.backup && source.locale);
   const staging = await createFitting(step, found, name, source.contents, locale);
   const missing = missingExtensions(source.contents, staging);
@@ -78,14 +79,14 @@ export async function makeStaging(
     source.contents,
     staging,
     found,
-    moved ? "moved database" : "restored database",
+    isMove ? "moved database" : "restored database",
   );
   const notices = [...source.loadNotices, ...different, ...unshared];
   if (staging.isOpen && found.record!.users?.some(({ access }) => access !== "Owner")) {
     const fix = "GRANT ALL ON SCHEMA public TO pg_database_owner; REVOKE CREATE ON SCHEMA public FROM PUBLIC";
     notices.push(
       "Every user will be able to create objects in the schema public. " +
-        askToRun(fix, `in the database, after the ${moved ? "move" : "restore"}`),
+        askToRun(fix, `in the database, after the ${isMove ? "move" : "restore"}`),
     );
   }
   const encoding = encodingFor(source, staging);
