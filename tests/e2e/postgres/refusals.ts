@@ -58,8 +58,7 @@ const aborted = followedBy(target, (f, { id }) => asTarget(f.provider, id, 1).ab
 const read: Send = (f, { id }) => asSource(f.provider, id).open(LOGIN, CALL);
 const refill = (attempt: number, change = {}): Send => async (f, { id }) => {
   const source = await sourceOf(f);
-  const connection = { ...source.connection, ...change };
-  await asTarget(f.provider, id, attempt).prepare({ ...source, connection }, LOGIN, CALL);
+  await asTarget(f.provider, id, attempt).prepare({ ...source, ...change }, LOGIN, CALL);
 };
 
 const reowned = (given: Given) => after(given, `ALTER DATABASE $db OWNER TO "${OPERATOR.user}"`);
