@@ -61,6 +61,8 @@ export class Ledger {
   #briefSwitchAt = Number.NEGATIVE_INFINITY;
   /** The latest version of every resource that ever existed, by UID. */
   readonly seen = new Map<string, ExternalDatabase>();
+  /** The Warnings about what a cleanup gave up on. */
+  readonly cleanupWarnings: string[] = [];
   /**
    * Resources that were removed although they had the operator's finalizer, by UID. `writer` is the name of
    * the operator process that last wrote to the resource.

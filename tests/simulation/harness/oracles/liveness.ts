@@ -76,7 +76,12 @@ function transferLeftovers(world: PlannedWorld, { ledger }: SafetyOracle): strin
     // The cleanup of an abandoned resource gives up at its first error.
     if (metadata.annotations?.[ANNOTATION.abandon] === uid) return [];
     if (isStripped || isSuspended || ledger.isTainted(uid, "restored", "forced")) return [];
-    return world.transfers?.leftovers(uid).map((what) => `${metadata.name} left ${what} behind`) ?? [];
+    // After a long outage, a cleanup names the login that it leaves to expire.
+    const isNamed = (what: string) =>
+      ledger.cleanupWarnings.some((note) => note.includes(`"${what.split(" ")[0]}"`));
+    return world.transfers?.leftovers(uid).filter((what) => !isNamed(what)).map((what) =>
+      `${metadata.name} left ${what} behind`
+    ) ?? [];
   });
 }
 

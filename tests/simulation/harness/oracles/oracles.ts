@@ -91,7 +91,8 @@ export class Oracles implements ProcessObserver {
     }
   }
 
-  event(_process: SimulatedProcess, { note }: EventRecord): void {
+  event(_process: SimulatedProcess, { note, reason }: EventRecord): void {
+    if (reason === "CopyCleanupFailed") this.safety.ledger.cleanupWarnings.push(note);
     this.safety.secrets.checkForPasswords("an Event", () => note);
   }
 
