@@ -5,6 +5,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { checkOut, runDocument, shellEnv, startShell } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { sql } from "../postgres/support.ts";
+import { untilServed } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { helmBinary, parseManifests } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
@@ -98,6 +99,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
       await run(crds!);
       trial.use(startShell(start!, shell));
     } else await install();
+    await untilServed(kube);
     const [forPostgres, forMysql] = SETUP.split("## MySQL and MariaDB");
     const makeDefault = blocks(forPostgres!, "sh").at(-1)!;
     await runDocument("set-up-server.md", adapt(isPostgres ? forPostgres! : forMysql!), shell);

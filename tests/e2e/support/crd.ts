@@ -19,19 +19,21 @@ const CRDS = fileURLToPath(new URL("../../../crds", import.meta.url));
 
 /** Applies the CRDs with strict validation and waits until they are served. Safe to call again. */
 export async function installCrd(kube: Kube, folder = CRDS): Promise<void> {
-  for (
-    const args of [
-      ["apply", "--server-side", "--validate=strict", "-f", folder],
-      ["wait", "--for=condition=Established", `crd/${CRD_NAME}`, `crd/${CLASS_CRD_NAME}`, "--timeout=30s"],
-    ]
-  ) {
-    let output = await kube.kubectl(...args);
-    // kubectl fails instead of waiting if the API server has not written the first condition yet.
-    for (let retry = 0; retry < 5 && output.stderr.includes("accessor error"); retry++) {
-      output = await kube.kubectl(...args);
-    }
-    if (output.code !== 0) throw new Error(`Installing the CRD failed: ${output.stderr.trim()}`);
-  }
+  const { code, stderr } = await kube.kubectl("apply", "--server-side", "--validate=strict", "-f", folder);
+  if (code !== 0) throw new Error(`Installing the CRD failed: ${stderr.trim()}`);
+  await untilServed(kube);
+}
+
+/** Waits until both CRDs are established. */
+export async function untilServed(kube: Kube): Promise<void> {
+  const crds = [`crd/${CRD_NAME}`, `crd/${CLASS_CRD_NAME}`];
+  const deadline = performance.now() + 30_000;
+  let output;
+  // kubectl fails instead of waiting if the API server has not written the first condition yet.
+  do output = await kube.kubectl("wait", "--for=condition=Established", ...crds, "--timeout=30s"); while (
+    output.stderr.includes("accessor error") && performance.now() < deadline
+  );
+  if (output.code !== 0) throw new Error(`The CRDs are not served: ${output.stderr.trim()}`);
 }
 
 /** Installs a CRD that accepts any spec, to simulate an older schema. */
