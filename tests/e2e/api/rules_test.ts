@@ -91,7 +91,7 @@ Deno.test("an update is refused for an invalid field, but never for a combinatio
 });
 
 Deno.test("an update cannot make a class invalid", async () => {
-  const { allowed, ...valid } = Object.assign({}, ...VALID_CLASSES);
+  const { allowed, ...valid } = Object.assign({}, ...VALID_CLASSES.filter((each) => !("provider" in each)));
   const adoption = [{ namespace: "z", providerIds: ["z"] }];
   const spec = {
     ...valid,
