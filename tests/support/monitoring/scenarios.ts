@@ -243,10 +243,10 @@ export const SCENARIOS: readonly Scenario[] = [
   backingUp("no backup can be loaded", ["ExternalDatabaseBackupUnverified"], ({ jobs }) => {
     jobs.fate = () => ["unloadable", 0];
   }),
-  backingUp("the bucket can never be listed", [
+  backingUp("the bucket is full from the start", [
     "ExternalDatabaseBackupOverdue",
     "ExternalDatabaseBackupUnverified",
-  ], ({ bucket }) => bucket.fault = "down"),
+  ], ({ bucket }) => bucket.fault = "full"),
   moving("a move takes 45 minutes", [], "succeeds", 45),
   moving("a move takes three hours", ["ExternalDatabaseMoveStuck"], "succeeds", 180),
   moving("a move fails, and reopens its database", [], "fails", 10),
