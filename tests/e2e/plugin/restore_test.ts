@@ -247,11 +247,16 @@ async function loseServer(app: App, other: PostgresServer): Promise<void> {
   assertStringIncludes(refused.stderr, `Cannot read ${app.ns.name}/db`);
   assertEquals((await app.ns.ready("healthy")).status!.transfer?.phase, "Refused");
 
-  // A timeout would not name a command.
+  // A timeout would give no advice.
   const { code, stderr } = await app.shell(`${RESTORE} --timeout=20s`);
   assertEquals(code, 1);
-  await succeeds(app.shell(quotedCommand(stderr)));
-  assertEquals(await app.word(await app.secret(/[\w-]+-connection/.exec(stderr)![0])), "copied");
+  assertStringIncludes(stderr, "remove it from the class");
+  await request(app.ns.kube, "PATCH", `/api/v1/namespaces/default/secrets/${classOf(app.server)}`, {
+    stringData: { servers: other.urlOf(OPERATOR) },
+  });
+  await app.ns.reaches("db", "Ready", "False/AwaitingRecovery");
+  await succeeds(app.shell(RESTORE));
+  assertEquals(await app.word(await app.secret()), "copied");
 }
 
 Deno.test("kubectl edb restore", async (t) => {
