@@ -18,7 +18,7 @@ export interface BackupSource {
   readonly backup: Backup;
   /** What the status records about it. */
   readonly record: TransferSource;
-  /** Returns whether the class still counts it as the tenant's. */
+  /** Returns whether the backup still belongs to this tenant under the class's current `spec.recovery`. */
   readonly isAuthorized: () => boolean;
 }
 

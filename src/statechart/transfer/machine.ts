@@ -249,7 +249,7 @@ function nextEvent(ctx: Context, cause: string): TransferEventType {
 /** Returns when to raise `backup.due`, in monotonic milliseconds: when the next step of scheduled work would run. */
 export function scheduledStepAt(ctx: Context): number {
   const { series, problem } = ctx.view.backups ?? {};
-  // A step would fail before the bucket's first response, which wakes the actor.
+  // Steps fail until the bucket has first responded. That response wakes the actor, so no timer is needed.
   if (!isOnSchedule(ctx) || (series === undefined && problem === undefined)) return NEVER;
   const event = classifyTransfer(ctx);
   if (event === "transfer.none") return nextScheduled(ctx)?.at ?? NEVER;
