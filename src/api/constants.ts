@@ -177,3 +177,6 @@ export const PINNED_CLASS = "db.my.domain/class";
 
 /** How many databases a class's status lists for a cordoned server. */
 export const MAX_HELD = 500;
+
+/** The flag for the kubectl commands that messages recommend. Flux removes the fields of kubectl's own managers. */
+export const OWN_FIELD_MANAGER = "--field-manager=edb";

@@ -6,8 +6,10 @@
 import { parseArgs } from "node:util";
 import { parseDuration } from "../api/duration.ts";
 import type { Clock } from "../util/clock.ts";
-import { quote } from "../util/text.ts";
+import { messageOf, quote } from "../util/text.ts";
 import type { ClusterAccess } from "./kubectl.ts";
+import { corrections, type Layout } from "./likely_command.ts";
+import { pluginCommand } from "./shell.ts";
 
 /** The output of `kubectl edb --help`. */
 export const USAGE = `Work with an ExternalDatabase.
@@ -122,20 +124,55 @@ export interface Invocation extends Command {
 
 /** Returns `undefined` if the arguments ask for help, and throws if they are invalid. */
 export function parseCommand(args: readonly string[]): Command | undefined {
+  try {
+    return parse(args);
+  } catch (cause) {
+    const likely = corrections(args, layoutOf(args)).find(isCommand);
+    if (likely === undefined) throw cause;
+    throw new Error(`${messageOf(cause)} Did you mean: ${pluginCommand(likely)}`, { cause });
+  }
+}
+
+function isCommand(args: readonly string[]): boolean {
+  try {
+    return parse(args) !== undefined;
+  } catch {
+    return false; // The user sees the error of the command that they typed.
+  }
+}
+
+function layoutOf(args: readonly string[]): Layout {
+  const { tokens } = tokenize(args);
+  const flags = tokens.filter((token) => token.kind === "option");
+  // A group such as `-Atc` has several tokens with one index.
+  const unknown = flags.filter(({ name }) => !Object.hasOwn(OPTIONS, name)).map(({ index }) => index);
+  return {
+    positionals: tokens.filter(({ kind }) => kind === "positional").map(({ index }) => index),
+    knownFlags: flags.filter(({ index }) => !unknown.includes(index))
+      .flatMap(({ index, inlineValue }) => inlineValue === false ? [index, index + 1] : [index]),
+  };
+}
+
+function tokenize(args: readonly string[]) {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
-  const { values, positionals, tokens } = parseArgs({
+  const parsed = parseArgs({
     args: args.slice(0, end).map((arg) => arg.replace(/^(-[ns])=/, "$1")),
     options: OPTIONS,
     allowPositionals: true,
     strict: false, // Its errors would advise moving an unknown flag after `--`.
     tokens: true,
   });
+  return { ...parsed, end };
+}
+
+function parse(args: readonly string[]): Command | undefined {
+  const { values, positionals, tokens, end } = tokenize(args);
   const [word = "help", name, ...extra] = positionals;
   if (values.help || word === "help") return undefined;
 
   const kubectlFlags = tokens.flatMap((token) => {
     if (token.kind !== "option") return [];
-    if (!Object.hasOwn(OPTIONS, token.name)) throw usageError(`Unknown flag ${token.rawName}`);
+    if (!Object.hasOwn(OPTIONS, token.name)) throw unknownFlag(word, token.rawName);
     const owners = VERBS_OF.get(token.name);
     if (owners?.includes(word) === false) {
       throw usageError(`Only ${owners.join(" or ")} takes ${token.rawName}`);
@@ -164,7 +201,7 @@ export function parseCommand(args: readonly string[]): Command | undefined {
     version: parseMajor(version),
     user,
     className,
-    copy: copy && bare(copy),
+    copy: copy && copyName(copy),
     from: from && bare(from),
     yes: String(values.yes) === "true",
     restart: String(values.restart) === "true",
@@ -172,6 +209,11 @@ export function parseCommand(args: readonly string[]): Command | undefined {
     kubectlFlags,
     clientArgs,
   };
+}
+
+function unknownFlag(verb: string, flag: string): Error {
+  const advice = verb === "connect" ? ". Put the options of psql or mysql last, after --" : "";
+  return usageError(`Unknown flag ${flag}${advice}`);
 }
 
 function needsName(verb: Command["verb"]): Error {
@@ -188,6 +230,11 @@ function onlyServer([server, another]: readonly string[]): string {
     throw usageError("drain takes the name of a class and the address of one server");
   }
   return server;
+}
+
+function copyName(text: string): string {
+  if (bare(text).includes("/")) throw usageError("The name of a copy cannot contain a slash");
+  return bare(text);
 }
 
 function parseMajor(text: string | undefined): string | undefined {

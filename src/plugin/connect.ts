@@ -9,8 +9,10 @@
  */
 import { escapeUnsafe, quote } from "../util/text.ts";
 import type { Invocation } from "./arguments.ts";
+import { KubectlFailed } from "./kubectl.ts";
 import { runInForeground, spawn } from "./programs.ts";
 import { missingSecret, usersOf } from "./resource.ts";
+import { pluginCommand } from "./shell.ts";
 
 interface Login {
   readonly host: string;
@@ -36,8 +38,11 @@ const FORMATS = {
 const CLIENTS = new Map([["postgresql", runPsql], ["mysql", runMysql]]);
 
 /** Returns the client's exit code. */
-export async function connect({ kubectl, name, user, clientArgs }: Invocation): Promise<number> {
-  const resource = await kubectl.database(name);
+export async function connect(invocation: Invocation): Promise<number> {
+  const { kubectl, name, user, clientArgs } = invocation;
+  const resource = await kubectl.database(name).catch((error) => {
+    throw mistakenUser(invocation, error) ?? error;
+  });
   const selected = usersOf(resource).find(({ name }) => name === user);
   if (selected === undefined) throw new Error(`${name} has no user ${quote(user!)} in spec.users.`);
   if (selected.binding === undefined) throw missingSecret(resource);
@@ -67,6 +72,20 @@ export async function connect({ kubectl, name, user, clientArgs }: Invocation): 
   } finally {
     await Deno.remove(ca);
   }
+}
+
+/** `--user` is valid, as a flag of kubectl, so only kubectl's failure suggests that it was meant for the database. */
+function mistakenUser(
+  { name, user, kubectlFlags, clientArgs }: Invocation,
+  cause: unknown,
+): Error | undefined {
+  const hasFlag = kubectlFlags.some((flag) => flag.startsWith("--user="));
+  if (!hasFlag || user !== undefined || !(cause instanceof KubectlFailed)) return undefined;
+  const args = ["connect", name, ...kubectlFlags.map((flag) => flag.replace(/^--user=/, "--db-user="))];
+  if (clientArgs.length > 0) args.push("--", ...clientArgs);
+  return new Error(`--user selects a user of the kubeconfig. Did you mean: ${pluginCommand(args)}`, {
+    cause,
+  });
 }
 
 function runPsql(login: Login, args: readonly string[]): Promise<number> {

@@ -18,6 +18,7 @@ import { KubectlFailed } from "./kubectl.ts";
 import { finishMove, type StartedMove, startMove } from "./move.ts";
 import { withoutResource } from "./remaining.ts";
 import { nameOf } from "./resource.ts";
+import { SilenceNotice } from "./silence.ts";
 import { isBusy } from "./transfer_status.ts";
 
 const STOPPED = "The drain starts no further move. To continue it, repeat the command.";
@@ -64,11 +65,14 @@ export async function drain(invocation: Invocation): Promise<number> {
 type Server = NonNullable<NonNullable<ExternalDatabaseClass["status"]>["servers"]>[number];
 
 /** Returns the server once the class lists its databases, or when that cannot be expected any more. */
-async function awaitList({ clock }: Invocation, readServer: () => Promise<Server>): Promise<Server> {
+async function awaitList(invocation: Invocation, readServer: () => Promise<Server>): Promise<Server> {
+  const { clock } = invocation;
+  const silence = new SilenceNotice(invocation, undefined);
   const deadline = clock.monotonic() + LIST_TIMEOUT_MS;
   while (true) {
     const server = await readServer();
     if (server.held !== undefined || !server.reachable || clock.monotonic() >= deadline) return server;
+    silence.observe(server.held);
     await sleep(clock, 1_000);
   }
 }

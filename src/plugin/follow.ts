@@ -8,6 +8,7 @@ import { formatDuration } from "../util/format_duration.ts";
 import { sleep } from "../util/wait.ts";
 import type { Invocation } from "./arguments.ts";
 import { isStalled } from "./resource.ts";
+import { SilenceNotice } from "./silence.ts";
 
 const POLL_MS = { first: 250, max: 2_000 };
 /** How long `Stalled` must last to count as a refusal. At first, it can describe the time before the request. */
@@ -28,10 +29,11 @@ export interface Goal {
 /** Returns the resource when it has reached the goal, or `undefined` if it is gone. Throws if it stalls or times out. */
 export async function follow(
   { kubectl, clock, timeoutMs, print }: Invocation,
-  { metadata: { name, uid } }: ExternalDatabase,
+  { metadata: { name, uid }, status }: ExternalDatabase,
   { remaining, advice, despite = [], withdraw }: Goal,
 ): Promise<ExternalDatabase | undefined> {
   const start = clock.monotonic();
+  const silence = new SilenceNotice({ clock, timeoutMs, print }, status);
   let [shown, progressAt] = ["", start];
   for (let pauseMs = POLL_MS.first;; pauseMs = Math.min(2 * pauseMs, POLL_MS.max)) {
     await sleep(clock, pauseMs);
@@ -40,6 +42,7 @@ export async function follow(
     const step = remaining(database);
     if (step === undefined) return database;
     if (step !== shown) print(shown = step);
+    silence.observe(database.status);
 
     const now = clock.monotonic();
     if (despite === "any" || !isStalled(database, despite)) progressAt = now;

@@ -11,13 +11,13 @@ import { patched } from "../../src/providers/provider.ts";
 import { HOUR } from "./fleet.ts";
 import type { World } from "./world.ts";
 
-/** Runs `command` with the arguments after its verb, while virtual time passes. Returns what it printed. */
+/** Runs `command` with the arguments after its verb, while virtual time passes. Returns the `lines` that it printed. */
 export async function runPlugin(
   world: World,
   command: (invocation: Invocation) => Promise<void>,
   args: string,
+  lines: string[] = [],
 ): Promise<string> {
-  const lines: string[] = [];
   let hasEnded = false;
   const running = command({
     ...parseCommand([command.name, ...args.split(" ")])!,

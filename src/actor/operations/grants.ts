@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { OWN_FIELD_MANAGER } from "../../api/constants.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
 import type { Observation } from "../../resource/model/database.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
@@ -61,6 +62,6 @@ export function accessRefused(run: OperationRun, target: string): OperationError
     ];
   // An administrator pastes this into a shell, and a tenant chose `target`.
   const json = JSON.stringify(patch).replaceAll("'", "\\u0027");
-  const command = `kubectl patch edbclass ${name} --type=json -p '${json}';`;
+  const command = `kubectl patch edbclass ${name} ${OWN_FIELD_MANAGER} --type=json -p '${json}';`;
   return new OperationError("taken", `${refused} access in the class's spec.adoption: ${command}`);
 }

@@ -35,6 +35,7 @@ const FLAGS = {
   wait: { type: "string" },
   watch: { type: "boolean", short: "w" },
   overwrite: { type: "boolean" },
+  "field-manager": { type: "string" }, // Accepted for the guides' commands. The demo tracks no managers.
 } as const;
 
 interface Table {

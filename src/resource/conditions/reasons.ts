@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { OWN_FIELD_MANAGER } from "../../api/constants.ts";
 import type { Reason } from "../vocabulary.ts";
 
 /** Who must act to clear a condition. */
@@ -27,10 +28,11 @@ export interface ReasonMeaning {
   readonly commands?: readonly string[];
 }
 
-const PATCH = "kubectl patch edb orders --type=merge -p";
-const RECONCILE = 'kubectl annotate edb orders --overwrite db.my.domain/reconcile="$(date +%s)"';
+const PATCH = `kubectl patch edb orders ${OWN_FIELD_MANAGER} --type=merge -p`;
+const RECONCILE =
+  `kubectl annotate edb orders ${OWN_FIELD_MANAGER} --overwrite db.my.domain/reconcile="$(date +%s)"`;
 const ABANDON =
-  'kubectl annotate edb orders db.my.domain/abandon="$(kubectl get edb orders -o jsonpath={.metadata.uid})"';
+  `kubectl annotate edb orders ${OWN_FIELD_MANAGER} db.my.domain/abandon="$(kubectl get edb orders -o jsonpath={.metadata.uid})"`;
 
 /** The documentation for every {@linkcode Reason}. */
 export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
@@ -92,7 +94,9 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator: "Does not recreate the missing databases or remove their resources' finalizers.",
     user:
       "Ask an administrator to check the class's servers, or its cloud account and region. If the databases no longer exist, set the `db.my.domain/confirm-absence` annotation on each resource.",
-    commands: ['kubectl annotate edb orders --overwrite db.my.domain/confirm-absence="$(date +%s)"'],
+    commands: [
+      `kubectl annotate edb orders ${OWN_FIELD_MANAGER} --overwrite db.my.domain/confirm-absence="$(date +%s)"`,
+    ],
   },
   Throttled: {
     actionBy: "operator",
@@ -135,7 +139,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, looks up the database first to avoid a duplicate.",
     user: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
-    commands: ["kubectl edit edb orders", RECONCILE],
+    commands: [`kubectl edit edb orders ${OWN_FIELD_MANAGER}`, RECONCILE],
   },
   ProvisioningBlocked: {
     actionBy: "user",
@@ -236,7 +240,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Retries a rejected request with a backoff of 15 seconds to 10 minutes. After a lost response, reads the database first.",
     user: "Fix the problem in the message. Editing the spec triggers an immediate retry.",
-    commands: ["kubectl edit edb orders"],
+    commands: [`kubectl edit edb orders ${OWN_FIELD_MANAGER}`],
   },
   DeleteFailed: {
     actionBy: "user",
@@ -338,7 +342,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Keeps polling, but does not create or update the database. Deletion still works if the policies are valid.",
     user: "Fix the field named in the message.",
-    commands: ["kubectl edit edb orders"],
+    commands: [`kubectl edit edb orders ${OWN_FIELD_MANAGER}`],
   },
   ClassMissing: {
     actionBy: "user",
@@ -356,7 +360,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Does not create or update the database. An existing database keeps running. If only `recoveryWindow` or `rotation.interval` is out of range, the operator works as usual with the nearest allowed value.",
     user: "Follow the message: edit the spec, or ask an administrator to change the class.",
-    commands: ["kubectl edit edb orders"],
+    commands: [`kubectl edit edb orders ${OWN_FIELD_MANAGER}`],
   },
   SecretPending: {
     actionBy: "operator",

@@ -50,7 +50,7 @@ browserTest("reasons link to their help entries, and commands can be copied", as
   await waitForText(page, "Copied", ".conditions .command .copy");
   assertEquals(
     await page.evaluate(() => navigator.clipboard.readText()),
-    'kubectl -n shop annotate edb orders --overwrite db.my.domain/reconcile="$(date +%s)"',
+    'kubectl -n shop annotate edb orders --field-manager=edb --overwrite db.my.domain/reconcile="$(date +%s)"',
   );
   await page.click('.conditions a[href="/reasons/DriftNotRepairable"]');
   await arrived("DriftNotRepairable");

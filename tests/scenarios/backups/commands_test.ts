@@ -4,6 +4,7 @@ import { backup } from "../../../src/plugin/backup.ts";
 import { cancel } from "../../../src/plugin/cancel.ts";
 import { copy } from "../../../src/plugin/copy.ts";
 import { move } from "../../../src/plugin/move.ts";
+import { reconcile } from "../../../src/plugin/requests.ts";
 import { restore } from "../../../src/plugin/restore.ts";
 import { status } from "../../../src/plugin/status.ts";
 import { MINUTE } from "../../support/fleet.ts";
@@ -80,3 +81,22 @@ backupTest("backup replaces no restore, whether that is accepted yet or not", {}
   }
   assertEquals(results(rig), ["Restore Complete"]);
 });
+
+for (const command of [backup, copy, move, reconcile, restore]) {
+  backupTest(
+    `${command.name} says once that nothing has answered while no operator runs`,
+    {},
+    async (rig) => {
+      await rig.backedUp();
+      rig.crash();
+      const args = command === restore ? `orders ${LATEST}` : "orders";
+      const lines: string[] = [];
+      await assertRejects(
+        () => runPlugin(rig.world, command, `${args} --timeout=90s`, lines),
+        Error,
+        "Timed out",
+      );
+      assertEquals(lines.filter((line) => line.startsWith("Nothing has answered")).length, 1);
+    },
+  );
+}

@@ -140,7 +140,7 @@ Deno.test("The demo", async (t) => {
     try {
       await eventually("the table is printed", () => output.includes("catalog"));
       output = "";
-      await kubectl('patch edb inventory --type=merge -p {"spec":{"sizeGb":40}}');
+      await kubectl('patch edb inventory --field-manager=edb --type=merge -p {"spec":{"sizeGb":40}}');
       await eventually("the change is printed", () => /^inventory +postgres +16 +40 /m.test(output));
       assertNotMatch(output, /NAME|catalog/);
     } finally {

@@ -177,7 +177,7 @@ Deno.test("never inserts a shell-unsafe name into a command", () => {
   const meaning = REASON_MEANINGS.DeleteFailed;
   assertEquals(
     commandsFor(meaning, { namespace: "a", name: "b" }),
-    ['kubectl -n a annotate edb b db.my.domain/abandon="$(kubectl -n a get edb b -o jsonpath={.metadata.uid})"'],
+    ['kubectl -n a annotate edb b --field-manager=edb db.my.domain/abandon="$(kubectl -n a get edb b -o jsonpath={.metadata.uid})"'],
   );
   const [rename] = commandsFor(REASON_MEANINGS.SecretConflict, { namespace: "a", name: "ledger" });
   assertStringIncludes(rename!, "ledger-login");
