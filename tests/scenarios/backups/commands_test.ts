@@ -88,7 +88,7 @@ for (const command of [backup, copy, move, reconcile, restore]) {
     {},
     async (rig) => {
       await rig.backedUp();
-      rig.crash();
+      rig.process.crash();
       const args = command === restore ? `orders ${LATEST}` : "orders";
       const lines: string[] = [];
       await assertRejects(
