@@ -39,7 +39,10 @@ export class ServerTracker {
   #reported: readonly ServerStatus[] | undefined;
   #reviewed: readonly ServerStatus[] | undefined;
   /** For each listed server that a poll has read, by identity, the managed databases on it and their number. */
-  readonly #databaseCounts = new Map<string | undefined, { databases: number; held: HeldDatabase[] }>();
+  readonly #databaseCounts = new Map<
+    string | undefined,
+    { databases: number; held: HeldDatabase[] | undefined }
+  >();
   /** The identities of the servers that the last poll read. */
   #lastRead: ReadonlySet<string | undefined> | undefined;
 
@@ -77,9 +80,13 @@ export class ServerTracker {
     for (const server of read) {
       const count = (items: readonly { id?: string | undefined }[]) =>
         items.filter(({ id = "" }) => serverOf(id) === server).length;
+      // A list from before the cordon can lack databases, and the server's removal relies on this one.
+      const isOpen = this.#reported?.some(({ identity, cordoned, spare }) =>
+        identity === server && !cordoned && !spare
+      );
       this.#databaseCounts.set(server, {
         databases: count(all) + count(allUnreadable),
-        held: heldBy(server, list),
+        held: isOpen ? undefined : heldBy(server, list),
       });
     }
     this.#review();

@@ -223,6 +223,14 @@ export const classStatusSchema = z.object({
       "Why the server is not used or takes no new databases.",
     ),
   })).max(1024).optional().describe("The servers of a postgres or mysql class, sorted by address."),
+  observedSecret: z.object({
+    namespace: z.string().max(63).describe("Namespace in which the operator looks for it."),
+    resourceVersion: z.string().max(128).optional().describe(
+      "The version whose servers the operator last checked.",
+    ),
+  }).optional().describe(
+    "The Secret of a postgres or mysql class. kubectl edb server uses this to find it, and to wait.",
+  ),
   observedGeneration: z.int32().min(0).optional()
     .describe("The metadata.generation that the operator last reconciled."),
   conditions: z.array(classConditionSchema).max(16).meta(mapList("type")).optional().describe(
@@ -234,6 +242,8 @@ export const classStatusSchema = z.object({
 export type ClassSpec = z.infer<typeof classSpecSchema>;
 /** `status` of an ExternalDatabaseClass. */
 export type ClassStatus = z.infer<typeof classStatusSchema>;
+/** An entry of a class's `status.servers`. */
+export type ClassServer = NonNullable<ClassStatus["servers"]>[number];
 /** A Kubernetes label selector. */
 export type LabelSelector = z.infer<typeof labelSelectorSchema>;
 /** An administrator's permission for one namespace to adopt databases. */

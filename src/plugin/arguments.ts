@@ -28,6 +28,14 @@ Usage:
   kubectl edb recover CLASS               Rebuild all databases whose server is gone. For one, use restore
   kubectl edb cancel NAME                 Cancel its restore, move, recovery or requested backup, and wait for the result
 
+For administrators:
+  kubectl edb server list CLASS               Show its PostgreSQL or MySQL servers
+  kubectl edb server add CLASS                Add the server whose URL is on the standard input, and check it
+  kubectl edb server cordon CLASS SERVER      Give the server no new databases
+  kubectl edb server uncordon CLASS SERVER    Give it new databases again
+  kubectl edb server remove CLASS SERVER      Remove a server on which the operator keeps no data
+  kubectl edb import CLASS DATABASE [SERVER]  Grant an existing database to the namespace, and print its SQL and manifest
+
 Options:
   --db-user=USER   Connect as this entry of spec.users instead of the main user
   --class=CLASS    Put the copy in this class, such as one on another server
@@ -35,6 +43,8 @@ Options:
   --version=MAJOR  Move or recover to this major version instead of the running one
   --restart        After a restore, a move or a recovery, restart the workloads that use its Secrets
   --yes            Restore, move or recover without asking
+  --replace        In server add, change the login or the options of a listed server
+  --lost           Remove a server even if it has data, or cannot be read
   --timeout=2m     How long to wait for the operator. For a backup, a copy, a restore and each move, the default is 12h
 
 The options of kubectl that select a cluster, a user or a namespace also apply, such as -n and --context.`;
@@ -51,7 +61,26 @@ const VERBS = [
   "drain",
   "recover",
   "cancel",
+  "server list",
+  "server add",
+  "server cordon",
+  "server uncordon",
+  "server remove",
+  "import",
 ] as const;
+
+/** The operands of the commands that take more than the name of a resource. Brackets mark an optional one. */
+const OPERANDS: Partial<Record<Command["verb"], readonly string[]>> = {
+  "copy": ["NAME", "[COPY]"],
+  "drain": ["CLASS", "SERVER"],
+  "recover": ["CLASS"],
+  "server list": ["CLASS"],
+  "server add": ["CLASS"],
+  "server cordon": ["CLASS", "SERVER"],
+  "server uncordon": ["CLASS", "SERVER"],
+  "server remove": ["CLASS", "SERVER"],
+  "import": ["CLASS", "DATABASE", "[SERVER]"],
+};
 
 /** The flags that belong to certain commands. */
 const VERBS_OF = new Map(Object.entries({
@@ -62,6 +91,8 @@ const VERBS_OF = new Map(Object.entries({
   "version": ["restore", "move", "drain", "recover"],
   "yes": ["restore", "move", "drain", "recover"],
   "restart": ["restore", "move", "drain", "recover"],
+  "replace": ["server add"],
+  "lost": ["server remove"],
 }));
 
 /** The flags of `kubectl options` that take a value, apart from those for logging and profiling. */
@@ -82,6 +113,8 @@ const OPTIONS = {
   "undo": { type: "boolean" },
   "yes": { type: "boolean" },
   "restart": { type: "boolean" },
+  "replace": { type: "boolean" },
+  "lost": { type: "boolean" },
   "timeout": { type: "string" },
   "help": { type: "boolean", short: "h" },
 } as const;
@@ -89,9 +122,11 @@ const OPTIONS = {
 /** A parsed command line. */
 export interface Command {
   readonly verb: typeof VERBS[number];
-  /** The name of the resource or, for drain and recover, of the class. */
+  /** The name of the resource or, for an administrator's command, of the class. */
   readonly name: string;
-  /** The server to drain. */
+  /** The name or ID of the database to import. */
+  readonly database: string | undefined;
+  /** The address, host name or identity of a server. */
   readonly server: string | undefined;
   /** The major version to move to. */
   readonly version: string | undefined;
@@ -106,6 +141,10 @@ export interface Command {
   readonly yes: boolean;
   /** Whether to restart the workloads that use the Secrets. */
   readonly restart: boolean;
+  /** Whether an added server replaces the listed one with its address. */
+  readonly replace: boolean;
+  /** Whether to remove a server that may have data. */
+  readonly lost: boolean;
   readonly timeoutMs: number;
   readonly kubectlFlags: readonly string[];
   /** The arguments after `--`. */
@@ -167,7 +206,7 @@ function tokenize(args: readonly string[]) {
 
 function parse(args: readonly string[]): Command | undefined {
   const { values, positionals, tokens, end } = tokenize(args);
-  const [word = "help", name, ...extra] = positionals;
+  const [word, operands] = splitVerb(positionals);
   if (values.help || word === "help") return undefined;
 
   const kubectlFlags = tokens.flatMap((token) => {
@@ -178,7 +217,9 @@ function parse(args: readonly string[]): Command | undefined {
       throw usageError(`Only ${owners.join(" or ")} takes ${token.rawName}`);
     }
     const value = token.value ??
-      (["insecure-skip-tls-verify", "undo", "yes", "restart"].includes(token.name) ? "true" : undefined);
+      (["insecure-skip-tls-verify", "undo", "yes", "restart", "replace", "lost"].includes(token.name)
+        ? "true"
+        : undefined);
     if (value === undefined) throw usageError(`The flag ${token.rawName} needs a value`);
     return owners || token.name === "timeout" ? [] : `--${token.name}=${value}`;
   });
@@ -188,15 +229,14 @@ function parse(args: readonly string[]): Command | undefined {
     string,
     string | undefined
   >;
-  const copy = verb === "copy" ? extra.shift() : undefined;
-  const server = verb === "drain" ? onlyServer(extra.splice(0)) : undefined;
-  if (!name || extra.length > 0) throw needsName(verb);
+  const { name, copy, server, database } = nameOperands(verb, operands);
   const clientArgs = args.slice(end + 1);
   if (verb !== "connect" && clientArgs.length > 0) throw usageError("Only connect takes arguments after --");
   if (verb === "restore") checkRestoreSource(name, from, String(values.undo) === "true");
   return {
     verb,
     name: bare(name),
+    database,
     server,
     version: parseMajor(version),
     user,
@@ -205,6 +245,8 @@ function parse(args: readonly string[]): Command | undefined {
     from: from && bare(from),
     yes: String(values.yes) === "true",
     restart: String(values.restart) === "true",
+    replace: String(values.replace) === "true",
+    lost: String(values.lost) === "true",
     timeoutMs: parseDuration(timeout ?? defaultTimeout(verb)),
     kubectlFlags,
     clientArgs,
@@ -216,20 +258,29 @@ function unknownFlag(verb: string, flag: string): Error {
   return usageError(`Unknown flag ${flag}${advice}`);
 }
 
-function needsName(verb: Command["verb"]): Error {
-  return usageError(`${verb} takes the name of one ${verb === "recover" ? "class" : "ExternalDatabase"}`);
+function splitVerb(words: readonly string[]): [verb: string, operands: string[]] {
+  // Later errors, and those of kubectl, would repeat the password.
+  if (words.some((word) => /:\/\/|:.*@/.test(word))) {
+    throw usageError("Other users can see a URL in an argument. server add reads it from the standard input");
+  }
+  const length = words[0] === "server" ? 2 : 1;
+  return [words.slice(0, length).join(" ") || "help", words.slice(length)];
+}
+
+function nameOperands(verb: Command["verb"], given: readonly string[]) {
+  const expected = OPERANDS[verb] ?? ["NAME"];
+  if (given.length > expected.length || expected.some((each, n) => !given[n] && !each.startsWith("["))) {
+    throw usageError(
+      `${verb} takes ${expected[0] === "NAME" ? "the name of one ExternalDatabase" : expected.join(" ")}`,
+    );
+  }
+  const named = (operand: string) => given[expected.findIndex((each) => each.includes(operand))];
+  return { name: given[0]!, copy: named("COPY"), server: named("SERVER"), database: named("DATABASE") };
 }
 
 function checkRestoreSource(name: string, from: string | undefined, undo: boolean): void {
   const isValid = undo ? from === undefined : from && bare(from) && bare(from) !== bare(name);
   if (!isValid) throw usageError("restore needs either --from with the name of a restore point, or --undo");
-}
-
-function onlyServer([server, another]: readonly string[]): string {
-  if (!server || another !== undefined) {
-    throw usageError("drain takes the name of a class and the address of one server");
-  }
-  return server;
 }
 
 function copyName(text: string): string {

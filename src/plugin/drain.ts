@@ -5,13 +5,14 @@
  *
  * @module
  */
-import type { ExternalDatabaseClass } from "../api/class_schema.ts";
+import type { ClassServer, ExternalDatabaseClass } from "../api/class_schema.ts";
 import { MAX_HELD } from "../api/constants.ts";
 import { copyRequestOf } from "../api/copy_request.ts";
 import { isOpen } from "../api/transfer.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { messageOf } from "../util/text.ts";
 import { sleep } from "../util/wait.ts";
+import { namedServer } from "./admin/named_server.ts";
 import type { Invocation } from "./arguments.ts";
 import { forResource } from "./batch.ts";
 import { KubectlFailed } from "./kubectl.ts";
@@ -62,10 +63,11 @@ export async function drain(invocation: Invocation): Promise<number> {
   return hasFailed || remaining.length > 0 || hasOtherData ? 1 : 0;
 }
 
-type Server = NonNullable<NonNullable<ExternalDatabaseClass["status"]>["servers"]>[number];
-
 /** Returns the server once the class lists its databases, or when that cannot be expected any more. */
-async function awaitList(invocation: Invocation, readServer: () => Promise<Server>): Promise<Server> {
+async function awaitList(
+  invocation: Invocation,
+  readServer: () => Promise<ClassServer>,
+): Promise<ClassServer> {
   const { clock } = invocation;
   const silence = new SilenceNotice(invocation, undefined);
   const deadline = clock.monotonic() + LIST_TIMEOUT_MS;
@@ -78,7 +80,7 @@ async function awaitList(invocation: Invocation, readServer: () => Promise<Serve
 }
 
 /** Names the databases that no resource uses. Returns whether the server may have the only copy of one's data. */
-function reportOthers({ print }: Invocation, server: Server, all: readonly ExternalDatabase[]): boolean {
+function reportOthers({ print }: Invocation, server: ClassServer, all: readonly ExternalDatabase[]): boolean {
   const { address, held, databases = 0 } = server;
   if (held === undefined) {
     print(
@@ -151,20 +153,12 @@ function sourceOf(resource: ExternalDatabase): string | undefined {
 }
 
 /** Returns the server with this address, host name or identity. Throws unless it is cordoned. */
-function cordonedServer({ metadata, spec, status }: ExternalDatabaseClass, wanted: string): Server {
+function cordonedServer({ metadata, spec, status }: ExternalDatabaseClass, wanted: string): ClassServer {
   if (spec.provider !== "postgres") throw new Error(`The provider ${spec.provider} cannot move databases.`);
-  const { servers = [] } = status ?? {};
-  const [server, another] = servers.filter(({ address, identity }) =>
-    [address, address.replace(/:\d+$/, ""), identity].includes(wanted)
-  );
-  if (server === undefined || another !== undefined) {
-    throw new Error(
-      `Name one server of the class ${metadata.name}: ${servers.map(({ address }) => address).join(", ")}.`,
-    );
-  }
+  const server = namedServer(metadata.name, status?.servers ?? [], wanted);
   if (!server.cordoned) {
     throw new Error(
-      `${server.address} is not cordoned, so it would get new databases. Add cordoned=true to its URL in the class's Secret.`,
+      `${server.address} is not cordoned, so it would get new databases. Run "kubectl edb server cordon ${metadata.name} ${server.address}".`,
     );
   }
   if (server.identity === undefined) {

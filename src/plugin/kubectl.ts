@@ -7,7 +7,7 @@
 import type { ExternalDatabaseClass } from "../api/class_schema.ts";
 import { CLASS_CRD_NAME, CRD_NAME } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { secretTexts } from "../kube/secrets_port.ts";
+import { secretTexts, type StoredSecret } from "../kube/secrets_port.ts";
 import type { Clock } from "../util/clock.ts";
 import { withDeadline } from "../util/wait.ts";
 import { spawn } from "./programs.ts";
@@ -53,6 +53,24 @@ export class Kubectl {
     return JSON.parse(await this.#run("get", ["--", CLASS_CRD_NAME, name]));
   }
 
+  /** Lists the classes. */
+  async classes(): Promise<ExternalDatabaseClass[]> {
+    return JSON.parse(await this.#run("get", [CLASS_CRD_NAME])).items;
+  }
+
+  /** Applies a JSON patch to a class. */
+  async patchClass(name: string, operations: readonly object[]): Promise<void> {
+    const patch = `--patch=${JSON.stringify(operations)}`;
+    await this.#run("patch", [FIELD_MANAGER, "--type=json", patch, "--", CLASS_CRD_NAME, name]);
+  }
+
+  /** Returns the namespace that the flags or the context select. */
+  async namespace(): Promise<string> {
+    const manifest = JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "unused" } });
+    const flags = ["--dry-run=client", "--validate=false", "--filename=-"];
+    return JSON.parse(await this.#run("create", flags, manifest)).metadata.namespace;
+  }
+
   /** Returns the same access to another namespace. */
   inNamespace(namespace: string): ClusterAccess {
     return new Kubectl([...this.flags, `--namespace=${namespace}`], this.timeoutMs, this.clock);
@@ -79,7 +97,23 @@ export class Kubectl {
 
   /** Returns the decoded data of a Secret. */
   async secret(name: string): Promise<Record<string, string>> {
-    return secretTexts(JSON.parse(await this.#run("get", ["--", "secrets", name])).data);
+    return secretTexts((await this.storedSecret(name)).data);
+  }
+
+  /** Reads a Secret that must exist. */
+  async storedSecret(name: string): Promise<StoredSecret> {
+    return JSON.parse(await this.#run("get", ["--", "secrets", name]));
+  }
+
+  /** Sets or removes keys of a Secret, unless it has changed since it was read. The data is in no argument. */
+  async patchSecret(
+    { metadata: { name, resourceVersion } }: StoredSecret,
+    data: Record<string, string | null>,
+  ): Promise<StoredSecret> {
+    const args = [FIELD_MANAGER, "--type=merge", "--patch-file=/dev/stdin", "--", "secrets", name];
+    return JSON.parse(
+      await this.#run("patch", args, JSON.stringify({ metadata: { resourceVersion }, data })),
+    );
   }
 
   /** Lists Events by field selectors on `involvedObject`, such as `uid=…`. */

@@ -13,6 +13,10 @@ const VERB_SYNONYMS = new Map(Object.entries({
   mysql: ["connect"],
   clone: ["copy"],
   undo: ["restore", "--undo"],
+  servers: ["server"],
+  cordon: ["server", "cordon"],
+  uncordon: ["server", "uncordon"],
+  adopt: ["import"],
 }));
 
 /** What other tools call the plugin's flags. */

@@ -7,6 +7,11 @@
  */
 import { systemClock } from "../util/clock.ts";
 import { escapeUnsafe, messageOf } from "../util/text.ts";
+import { addServer } from "./admin/add.ts";
+import { setCordon } from "./admin/cordon.ts";
+import { importDatabase } from "./admin/import.ts";
+import { listServers } from "./admin/list.ts";
+import { removeServer } from "./admin/remove.ts";
 import { parseCommand, USAGE } from "./arguments.ts";
 import { backup } from "./backup.ts";
 import { cancel } from "./cancel.ts";
@@ -21,7 +26,25 @@ import { reconcile, rotate } from "./requests.ts";
 import { restore } from "./restore.ts";
 import { status } from "./status.ts";
 
-const COMMANDS = { status, connect, rotate, reconcile, backup, copy, restore, move, drain, recover, cancel };
+const COMMANDS = {
+  status,
+  connect,
+  rotate,
+  reconcile,
+  backup,
+  copy,
+  restore,
+  move,
+  drain,
+  recover,
+  cancel,
+  "server list": listServers,
+  "server add": addServer,
+  "server cordon": setCordon,
+  "server uncordon": setCordon,
+  "server remove": removeServer,
+  import: importDatabase,
+};
 /** The longest time for one run of kubectl, in milliseconds. */
 const REQUEST_MS = 120_000;
 

@@ -39,3 +39,31 @@ export async function confirm(question: string): Promise<boolean> {
   const length = await Deno.stdin.read(answer) ?? 0;
   return /^y(es)?$/i.test(new TextDecoder().decode(answer.subarray(0, length)).trim());
 }
+
+/** Reads all of the standard input or, in a terminal, one line that is not shown. */
+export async function readHidden(question: string): Promise<string> {
+  if (!Deno.stdin.isTerminal()) return await new Response(Deno.stdin.readable).text();
+  const [interrupt, endOfInput, eraseLine, backspace] = ["\x03", "\x04", "\x15", "\x7f"];
+  const [buffer, decoder] = [new Uint8Array(16_384), new TextDecoder()];
+  let line = "";
+  Deno.stdin.setRaw(true);
+  try {
+    await Deno.stderr.write(new TextEncoder().encode(question));
+    while (true) {
+      const length = await Deno.stdin.read(buffer);
+      for (
+        const key of length === null
+          ? endOfInput
+          : decoder.decode(buffer.subarray(0, length), { stream: true })
+      ) {
+        if (key === interrupt || key === endOfInput) throw new Error("Nothing was changed.");
+        if (key === "\r" || key === "\n") return line;
+        if (key === eraseLine) line = "";
+        else line = key === backspace || key === "\b" ? line.slice(0, -1) : line + key;
+      }
+    }
+  } finally {
+    Deno.stdin.setRaw(false);
+    console.error();
+  }
+}

@@ -63,7 +63,7 @@ export async function recover(invocation: Invocation): Promise<number> {
   for (const each of remaining) print(`  ${nameOf(each)}: ${failures.get(nameOf(each)) ?? problemOf(each)}`);
   for (const { address } of servers.filter(({ reachable }) => !reachable)) {
     print(
-      `${address} is unreachable. If it is lost, remove it from the class's Secret, and repeat the command.`,
+      `${address} is unreachable. If it is lost, run "kubectl edb server remove ${className} ${address} --lost", and repeat the command.`,
     );
   }
   return remaining.length === 0 ? 0 : 1;

@@ -4,13 +4,10 @@
  * @module
  */
 import { uriSchemeOf } from "../api/engines.ts";
+import type { SslMode } from "../api/server_list.ts";
 import type { Access } from "../api/users.ts";
 
-/** The TLS modes of libpq, which are used for every engine. */
-export const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
-
-/** One of {@linkcode SSL_MODES}. */
-export type SslMode = typeof SSL_MODES[number];
+export { SSL_MODES, type SslMode } from "../api/server_list.ts";
 
 /**
  * Identifies a login (a role or account on a SQL server) of one database. Each user has two, and with

@@ -46,6 +46,11 @@ function accessTo(world: World): ClusterAccess {
     listAll: () => Promise.resolve([...cluster.all()]),
     inNamespace: () => fail("The test world has no SQL servers to drain"),
     databaseClass: () => fail("The test world has no SQL servers to drain"),
+    classes: () => fail("The test world has no servers to manage"),
+    patchClass: () => fail("The test world has no servers to manage"),
+    namespace: () => fail("The test world has no servers to manage"),
+    storedSecret: () => fail("The test world has no servers to manage"),
+    patchSecret: () => fail("The test world has no servers to manage"),
     create(manifest) {
       const { metadata, spec }: ExternalDatabase = JSON.parse(JSON.stringify(manifest));
       return Promise.resolve(cluster.create("default", metadata.name, spec, metadata));

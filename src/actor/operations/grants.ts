@@ -46,22 +46,14 @@ export async function isUnambiguous(run: OperationRun, database: Database): Prom
  */
 export function accessRefused(run: OperationRun, target: string): OperationError {
   const { namespace, uid } = run.ctx.object.metadata;
-  const { name, adoption = [] } = run.env.view(uid).class;
+  const { name } = run.env.view(uid).class;
   const refused = `Access to database ${quote(target)} is not authorized. ` +
     "Check that no other resource owns the database, and ask an administrator to grant";
-  const index = adoption.findIndex((grant) => grant.namespace === namespace);
   if (isListed(run, target)) {
     return new OperationError("taken", `${refused} its full ID in the class's spec.adoption`);
   }
-  const entry = `/spec/adoption/${index}`;
-  const patch = index < 0
-    ? [{ op: "add", path: "/spec/adoption/-", value: { namespace, providerIds: [target] } }]
-    : [
-      { op: "test", path: `${entry}/namespace`, value: namespace },
-      { op: "add", path: `${entry}/providerIds/-`, value: target },
-    ];
   // An administrator pastes this into a shell, and a tenant chose `target`.
-  const json = JSON.stringify(patch).replaceAll("'", "\\u0027");
-  const command = `kubectl patch edbclass ${name} ${OWN_FIELD_MANAGER} --type=json -p '${json}';`;
-  return new OperationError("taken", `${refused} access in the class's spec.adoption: ${command}`);
+  const isPlain = /^\w[\w/%.:-]*$/.test(target);
+  const command = isPlain ? `: kubectl edb import ${name} ${target} --namespace=${namespace};` : "";
+  return new OperationError("taken", `${refused} access in the class's spec.adoption${command}`);
 }

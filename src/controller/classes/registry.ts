@@ -35,6 +35,7 @@ import {
   UNRESOLVED_CLASS,
 } from "../../resource/model/class.ts";
 import { isNew } from "../../resource/model/resource.ts";
+import { unlistedServerWarnings } from "./unlisted_servers.ts";
 
 /** Options for a {@linkcode ClassRegistry}. */
 export interface ClassRegistryOptions extends SharedClassOptions {
@@ -175,9 +176,14 @@ export class ClassRegistry {
     const isDefault = this.#defaults.includes(name);
     const newerDefault = isDefault && name !== this.defaultClass ? this.defaultClass : undefined;
     const state = runtime.state({ isDefault, newerDefault });
-    if (!this.#o.users.isComplete()) return state;
+    if (state.servers === undefined || !this.#o.users.isComplete()) return state;
     const resources = () => [...this.accounts()].flatMap((account) => [...this.#o.resourcesOf(account)]);
-    return { ...state, servers: state.servers?.map((server) => withRecoveryAdvice(server, name, resources)) };
+    const unlisted = unlistedServerWarnings(name, state.servers, this.#o.resourcesOf(runtime.account));
+    return {
+      ...state,
+      servers: state.servers.map((server) => withRecoveryAdvice(server, name, resources)),
+      warnings: unlisted.length === 0 ? state.warnings : [...unlisted, ...state.warnings ?? []],
+    };
   }
 
   /** Runs `start` once the resource's class has its finalizer. The shorthand class needs none. */

@@ -10,6 +10,7 @@ import { backupSettingsOf } from "../../api/backup_schema.ts";
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { checkClass, type ClassCheck } from "../../api/class_validate.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { URL_FORMATS } from "../../api/server_list.ts";
 import type { OpenBucket } from "../../backups/bucket.ts";
 import { hadCreate } from "../../resource/model/policies_tag.ts";
 import type { Services } from "../../telemetry/services.ts";
@@ -197,10 +198,18 @@ export class ClassRuntime {
       terminating: this.deletedAt && this.name,
       clamped: this.#check.clamped,
       credentials: this.#secret?.problem,
+      observedSecret: this.#observedSecret(),
       warnings: ignored ? [NO_RECOVERY, ...info.warnings ?? []] : info?.warnings,
       unchecked:
         this.account.identity.checkedAt < Math.max(this.account.identity.replacedAt, this.#referencedAt),
     };
+  }
+
+  #observedSecret(): ClassState["observedSecret"] {
+    if (this.#secret === undefined || !URL_FORMATS.has(this.spec?.provider ?? "")) return undefined;
+    const { key: { namespace }, resourceVersion } = this.#secret;
+    const isChecked = resourceVersion !== undefined && this.account.identity.checkedAt >= this.credentialsAt;
+    return isChecked ? { namespace, resourceVersion } : { namespace };
   }
 
   #settings(): AccountSettings {

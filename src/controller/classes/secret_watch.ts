@@ -31,6 +31,7 @@ export class SecretWatch {
   readonly key: ObjectKey;
   /** Whether the Secret has been read, or has failed to be. */
   loaded = false;
+  resourceVersion: string | undefined;
   readonly #reflector: Reflector<StoredSecret>;
   readonly #stop = new AbortController();
   #data: StoredSecret["data"] | undefined;
@@ -52,7 +53,10 @@ export class SecretWatch {
       log,
       metrics,
       handler: {
-        onUpsert: (secret) => this.#apply(secret.data),
+        onUpsert: (secret) => {
+          this.resourceVersion = secret.metadata.resourceVersion;
+          this.#apply(secret.data);
+        },
         onGone: () => this.#apply(undefined),
         onSynced: () => {
           this.loaded = true;

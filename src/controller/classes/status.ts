@@ -28,6 +28,8 @@ export interface ClassState {
   readonly newerDefault?: string | undefined;
   /** The reason that the credentials Secret is unavailable, if it is. */
   readonly credentials?: string | undefined;
+  /** It has no version until the servers in the latest one are checked. */
+  readonly observedSecret?: ClassStatus["observedSecret"];
   readonly account: { readonly name: string | undefined } | undefined;
   /** Whether the provider has yet to respond with the current parameters and Secret. */
   readonly unchecked?: boolean | undefined;
@@ -220,7 +222,7 @@ export function classConditions(state: ClassState): ConditionFields[] {
 
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
 export function statusFingerprint(state: ClassState): string {
-  const shown = [...classConditions(state), state.account?.name, serversOf(state, [])];
+  const shown = [...classConditions(state), state.account?.name, serversOf(state, []), state.observedSecret];
   return withoutVarying(JSON.stringify(shown));
 }
 
@@ -254,6 +256,7 @@ export function classStatusOf(
   return {
     ...status,
     ...(servers === undefined ? {} : { servers }),
+    ...(state.observedSecret && { observedSecret: { ...status.observedSecret, ...state.observedSecret } }),
     ...(account === undefined ? {} : { account }),
     observedGeneration: metadata.generation,
     conditions: [

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { MYSQL_URL } from "../../api/server_list.ts";
 import { type CreateRequest, type Database, isSameLogin, MAIN_LOGIN } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { checkChosenName, DEFAULT_PREFIX } from "../sql/names.ts";
@@ -17,7 +18,7 @@ import { openGrant } from "./grants.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { PLUGINS } from "./passwords.ts";
 import { chosenNameProblem, derivedName, isManageable } from "./record.ts";
-import { MYSQL_URL, Server, type ServerOptions } from "./server.ts";
+import { Server, type ServerOptions } from "./server.ts";
 import { PER_DATABASE } from "./settings.ts";
 import { MAX_USERNAME } from "./usernames.ts";
 

@@ -15,7 +15,7 @@ import type { LostRecords } from "../sql/lost_records.ts";
 import { type DatabaseId, DEFAULT_PREFIX } from "../sql/names.ts";
 import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { askToRun, SqlServer, type SqlServerInfo } from "../sql/servers.ts";
-import type { ServerAddress, UrlFormat } from "../sql/server_list.ts";
+import type { ServerAddress } from "../sql/server_list.ts";
 import { requiresTls } from "../sql/tls.ts";
 import type { UsernameParameters } from "../sql/usernames.ts";
 import { checkServer, parseVersion } from "./checks.ts";
@@ -34,13 +34,6 @@ import {
 } from "./record.ts";
 import { briefly, identifier, literal, type PoolOptions, ServerPool, type Session } from "./session.ts";
 import type { Charset } from "./settings.ts";
-
-/** The format of server URLs. */
-export const MYSQL_URL: UrlFormat = {
-  schemes: ["mysql", "mariadb"],
-  defaultPort: 3306,
-  defaultDatabase: SCHEMA,
-};
 
 /** How long to stop measuring database sizes after a size query fails. */
 const UNMEASURED_MS = 600_000;

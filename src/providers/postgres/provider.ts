@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { POSTGRES_URL } from "../../api/server_list.ts";
 import type { Database, DatabaseProvider, Transfers, UnreadableDatabase } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import { type SqlProvider, sqlProvider } from "../sql/provider.ts";
@@ -20,7 +21,7 @@ import { finishCreate, grant, restrictAccess } from "./lifecycle/repairs.ts";
 import { tagFragment } from "./record.ts";
 import { lock, purge, remove } from "./lifecycle/remove.ts";
 import { idOfRow } from "./catalog/rows.ts";
-import { POSTGRES_URL, type PostgresParameters, Server } from "./server/server.ts";
+import { type PostgresParameters, Server } from "./server/server.ts";
 import { ServerPool } from "./session.ts";
 import { PER_DATABASE } from "./settings.ts";
 import { createTransfers } from "./transfers.ts";

@@ -4,9 +4,10 @@
  * @module
  */
 import * as z from "zod";
+import { IDENTITY, isEndpoint, isHost, isPort, serversIn } from "../../api/server_list.ts";
 import { ClassError, type ClassRequest } from "../definition.ts";
-import { noCredentials, SSL_MODES } from "../provider.ts";
-import { IDENTITY, isEndpoint, type ServerListOptions } from "./server_list.ts";
+import { SSL_MODES } from "../provider.ts";
+import type { ServerListOptions } from "./server_list.ts";
 
 /** The class parameter that limits the connections to each database. */
 export const connectionLimit = z.string().regex(/^[1-9]\d{0,5}$/, "must be a number from 1 to 999999")
@@ -53,46 +54,4 @@ export function serverListOf(
     readServers: async () => serversIn(await credentials(), provider, urlOptions.parse(parameters)),
     readCa: async () => (await credentials())["ca.crt"],
   };
-}
-
-/** Returns a Secret's server list, or else the URL of the server that the parameters and its keys describe. */
-function serversIn(secret: Partial<Record<string, string>>, scheme: string, options: UrlOptions): string {
-  const { servers, password = "" } = secret;
-  if (servers !== undefined) {
-    const [option] = Object.keys(options);
-    if (option === undefined) return servers;
-    throw noCredentials(`parameters.${option} does not apply to the key "servers". Move it into the URLs`);
-  }
-  const key = (name: string) => secret[name]?.trim() ?? "";
-  const { host = key("host"), port = key("port"), sslmode = key("sslmode"), ...others } = options;
-  if (key("username") === "") {
-    throw noCredentials(`The class's Secret has neither the key "servers" nor "username"`);
-  }
-  if (host === "") {
-    throw noCredentials(`The class's Secret has neither the key "servers" nor "host". Set parameters.host`);
-  }
-  if (!isHost(host) || (port !== "" && !isPort(port))) {
-    throw noCredentials(
-      `The key "host" or "port" in the class's Secret is not valid. Correct it, or set the class parameter of that name`,
-    );
-  }
-  const [user, secretPart, path] = [key("username"), password, key("database")].map(encodeURIComponent);
-  const query = new URLSearchParams({
-    ...others as Record<string, string>,
-    ...(sslmode ? { sslmode } : {}),
-  });
-  return `${scheme}://${user}:${secretPart}@${urlHost(host)}:${port}/${path}?${query}`;
-}
-
-/** Puts brackets around an IPv6 address. */
-function urlHost(host: string): string {
-  return /^[\da-f]*:[\da-f.]*:[\da-f:.]*$/i.test(host) ? `[${host}]` : host;
-}
-
-function isHost(text: string): boolean {
-  return isEndpoint(`${urlHost(text)}:1`);
-}
-
-function isPort(text: string): boolean {
-  return isEndpoint(`host:${text}`);
 }

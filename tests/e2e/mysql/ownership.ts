@@ -1,7 +1,8 @@
 /** Tests databases that are dropped, hidden from the operator, unrecorded or handed to another tenant. */
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { MYSQL_URL, Server } from "../../../src/providers/mysql/server.ts";
+import { MYSQL_URL } from "../../../src/api/server_list.ts";
+import { Server } from "../../../src/providers/mysql/server.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
 import { readServerList } from "../../../src/providers/sql/server_list.ts";
 import { systemClock } from "../../../src/util/clock.ts";

@@ -1,9 +1,8 @@
 import fc from "fast-check";
 import { assert, assertEquals } from "@std/assert";
-import { POSTGRES_URL } from "../../../src/providers/postgres/server/server.ts";
+import { parseServers, POSTGRES_URL } from "../../../src/api/server_list.ts";
 import { MAX_CONNECTIONS, ServerPool, type Session } from "../../../src/providers/postgres/session.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
-import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
 import { seed } from "../../fuzz/settings.ts";
 import { LONG } from "../../support/long.ts";

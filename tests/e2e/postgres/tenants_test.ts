@@ -1,10 +1,10 @@
 /** Tests that a tenant gains nothing from what it can write or hold on the server. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
-import { POSTGRES_URL, Server } from "../../../src/providers/postgres/server/server.ts";
+import { parseServers, POSTGRES_URL } from "../../../src/api/server_list.ts";
+import { Server } from "../../../src/providers/postgres/server/server.ts";
 import { MUTEX_CLASS, ServerPool } from "../../../src/providers/postgres/session.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
-import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import { systemClock as clock } from "../../../src/util/clock.ts";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
 import { enable, READER } from "../../support/logins.ts";

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { assert, assertEquals, assertNotEquals, assertRejects, assertThrows } from "@std/assert";
 import { Buffer } from "node:buffer";
+import { parseServers, POSTGRES_URL } from "../../../src/api/server_list.ts";
 import { toEntry } from "../../../src/providers/postgres/catalog/entry.ts";
 import { Call } from "../../../src/providers/sql/call.ts";
 import { asProviderError, isStatementError, loginRefusal } from "../../../src/providers/postgres/errors.ts";
@@ -9,8 +10,7 @@ import { type DatabaseRecord, recordSchema, tagFragment } from "../../../src/pro
 import { parseRecord } from "../../../src/providers/sql/record.ts";
 import { type CatalogRow } from "../../../src/providers/postgres/catalog/rows.ts";
 import { scramVerifier } from "../../../src/providers/postgres/users/passwords.ts";
-import { POSTGRES_URL, Server } from "../../../src/providers/postgres/server/server.ts";
-import { parseServers } from "../../../src/providers/sql/server_list.ts";
+import { Server } from "../../../src/providers/postgres/server/server.ts";
 import * as rights from "../../../src/providers/postgres/users/privileges.ts";
 import * as sql from "../../../src/providers/postgres/statements.ts";
 import { satisfies, versionOf } from "../../../src/providers/postgres/catalog/versions.ts";

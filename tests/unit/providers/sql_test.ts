@@ -1,12 +1,11 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { X509Certificate } from "node:crypto";
+import { parseServers, POSTGRES_URL } from "../../../src/api/server_list.ts";
 import { asProviderError } from "../../../src/providers/postgres/errors.ts";
-import { POSTGRES_URL } from "../../../src/providers/postgres/server/server.ts";
 import { type CreateRequest, ProviderError } from "../../../src/providers/provider.ts";
 import type { Call } from "../../../src/providers/sql/call.ts";
 import { listPage } from "../../../src/providers/sql/list.ts";
 import { ServerSet, SqlServer } from "../../../src/providers/sql/servers.ts";
-import { parseServers } from "../../../src/providers/sql/server_list.ts";
 import { tlsOptions } from "../../../src/providers/sql/tls.ts";
 import { checkUsername } from "../../../src/providers/sql/usernames.ts";
 import { ManualClock } from "../../support/manual_clock.ts";

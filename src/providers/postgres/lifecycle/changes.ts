@@ -254,6 +254,8 @@ async function handOver(
       },
     );
   }
+  // The record of an import names its owner, so an owner that must be replaced is refused before there is one.
+  if (found.standing === "unmanaged" || found.standing === "recreated") await requireConfined(session, found);
   await regainRoles(session, found);
   await refuseRenamed(session, found);
   const roles = await ownRoles(session, key);

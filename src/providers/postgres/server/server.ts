@@ -35,7 +35,7 @@ import {
   serverInfoSql,
 } from "../catalog/rows.ts";
 import { type Findings, SqlServer, type SqlServerInfo } from "../../sql/servers.ts";
-import type { ServerAddress, UrlFormat } from "../../sql/server_list.ts";
+import type { ServerAddress } from "../../sql/server_list.ts";
 import { requiresTls } from "../../sql/tls.ts";
 import { PlaintextCheck } from "./plaintext.ts";
 import type { UsernameParameters } from "../../sql/usernames.ts";
@@ -55,13 +55,6 @@ import {
   templateProblem,
 } from "../catalog/store.ts";
 import { formatVersion, type ServerVersion, versionOf } from "../catalog/versions.ts";
-
-/** The format of PostgreSQL connection URLs. */
-export const POSTGRES_URL: UrlFormat = {
-  schemes: ["postgres", "postgresql"],
-  defaultPort: 5432,
-  defaultDatabase: "postgres",
-};
 
 const ACCEPTS_PLAINTEXT = "Connection Secrets require TLS, but the server also accepts logins without it. " +
   "Once all of its clients use TLS, ask an administrator to change host to hostssl in pg_hba.conf, or to put " +

@@ -16,6 +16,8 @@ import { literal, RECORDS, SIBLINGS } from "../statements.ts";
 interface Owner extends Readonly<Record<"role" | "database" | "operator" | "dedicated", string>> {
   /** Whether it has privileges outside the database, apart from `createdb`. */
   readonly shared: boolean;
+  /** Whether one of those privileges is that it owns another database. */
+  readonly ownsAnother: boolean;
   readonly createdb: boolean;
   /** Whether the operator can grant the role. */
   readonly granted: boolean;
@@ -28,6 +30,7 @@ const OWNER = `SELECT quote_ident(o.rolname) AS role, quote_ident(d.datname) AS 
     OR EXISTS (SELECT 1 FROM pg_auth_members WHERE member = o.oid)
     OR EXISTS (SELECT 1 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = o.oid
       AND dbid <> ALL(own) AND (dbid <> 0 OR (classid = 'pg_database'::regclass AND objid <> ALL(own)))) AS shared,
+  EXISTS (SELECT 1 FROM pg_database WHERE datdba = o.oid AND oid <> ALL(own)) AS "ownsAnother",
   o.rolcreatedb AS createdb, pg_has_role(o.oid, 'MEMBER WITH ADMIN OPTION') AS granted
 FROM pg_database d, pg_roles o, LATERAL (SELECT array_agg(oid) AS own FROM pg_database
   WHERE oid = d.oid OR datdba = o.oid AND datname ~ '${SIBLINGS}') family
@@ -36,8 +39,9 @@ WHERE d.datname = $1 AND o.rolname = $2`;
 /** Returns what keeps the operator from managing the database, and the statements that fix it. */
 function ownerProblem({ name, record, row }: CatalogEntry, owner: Owner): string {
   const { role, database, operator, dedicated, shared, createdb, granted } = owner;
+  const because = owner.ownsAnother ? "owns another database, so it " : "";
   const cause = shared || createdb
-    ? `The owner role ${role} has privileges outside database ${database}, which applications would get.`
+    ? `The owner role ${role} ${because}has privileges outside database ${database}, which applications would get.`
     : `The operator may not manage database ${database}.`;
   const statements = [
     shared && `CREATE ROLE ${dedicated} ADMIN ${operator}; GRANT ${dedicated} TO ${role}`,

@@ -1,0 +1,74 @@
+/**
+ * `kubectl edb server add` adds a server to a class.
+ *
+ * Only the operator can tell whether it reaches a server, and it tries only listed ones. The command therefore lists
+ * the server first, and takes it out again if it would hinder the others.
+ *
+ * @module
+ */
+import type { ClassStatus } from "../../api/class_schema.ts";
+import { parseUrl } from "../../api/server_list.ts";
+import { sentence } from "../../util/text.ts";
+import type { Invocation } from "../arguments.ts";
+import { readHidden } from "../programs.ts";
+import { awaitCheck, readForEdit, revert, writeLines } from "./server_secret.ts";
+
+/** Throws unless the server works. */
+export async function addServer(invocation: Invocation): Promise<void> {
+  const { name, replace, print } = invocation;
+  const { stored, format, lines, servers } = await readForEdit(invocation);
+  const example = `${format.schemes[0]}://USER:PASSWORD@HOST:${format.defaultPort}`;
+  const url = (await readHidden(`URL, as in ${example} (not shown): `)).trim();
+  const invalid = (why: string) => new Error(`The URL on the standard input is invalid: ${why}.`);
+  if (/\p{Cc}/u.test(url)) throw invalid("it must be one line, without control characters");
+  const { host, port } = parseUrl(url, format, invalid);
+  const address = `${host}:${port}`;
+  const index = (servers.find((each) => each.address === address)?.line ?? 0) - 1;
+  const listed = lines[index];
+  if (listed && !replace) {
+    throw new Error(`${address} is already listed. To change its login or options, add --replace.`);
+  }
+  if (!listed && replace) throw new Error(`${address} is not listed. To add it, leave out --replace.`);
+
+  const written = await writeLines(
+    invocation,
+    stored,
+    listed ? lines.with(index, withOptionsOf(listed, url)) : [...lines, url],
+  );
+  print(`Waiting for the operator to check ${address}.`);
+  const status = await awaitCheck(invocation, written);
+  const obstacle = obstacleIn(status, address);
+  if (obstacle !== undefined) {
+    print(sentence(obstacle));
+    await revert(invocation, stored, written);
+    throw new Error(
+      `${address} does not work, so the Secret is as it was before. Fix the cause, and repeat the command.`,
+    );
+  }
+  const { message, version } = status.servers!.find((each) => each.address === address)!;
+  if (message !== undefined) {
+    throw new Error(`${address} is now listed, but is not ready. ${sentence(message)}`);
+  }
+  print(`${address} works, and is in the class ${name}. Its version is ${version}.`);
+}
+
+/** A new password must not undo a cordon, or weaken the TLS mode. */
+function withOptionsOf(listed: string, url: string): string {
+  const merged = new URL(url);
+  const options = new Map([...new URL(listed).searchParams, ...merged.searchParams]);
+  merged.search = `${new URLSearchParams([...options])}`;
+  return merged.href;
+}
+
+/** Returns why the server must not stay. One that was never read holds up creates, and a clone disables its original. */
+function obstacleIn({ servers = [], conditions }: ClassStatus, address: string): string | undefined {
+  const ready = conditions?.find(({ type }) => type === "Ready");
+  const server = servers.find((each) => each.address === address);
+  if (server === undefined || ready?.reason === "CredentialsMissing") {
+    return ready?.message ?? "The class does not list it";
+  }
+  const isClone = servers.some((each) =>
+    each !== server && each.identity === server.identity && each.message !== undefined
+  );
+  return !server.reachable || isClone ? server.message : undefined;
+}

@@ -1,0 +1,40 @@
+/**
+ * `kubectl edb server list` shows the servers in a class's Secret, and what the operator knows about them.
+ *
+ * @module
+ */
+import type { ClassServer } from "../../api/class_schema.ts";
+import { alignColumns } from "../../util/columns.ts";
+import type { Invocation } from "../arguments.ts";
+import { hasChecked, readServers } from "./server_secret.ts";
+
+/** Prints a row for each server, and then the class's problems. */
+export async function listServers(invocation: Invocation): Promise<void> {
+  const { kubectl, name, print } = invocation;
+  const databaseClass = await kubectl.databaseClass(name);
+  const { status = {} } = databaseClass;
+  const { servers, stored } = await readServers(invocation, databaseClass);
+  const rows = servers.map(({ address, cordoned, sslmode }) => {
+    const seen = status.servers?.find((each) => each.address === address);
+    const state = stateOf(seen) + (cordoned ? ",Cordoned" : "");
+    return [address, state, seen?.version, seen?.databases, sslmode, seen?.identity].map((cell) =>
+      `${cell ?? "<unknown>"}`
+    );
+  });
+  const header = ["SERVER", "STATUS", "VERSION", "DATABASES", "SSLMODE", "IDENTITY"];
+  for (const line of alignColumns([header, ...rows])) print(line.trimEnd());
+  const problems = status.conditions?.filter(({ type, status }) =>
+    ["Ready", "Configured"].includes(type) && status === "False"
+  );
+  const messages = [...status.servers ?? [], ...problems ?? []].flatMap(({ message }) => message ?? []);
+  for (const message of new Set(messages)) print(`Warning: ${message}`);
+  if (!hasChecked(status, stored)) {
+    print("Nothing has answered since the Secret last changed. If this lasts, check that the operator runs.");
+  }
+}
+
+function stateOf(server: ClassServer | undefined): string {
+  if (server === undefined) return "Unchecked";
+  if (!server.reachable) return "Unreachable";
+  return server.message === undefined ? "Ready" : "NotReady";
+}
