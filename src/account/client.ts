@@ -16,6 +16,7 @@ import {
   type Database,
   type DatabasePage,
   type DatabaseProvider,
+  type DeleteRequest,
   type DisableRequest,
   type Handover,
   type LockRequest,
@@ -350,10 +351,10 @@ export class ProviderClient {
     return this.#modify(id, "values", {}, how, send);
   }
 
-  /** Deletes a database, taking a snapshot first if `finalSnapshot` is set. */
-  delete(id: string, how: MutationCall, finalSnapshot?: string): Promise<TimedResponse<void>> {
+  /** Deletes a database. */
+  delete(id: string, how: MutationCall, request?: DeleteRequest): Promise<TimedResponse<void>> {
     const call = async (o: CallOptions) => {
-      await this.#provider.delete(id, { ...o, finalSnapshot });
+      await this.#provider.delete(id, { ...o, ...request });
       this.#o.inventory?.update(id, undefined, this.#o.clock.monotonic());
     };
     return this.#mutate({ ...how, verb: "delete", id, call }, "delete");

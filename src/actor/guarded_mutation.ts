@@ -14,6 +14,7 @@ import {
   type CallOptions,
   type CreateRequest,
   type Database,
+  type DeleteRequest,
   type DisableRequest,
   type Handover,
   type PasswordRequest,
@@ -222,9 +223,9 @@ export class Mutation {
   /**
    * Deletes the resource's database and drops it from the cache. `isAllowed` is an additional precondition.
    */
-  async delete(id: string, finalSnapshot?: string, isAllowed?: Check): Promise<void> {
+  async delete(id: string, request?: DeleteRequest, isAllowed?: Check): Promise<void> {
     const { env, stores } = this.run;
-    const send = (how: MutationCall) => env.client.delete(id, how, finalSnapshot);
+    const send = (how: MutationCall) => env.client.delete(id, how, request);
     const { receivedAt } = await this.#send("delete", id, send, isAllowed);
     stores.cache.clear(receivedAt);
     stores.backoff.countAcceptedDelete();

@@ -33,6 +33,8 @@ export const ANNOTATION = {
   reconcile: "db.my.domain/reconcile",
   /** Set to the resource's UID to remove its finalizer without calling the provider. */
   abandon: "db.my.domain/abandon",
+  /** Set to the resource's UID so that a deletion without a recovery window does not wait for replaced data. */
+  eraseReplaced: "db.my.domain/erase-replaced",
   /**
    * Any new value confirms that a missing database is really gone. The operator can then recreate it or finish
    * a deletion even if many databases are missing at once, which normally makes it wait.

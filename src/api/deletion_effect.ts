@@ -5,7 +5,7 @@
  */
 import { ANNOTATION } from "./constants.ts";
 import { durationMs, parseDuration } from "./duration.ts";
-import { MIN_REPLACED_WINDOW } from "./replaced_window.ts";
+import { erasesReplaced, MIN_REPLACED_WINDOW } from "./replaced_window.ts";
 import type { RestorePoint } from "./restore_points.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
 
@@ -15,10 +15,11 @@ import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
  * @param now The time in milliseconds since the epoch.
  */
 export function deletionEffect(
-  { metadata, spec, status }: ExternalDatabase,
+  object: ExternalDatabase,
   points: readonly RestorePoint[],
   now: number,
 ): string {
+  const { metadata, spec, status } = object;
   if (metadata.annotations?.[ANNOTATION.abandon] === metadata.uid) {
     return "Deleting this resource abandons the database without changing it, if the class allows that.";
   }
@@ -31,7 +32,7 @@ export function deletionEffect(
   const isMissing = status.conditions?.some(({ type, reason }) =>
     type === "Ready" && reason === "ExternalMissing"
   );
-  const effect = policyEffect(status.policies, points, now) +
+  const effect = policyEffect(status.policies, isErasedAtOnce(object) ? [] : points, now) +
     (mayBeImported ? " (an imported database is only locked, until an administrator drops it)" : "");
   const onServers = points.filter(({ kind }) => kind !== "Backup");
   const rest = (isMissing ? missingEffect : pointsEffect)(status.policies, onServers) +
@@ -40,6 +41,12 @@ export function deletionEffect(
   return spec.deletionProtection && status.policies.deletionPolicy !== "Retain"
     ? `A deletion is blocked until spec.deletionProtection is false, and then ${effect}.${rest}`
     : `Deleting this resource ${effect}.${rest}`;
+}
+
+function isErasedAtOnce(object: ExternalDatabase): boolean {
+  const { policies, leftBehind = [] } = object.status ?? {};
+  return erasesReplaced(object) && durationMs(policies?.recoveryWindow) === 0 &&
+    leftBehind.every(({ kind }) => kind !== "Replaced");
 }
 
 type Policies = NonNullable<ExternalDatabaseStatus["policies"]>;

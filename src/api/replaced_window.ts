@@ -3,8 +3,9 @@
  *
  * @module
  */
+import { ANNOTATION } from "./constants.ts";
 import { durationMs, parseDuration } from "./duration.ts";
-import type { ExternalDatabaseSpec } from "./schema.ts";
+import type { ExternalDatabase, ExternalDatabaseSpec } from "./schema.ts";
 
 /** A restore can be a mistake too, so even a resource without a recovery window gets this one. */
 export const MIN_REPLACED_WINDOW = "1d";
@@ -22,4 +23,12 @@ export function replacedWindow(
   return (durationMs(recoveryWindow) ?? 0) > parseDuration(MIN_REPLACED_WINDOW)
     ? recoveryWindow
     : MIN_REPLACED_WINDOW;
+}
+
+/**
+ * Returns whether the tenant has given up the window of the replaced data on the database's own server, for a deletion
+ * without a recovery window. The UID keeps a manifest from doing that for a later resource.
+ */
+export function erasesReplaced({ metadata }: ExternalDatabase): boolean {
+  return metadata.annotations?.[ANNOTATION.eraseReplaced] === metadata.uid;
 }

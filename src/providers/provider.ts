@@ -172,6 +172,14 @@ export interface DatabasePage {
   readonly completedServer?: string | undefined;
 }
 
+/** How to delete a database. */
+export interface DeleteRequest {
+  /** The name of a snapshot to take first. */
+  readonly finalSnapshot?: string | undefined;
+  /** Also drops replaced data whose window has not ended. Without this, such data makes the call fail as `busy`. */
+  readonly erasesReplaced?: boolean | undefined;
+}
+
 /**
  * A service that hosts databases. Methods reject only with {@linkcode ProviderError} or an error from
  * `beforeSend`. A read never changes a database.
@@ -225,7 +233,7 @@ export interface DatabaseProvider {
    * Starts deleting a database, which may stay in `Deleting` for a while. Fails as `absent` if it does not
    * exist.
    */
-  delete(id: string, options: CallOptions & { readonly finalSnapshot?: string | undefined }): Promise<void>;
+  delete(id: string, options: CallOptions & DeleteRequest): Promise<void>;
   /** Required of providers that report {@linkcode ProviderInfo.passwords}. */
   readonly logins?: Logins | undefined;
   /** Required of providers that support `spec.recoveryWindow`. */

@@ -528,7 +528,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a delete drops replaced data inside its window": {
     file: "src/providers/postgres/lifecycle/remove.ts",
-    edit: ["requireDisposable(found);", ""],
+    edit: ["requireDisposable(found, erasesReplaced);", ""],
     test: ["tests/e2e/transfers/restore_test.ts", "outlasts a dropped"],
   },
   "a purge drops another database with a replaced one's name": {

@@ -4,6 +4,7 @@
  * @module
  */
 import { parseDuration } from "../../api/duration.ts";
+import { erasesReplaced } from "../../api/replaced_window.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
 import type { Context } from "../../resource/context.ts";
 import { promisedSeconds } from "../../resource/model/replaced.ts";
@@ -66,7 +67,8 @@ export function deleteDatabase(run: OperationRun): Promise<void> {
       env.crd.isEstablished && snapshotOf(now.object, database) === snapshot;
     // These go first, because nothing leads to them once the database is gone.
     for (const old of ctx.view.leftBehind ?? []) await mutation.purgeLeftBehind(old, isAllowed);
-    await mutation.delete(database.id, snapshot, isAllowed);
+    const request = { finalSnapshot: snapshot, erasesReplaced: erasesReplaced(object) };
+    await mutation.delete(database.id, request, isAllowed);
     reportDelete(run, database.id, snapshot);
   });
 }

@@ -10,7 +10,7 @@
 import { chosenNames } from "../../api/users.ts";
 import { type CallVerb, printable } from "../classify.ts";
 import type * as api from "../provider.ts";
-import { type CallOptions, type Database, ProviderError } from "../provider.ts";
+import { type CallOptions, type Database, type DeleteRequest, ProviderError } from "../provider.ts";
 import { type Call, IDLE_SECONDS } from "./call.ts";
 import { findByName } from "./find.ts";
 import { listPage, type PageReader } from "./list.ts";
@@ -43,7 +43,7 @@ export interface SqlEngine<S extends SqlServer> extends Pick<api.ProviderInfo, "
   readonly unlock: Operation<S, api.Tagged, api.UnlockRequest>;
   readonly postpone: Operation<S, Database, PostponeRequest>;
   readonly finishCreate: Operation<S, Database, api.CreateRequest["extensions"]>;
-  readonly remove: Operation<S, void>;
+  readonly remove: Operation<S, void, DeleteRequest>;
   readonly lock: Operation<S, Database, api.LockRequest>;
   readonly purge: Operation<S, void, api.PurgeRequest>;
   readonly testLogin: Operation<S, string | undefined, api.LoginCredentials>;
@@ -109,7 +109,7 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
     finishCreate: (id, options) => method("modify", engine.finishCreate)(id, options.extensions, options),
     async delete(id, options) {
       if (options.finalSnapshot === undefined) {
-        return await method("delete", engine.remove)(id, undefined, options);
+        return await method("delete", engine.remove)(id, options, options);
       }
       const text = "This provider does not support snapshots. Dump the database, then change deletionPolicy";
       throw new ProviderError("rejected", text, { code: "SnapshotUnsupported" });

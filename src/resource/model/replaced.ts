@@ -52,9 +52,12 @@ function isBefore(dataTime: string | undefined, recreatedAt: string | undefined)
 }
 
 /** Returns for how many more seconds a deletion must keep the database, because its replaced data goes with it. */
-export function promisedSeconds(database: Database, leftBehind: readonly Database[] = []): number {
+export function promisedSeconds(
+  database: Database | undefined,
+  leftBehind: readonly Database[] = [],
+): number {
   const least = parseDuration(MIN_REPLACED_WINDOW) / 1_000;
-  const remaining = [database, ...leftBehind].flatMap(({ transfers }) => transfers?.replaced ?? [])
+  const remaining = [database, ...leftBehind].flatMap((each) => each?.transfers?.replaced ?? [])
     .map(({ windowSeconds = least, ageSeconds }) => windowSeconds - ageSeconds);
   // On an earlier server, the status gives replaced data the expiry of the database that was left with it.
   const listed = leftBehind.map(({ transfers, lock }) =>

@@ -5,6 +5,7 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { parseDuration } from "../../api/duration.ts";
+import { erasesReplaced } from "../../api/replaced_window.ts";
 import { promisedSeconds } from "../../resource/model/replaced.ts";
 import { awaitsEndMarker } from "../../resource/queries/backups.ts";
 import { exponentialMs } from "../../util/backoff.ts";
@@ -217,7 +218,8 @@ function isDeletable(ctx: Context): boolean {
  */
 function hasRecoveryWindow(ctx: Context): boolean {
   const database = databaseOf(ctx);
-  if (database.dropStatement !== undefined || promisedSeconds(database, ctx.view.leftBehind) > 0) return true;
+  const promised = promisedSeconds(erasesReplaced(ctx.object) ? undefined : database, ctx.view.leftBehind);
+  if (database.dropStatement !== undefined || promised > 0) return true;
   const mustWait = parseDuration(recoveryWindowOf(ctx.object)) > 0 || awaitsEndMarker(ctx);
   return supportsRecovery(ctx.view) && mustWait &&
     everAvailable(ctx) &&

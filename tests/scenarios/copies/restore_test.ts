@@ -426,6 +426,29 @@ restoreTest(
   },
 );
 
+for (
+  const [recoveryWindow, uid, isKept] of [["0s", "own", false], ["0s", "other", true], [
+    "1h",
+    "own",
+    true,
+  ]] as const
+) {
+  restoreTest(
+    `a request to erase replaced data, with the ${uid} UID and a window of ${recoveryWindow}`,
+    async ({ world, id, edit, command }) => {
+      const { metadata } = edit({ recoveryWindow });
+      await command();
+      world.cluster.annotate("default", "source", {
+        [ANNOTATION.eraseReplaced]: uid === "own" ? metadata.uid : uid,
+      });
+      assertEquals((await runPlugin(world, status, "source")).includes("no undo"), !isKept);
+      await world.delete("source");
+      await world.run(2 * HOUR);
+      assertEquals(world.cloud.get(id)?.state, isKept ? "Locked" : undefined);
+    },
+  );
+}
+
 restoreTest(
   "a request for a database that is not usable any more gets an answer",
   async ({ world, id, fields, request, reach }) => {

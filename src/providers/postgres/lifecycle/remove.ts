@@ -7,7 +7,13 @@
  * @module
  */
 import { randomUUID } from "node:crypto";
-import { type Database, type LockRequest, ProviderError, type PurgeRequest } from "../../provider.ts";
+import {
+  type Database,
+  type DeleteRequest,
+  type LockRequest,
+  ProviderError,
+  type PurgeRequest,
+} from "../../provider.ts";
 import type { Call } from "../../sql/call.ts";
 import { type DatabaseId, formatId, loginName } from "../../sql/names.ts";
 import { parseRecord } from "../../sql/record.ts";
@@ -136,7 +142,7 @@ export async function destroyUnused(
 }
 
 /** Drops a database that the operator created, without a recovery window. */
-export function remove(server: Server, id: DatabaseId, call: Call): Promise<void> {
+export function remove(server: Server, id: DatabaseId, call: Call, request: DeleteRequest): Promise<void> {
   return server.run(call, async (session) => {
     const hasMutex = await session.tryMutex(id.name);
     const found = await server.get(call, session, id);
@@ -144,7 +150,7 @@ export function remove(server: Server, id: DatabaseId, call: Call): Promise<void
     if (!hasMutex) throw mutexHeld();
     const unlocked = { ...removable(found), lock: undefined };
     await regainRoles(session, found);
-    await destroy(session, found, unlocked, await ownRoles(session, found.key))
+    await destroy(session, found, unlocked, await ownRoles(session, found.key), request)
       .catch((error) => explainRefusal(session, found, error));
   });
 }
@@ -182,10 +188,11 @@ export async function destroy(
   found: CatalogEntry,
   record: DatabaseRecord,
   roles: readonly OwnRole[],
+  { erasesReplaced = false }: DeleteRequest = {},
 ): Promise<void> {
   const { key, name, owner, row } = found;
   if (found.exists) checkCreated(name, found.database);
-  requireDisposable(found);
+  requireDisposable(found, erasesReplaced);
   for (const sibling of allSiblings(found)) await dropSibling(session, found, sibling);
   const names = unshared(roles, found);
   await endPrepared(session, found, names);

@@ -79,11 +79,11 @@ export function requireWindowEnded({ name, ageSeconds, windowSeconds = 0 }: Repl
  * Throws unless the replaced databases may go with the live one. Deleting that also deletes what was once retained.
  * If someone else dropped it, they may hold the only data that is left.
  */
-export function requireDisposable(found: CatalogEntry): void {
+export function requireDisposable(found: CatalogEntry, ignoresWindows: boolean): void {
   const isLost = !found.exists && !isLeftBehind(found.database);
   for (const replaced of replacedOf(found).toReversed()) {
     if (isLost ? !isDue(replaced) : !replaced.created) throw stillKept(found, replaced.name, isLost);
-    requireWindowEnded(replaced);
+    if (!ignoresWindows) requireWindowEnded(replaced);
   }
 }
 
