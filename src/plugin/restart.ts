@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { OWN_FIELD_MANAGER } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { messageOf } from "../util/text.ts";
 import type { Invocation } from "./arguments.ts";
@@ -120,7 +121,7 @@ async function tryRestart(
 function restartCommand(invocation: Invocation, workloads: readonly Workload[]): string | undefined {
   const references = workloads.filter((each) => rolloutObstacle(each) === undefined).map(referenceTo);
   if (references.length === 0) return undefined;
-  return kubectlCommand(invocation, `rollout restart ${references.join(" ")}`);
+  return kubectlCommand(invocation, `rollout restart ${references.join(" ")} ${OWN_FIELD_MANAGER}`);
 }
 
 function manualRestarts(workloads: readonly Workload[]): string[] {
