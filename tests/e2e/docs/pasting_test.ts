@@ -101,8 +101,9 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
       const [list, close] = await blocksOf("import", CLOSE, "sql");
       const [check] = await blocksOf("import", CLOSE);
 
-      await psql((await blocksOf("import", "Import a database", "sql"))[0]!);
-      await succeeds(paste((await blocksOf("import", "Import a database")).join("")));
+      const [prepare, create] = await blocksOf("import", "Import a database");
+      await psql((await paste(prepare!)).stderr);
+      await succeeds(paste(create!));
       assertEquals((await sql(server, list!)).map(({ rolname }) => rolname).sort(), ["app", "unrelated"]);
       assertStringIncludes((await psql(close!)).stderr, "app");
       assertEquals([await logIn("app"), await logIn("unrelated")], ["ok", "ok"]);
@@ -163,15 +164,20 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
   await step("a failed backup keeps the previous one, and a missing token keeps the password", async () => {
     await Deno.writeTextFile(`${cwd}/server.sql`, "previous");
     const [backUp] = await production("Back up the server");
-    await fails(backUp!, { HOST: "127.0.0.1", PORT: `${server.port}`, BACKUP_PASSWORD: "wrong" });
+    await fails(backUp!, {
+      HOST: "127.0.0.1",
+      PORT: `${server.port}`,
+      BACKUP_PASSWORD: "wrong",
+      DUMP_FILE: "server.sql",
+    });
     assertEquals(await Deno.readTextFile(`${cwd}/server.sql`), "previous");
     await fails((await production("Log in with a short-lived token"))[0]!);
     assertEquals((await classSecret())!.password, PASSWORD);
   });
 
-  const [writeList, append] = await production("Add a server");
-  const add = (port: number, password: string) =>
-    writeList + append!.replace("db2.example.com:5432", `127.0.0.1:${port}`).replace("PASSWORD", password);
+  const [append] = await production("Add a server");
+  const urlOf = (port: number, password: string) => `postgres://edb_operator:${password}@127.0.0.1:${port}`;
+  const add = (port: number, password: string) => `echo '${urlOf(port, password)}' | ${append}`;
   await step("a server is not added if that would break the class", async () => {
     const before = await classSecret();
     await fails(add(second.port, "wrong"));
@@ -186,8 +192,8 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
   await step("adding a server without TLS keeps the first server's resources Ready", async () => {
     const connection = await ns.secret("orders-connection");
     const [moveParameters] = await production("Add a server", "shell");
-    await fails(`rm servers\n${moveParameters}`);
-    await succeeds(paste(writeList + moveParameters!));
+    await fails(moveParameters!);
+    await succeeds(paste(moveParameters!, { URL: urlOf(server.port, encodeURIComponent(PASSWORD)) }));
     await classReaches(kube, "postgres", "Ready", "True/Available");
     await succeeds(paste(add(second.port, "a%23b")));
     const added = await classSecret();
@@ -199,20 +205,17 @@ Deno.test("pasting a guide's block breaks nothing that the reader has, and fails
   await step("adding a MySQL server keeps the first server's TLS mode", async () => {
     const other = await use(startMysql("mariadb"));
     await system.kubectl('patch secret mysql-servers -p {"stringData":{"sslmode":"require"}}');
-    const script = add(other.port, OPERATOR_PASSWORD).replaceAll("postgres", "mysql").replace(
-      /^psql .*/m,
-      "",
-    );
-    await succeeds(paste(script));
+    await succeeds(paste(add(other.port, OPERATOR_PASSWORD).replaceAll("postgres", "mysql")));
     await succeeds(paste("kubectl edb rotate wiki"));
     assertEquals((await ns.secret("wiki-connection"))!.sslmode, "require");
+    await fails(`kubectl edb server remove mysql 127.0.0.1:${mariadb.port}`);
+    await succeeds(paste(`kubectl edb server remove mysql 127.0.0.1:${other.port}`));
   });
   await step("an upgrade with an unknown address does not damage the list of servers", async () => {
     const before = await classSecret();
     const [note, , store] = await blocksOf("maintain-servers", "Upgrade a server");
-    await succeeds(paste(writeList!));
     await fails(note!, { SERVER: "unknown:5432" });
-    await fails(store!, { SERVER: `127.0.0.1:${server.port}` });
+    await fails(store!, { URL: urlOf(server.port, encodeURIComponent(PASSWORD)) });
     assertEquals(await classSecret(), before);
   });
   await step("uninstalling deletes no resource that was not retained", async () => {

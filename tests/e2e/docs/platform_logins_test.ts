@@ -33,6 +33,7 @@ Deno.test("connectRoles lets the platform back up and pool a server", async (t) 
     ...shellEnv(dirname(await findBinary("kubectl"))),
     ...{ KUBECONFIG: cluster.kubeconfig, ADMIN_URI: server.url, HOST: account.host, PORT: account.port },
     ...{
+      DUMP_FILE: `${cluster.dir}/server.sql`,
       BACKUP_PASSWORD: "backup",
       POOLER_PASSWORD: "pooler",
       TOKEN: `db:5432/?X-Sig=${"a%2F".repeat(200)}`,

@@ -55,6 +55,13 @@ export class Reader {
     assertEquals(await this.query("TABLE orders", target), "1");
   }
 
+  /** Asserts that no file in the reader's folder has this password, a password hash, an encryption key or a dump. */
+  async assertLeftNoSecret(password: string): Promise<void> {
+    const others = "SCRAM-SHA-256.4096:|AGE-SECRET-KEY-1[A-Z0-9]{58}|^PGDMP";
+    const { code, stdout } = await run("grep", ["-rlE", `${password}|${others}`, this.shell.directory]);
+    assertEquals([code, stdout], [1, ""]);
+  }
+
   async assertIsEmpty(): Promise<void> {
     assertEquals(await this.query("SELECT count(*) FROM pg_tables WHERE tablename = 'orders'"), "0");
   }

@@ -60,6 +60,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     PORT: `${server.port}`,
     BACKUP_PASSWORD: "backup",
     POOLER_PASSWORD: "pooler",
+    DUMP_FILE: `${kube.dir}/server.sql`,
     TOKEN: PASSWORD,
   };
   // Only versions, addresses and passwords are filled in. Every name stays as printed.
@@ -69,22 +70,23 @@ Deno.test("the administrator's and the developer's guides work one after another
       .replace("=HOST", `=127.0.0.1 --from-literal=port=${server.port}`)
       .replace(/(?<=[=:])PASSWORD/g, PASSWORD)
       .replaceAll("db1.example.com:5432", `127.0.0.1:${server.port}`)
-      .replace("db2.example.com:5432", `127.0.0.1:${newer.port}`));
+      .replace(
+        /^kubectl edb server add/m,
+        `echo postgres://edb_operator:${PASSWORD}@db2.example.com:5432 | $&`,
+      )
+      .replaceAll("db2.example.com:5432", `127.0.0.1:${newer.port}`));
   const createLogin = (await blockWith(SETUP, "CREATE ROLE")).replace("…", PASSWORD);
 
-  /** Creates a database by hand, and runs the SQL of the import guide for it. */
+  /** Creates a database by hand, and follows the import guide up to the creation of its resource. */
   async function handmake(name: string) {
     await sql(server, `CREATE ROLE ${name}_owner`);
     await sql(server, `CREATE DATABASE ${name} OWNER ${name}_owner`);
     await sql(server, `SET ROLE ${name}_owner; CREATE TABLE t AS SELECT '${name}' AS name`, {
       database: name,
     });
-    for (const words of ["ADMIN OPTION", "REVOKE"]) {
-      await sql(server, (await blockWith(IMPORT, words)).replaceAll("legacy", name));
-    }
+    await sql(server, await reader.run(`kubectl edb import postgres ${name} 2>&1 > /dev/null`));
+    await sql(server, (await blockWith(IMPORT, "REVOKE")).replaceAll("legacy", name));
   }
-  const grant = async (name: string) =>
-    await reader.run((await blockWith(IMPORT, "ENTRY=")).replaceAll("legacy", name));
   /** Restores the newest point of a kind, with the guide's command. */
   async function restoreNewest(kind: string) {
     const [, point] = (await reader.run("kubectl edb status orders")).match(`\n(db_\\w+) +${kind} `)!;
@@ -104,14 +106,12 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(IMPORT, "Close the database to other tenants");
     assertEquals(await reader.query("TABLE t", "legacy"), "legacy");
 
-    await grant("billing");
     await reader.follow(IMPORT, "Observe a database without changing it");
     assertEquals(await ns.secret("billing-connection"), undefined);
     await ns.patch("billing", { spec: { managementPolicy: null } });
     await ns.ready("billing");
     assertEquals(await reader.query("TABLE t", "billing"), "billing");
 
-    await grant("restored");
     await reader.follow(IMPORT, "Point a resource at another database");
     assertEquals(await reader.query("TABLE t", "legacy"), "restored");
     await reader.run("kubectl patch edbclass postgres --type=merge -p 'spec: {adoption: []}'");
@@ -124,7 +124,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     const closed = "SELECT 1 FROM pg_database WHERE NOT has_database_privilege('backup', oid, 'CONNECT')";
     await until("the backup role can connect", async () => (await sql(server, closed)).length === 0);
     await reader.follow(PRODUCTION, "Back up the server");
-    assertStringIncludes(await Deno.readTextFile(`${directory}/server.sql`), "CREATE DATABASE billing");
+    assertStringIncludes(await Deno.readTextFile(env.DUMP_FILE), "CREATE DATABASE billing");
     await reader.follow(PRODUCTION, "Log in with a short-lived token");
 
     await sql(newer, createLogin);
@@ -219,7 +219,9 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.run("kubectl patch edb shop -n store --type=merge -p 'spec: {providerId: null}'");
     // The imports that were deleted above remain, so the drain fails after it has moved the rest.
     await assertRejects(() => reader.follow(MOVE, "Drain a server"), Error, "No resource uses");
-    await reader.follow(MOVE, "Remove a server");
+    await assertRejects(() => reader.follow(MOVE, "Remove a server"), Error, "Moved");
+    await reader.run(`${(await blockWith(MOVE, "server remove")).trim()} --lost`);
+    await reader.assertLeftNoSecret(PASSWORD);
     await server.halt();
     assertEquals([await reader.query("TABLE moved"), await reader.query("TABLE t", "legacy-new")], [
       "7",

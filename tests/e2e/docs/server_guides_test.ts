@@ -6,6 +6,7 @@ import { readSection } from "../../docs/support.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { CLASSES, TestCluster } from "../providers/cluster.ts";
 import { findBinary } from "../support/kube.ts";
+import { installPlugin } from "../support/plugin.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { LONG } from "../../support/long.ts";
@@ -20,12 +21,12 @@ Deno.test("the guides for SQL servers work on PostgreSQL", async (t) => {
   await using spare = await newServer(15);
   await using cluster = await TestCluster.open();
   const env = {
-    ...shellEnv(dirname(await findBinary("kubectl"))),
+    ...shellEnv(await installPlugin(cluster.dir), dirname(await findBinary("kubectl"))),
     KUBECONFIG: cluster.kubeconfig,
+    URL: server.urlOf(OPERATOR),
     SERVER: `127.0.0.1:${server.port}`,
   };
   const servers = `${server.urlOf(OPERATOR)}?sslmode=disable\n`;
-  await Deno.writeTextFile(`${cluster.dir}/servers`, servers);
   await cluster.request("POST", "/api/v1/namespaces", {
     apiVersion: "v1",
     kind: "Namespace",
@@ -99,10 +100,10 @@ Deno.test("the guides for SQL servers work on PostgreSQL", async (t) => {
   }, { ignore: !LONG });
   await step("the first server is retired, and its data stays", async () => {
     const { database } = await cluster.secret("orders");
-    await Deno.writeTextFile(`${cluster.dir}/servers`, spare.urlOf(OPERATOR), { append: true });
+    await runOrThrow("sh", ["-c", "kubectl edb server add postgres"], { env, stdin: spare.urlOf(OPERATOR) });
     for (const heading of ["Remove a server", "Retire a server without moves"]) {
       const section = await readSection("docs/tasks/administrator/move-databases.md", heading);
-      await follow(section.replace("db1.example.com:5432", env.SERVER));
+      await follow(section.replace("db1.example.com:5432", `${env.SERVER} --lost`));
     }
     assertEquals([await cluster.get("orders"), await sql(server, "TABLE t", { database })], [undefined, [{
       n: 1,

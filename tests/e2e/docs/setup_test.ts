@@ -1,6 +1,6 @@
 /** Runs the set-up page and the import guide with a real API server and real SQL servers. @module */
 import { dirname } from "node:path";
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { checkOut, runDocument, shellEnv, startShell } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
@@ -64,7 +64,11 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
         "=PASSWORD",
         `=${OPERATOR_PASSWORD}`,
       );
-  const sqlGrant = blocks(IMPORT, "sql")[isPostgres ? 0 : 1]!;
+  /** Follows the import guide up to the SQL that its command prints. */
+  async function prepareImport(name: string) {
+    await run(`${adapt(blocks(IMPORT, "sh")[0]!).replaceAll("legacy", name).trim()} 2> import.sql`);
+    await admin(await Deno.readTextFile(`${directory}/import.sql`));
+  }
   const uriOf = async (name: string) => (await ns.secret(`${name}-connection`))!.uri!;
   const apply = (name: string, spec: object, namespace = ns) =>
     namespace.apply(name, { engine, version, ...spec });
@@ -116,7 +120,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   });
   await step("the import guide gives a Secret and no drift, and changes no password", async () => {
     await handmake("legacy");
-    await admin(sqlGrant);
+    await prepareImport("legacy");
     await setClass({ allowed: { extensions: ["citext", "dblink", "pg_trgm"] } });
     await runDocument("docs/tasks/administrator/import.md", adapt(IMPORT), shell);
     if (isPostgres) await admin(blocks(CLOSE, "sql")[1]!);
@@ -131,13 +135,18 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   });
   await step("the guide imports a second database into the namespace", async () => {
     await handmake("second");
-    await admin(sqlGrant.replaceAll("legacy", "second"));
+    // On MySQL, the new login gets no rights from the former user, so that may have both databases.
+    if (!isPostgres) await admin("GRANT ALL ON second.* TO legacy_owner");
+    await prepareImport("second");
     await runDocument(
       "docs/tasks/administrator/import.md",
       adapt(IMPORT).replaceAll("legacy", "second"),
       shell,
     );
     await complete("second");
+    if (!isPostgres) {
+      await assertRejects(async () => query(await uriOf("second"), "TABLE legacy.t"), Error, "denied");
+    }
     const granted = await ns.kubectl(`get edbclass ${engine} -o jsonpath={.spec.adoption[*].providerIds[*]}`);
     assertEquals(granted, "legacy second");
   });
@@ -191,14 +200,25 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
         await query(await uriOf("shared"), "INSERT INTO audit DEFAULT VALUES");
       },
     );
-    await step("an import continues after its privileged owner is replaced", async () => {
-      await admin("CREATE ROLE boss CREATEROLE ADMIN edb_operator");
-      await admin("CREATE DATABASE bossed OWNER boss");
-      await apply("bossed", { providerId: "bossed" });
-      await admin(fixIn(await refusal("bossed", "SecretPending")).join("; "), "externaldatabase");
-      await complete("bossed");
-      await query(await uriOf("bossed"), "CREATE TABLE t ()");
-    });
+    await step(
+      "an owner with a second database is refused before anything changes, and can be replaced",
+      async () => {
+        await admin("CREATE ROLE boss");
+        for (const name of ["bossed", "spared"]) await admin(`CREATE DATABASE ${name} OWNER boss`);
+        await prepareImport("bossed");
+        assertEquals(await admin("SELECT 1 WHERE pg_has_role('edb_operator', 'boss', 'MEMBER')"), []);
+        await admin("GRANT boss TO edb_operator WITH ADMIN OPTION");
+        await run("kubectl create -f bossed.yaml");
+        const fix = fixIn(await refusal("bossed", "CreateFailed"));
+        assertEquals(
+          await admin("SELECT FROM externaldatabase.records WHERE database = 'bossed'", "externaldatabase"),
+          [],
+        );
+        await admin(fix.join("; "));
+        await complete("bossed");
+        await query(await uriOf("bossed"), "CREATE TABLE t ()");
+      },
+    );
     await step("a database waits without a login for an extension that needs a superuser", async () => {
       for (const name of ["waits", "quits"]) {
         await apply(name, { databaseName: name, extensions: ["dblink", "citext"] });
@@ -218,7 +238,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
   }
   await step("a name on two servers is refused, and only a tenant with a grant learns that", async () => {
     await handmake("twin");
-    await admin(sqlGrant.replaceAll("legacy", "twin"));
+    await prepareImport("twin");
     const servers = `${engine}://edb_operator:${OPERATOR_PASSWORD}@127.0.0.1:${port}\n${await subject
       .second()}`;
     const data = JSON.stringify({ data: { servers: btoa(servers) } });
@@ -247,8 +267,7 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     // The administrator's shell must not run what a tenant puts in the name.
     const hostile = "x'; exit 1; '$(exit 1)";
     await apply("hostile", { providerId: hostile }, other);
-    await run(/kubectl .*/.exec(await refusal("hostile", "Conflict", other))![0]);
-    assertStringIncludes(await ns.kubectl(`get edbclass ${engine} -o jsonpath={.spec.adoption}`), hostile);
+    assert(!(await refusal("hostile", "Conflict", other)).includes("kubectl"));
   }, { ignore: !isPostgres && !LONG });
   if (!isPostgres) return;
   await step("Helm takes over from the trial, and can upgrade its CRDs", async () => {

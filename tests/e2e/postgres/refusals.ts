@@ -128,7 +128,17 @@ const ROWS = refusals({
     "Unlocked",
   ],
   "to recover a database with another owner role": [reowned(due), recover, "Conflict"],
-  "to adopt a database whose owner role was not granted": [unmanaged, adopt, "42501"],
+  "to adopt a database whose owner role was not granted": [
+    after(unmanaged, "CREATE ROLE legacy", "ALTER DATABASE $db OWNER TO legacy"),
+    adopt,
+    "42501",
+  ],
+  "to adopt a superuser's database": [unmanaged, adopt, "UnsafeLogin"],
+  "to adopt a database whose owner has a second one": [
+    after(legacy, "CREATE DATABASE db_second OWNER legacy"),
+    adopt,
+    "UnsafeLogin",
+  ],
   "to adopt the database that the operator connects to": [named("postgres"), adopt, "InvalidParameter"],
   "to adopt the operator's own database": [named("externaldatabase"), adopt, "NotFound"],
   "to adopt a template": [after(legacy, "ALTER DATABASE $db IS_TEMPLATE true"), adopt, "NotFound"],
@@ -170,7 +180,7 @@ const ROWS = refusals({
     "InvalidState",
   ],
   "to copy a database whose owner has other privileges": [
-    async (f) => await adopt(f, await after(legacy, "ALTER ROLE legacy CREATEDB")(f)) as Database,
+    after(async (f) => await adopt(f, await legacy(f)) as Database, "ALTER ROLE legacy CREATEDB"),
     read,
     "UnsafeLogin",
   ],

@@ -61,7 +61,7 @@ async function untilEach({ ns }: Site, names: string[], matches: (resource: Exte
   }).catch((cause) => Promise.reject(waitFailed(`${matches}`, others, "", cause)));
 }
 
-/** Returns a terminal whose folder has the manifests from Git, the key, and the list of servers. */
+/** Returns a terminal with the key, whose folder has the manifests from Git. */
 async function openTerminal({ rig: { kube, from, to }, ns, bucket }: Site) {
   const directory = `${kube.dir}/git`;
   const write = (name: string, text: string) => Deno.writeTextFile(`${directory}/${name}`, `${text}\n`);
@@ -70,8 +70,7 @@ async function openTerminal({ rig: { kube, from, to }, ns, bucket }: Site) {
     const resource = manifest(ns.name, name, { className: "shared", version: "15", ...spec });
     await write(`manifests/${name}.yaml`, JSON.stringify(resource));
   }
-  await write("backups.key", bucket.secret.ageIdentity);
-  await write("servers", from.urlOf(OPERATOR));
+  await write("../backups.key", bucket.secret.ageIdentity);
   await Deno.copyFile(kube.kubeconfig, `${kube.dir}/terminal`);
   const env = {
     ...shellEnv(`${kube.dir}/bin`, dirname(kube.kubectlBin), `${INSTALLATIONS}/18/bin`),
@@ -79,8 +78,8 @@ async function openTerminal({ rig: { kube, from, to }, ns, bucket }: Site) {
     AWS_REGION: "us-east-1",
     KUBECONFIG: `${kube.dir}/terminal`,
     LOST: `127.0.0.1:${from.port}`,
-    LOST_URL: from.urlOf(OPERATOR),
-    NEW: `127.0.0.1:${to.port}`,
+    LOST_URL: `${from.urlOf(OPERATOR)}?cordoned=true`,
+    KEY_FILE: `${kube.dir}/backups.key`,
     URL: to.urlOf(OPERATOR),
     OLD_ID: FIRST_CLUSTER,
   };
@@ -89,7 +88,7 @@ async function openTerminal({ rig: { kube, from, to }, ns, bucket }: Site) {
       .replaceAll("externaldatabase-system", "default")
       .replaceAll("postgres-servers", "servers")
       .replaceAll("generic backups", "generic bucket")
-      .replace(/(class[ /]|recover )postgres/g, "$1shared"));
+      .replace(/(class[ /]|recover |server \w+ )postgres/g, "$1shared"));
   await reader.run(`kubectl config set-context --current --namespace=${ns.name}`);
   return { reader, write, start: (line: string) => startShell(line, { directory, env }) };
 }

@@ -500,7 +500,7 @@ withSource(
   "an adopted database with a hostile name is copied to a managed server",
   async (server, provider, { id }) => {
     const name = `host=x dbname='y' "$(z)`;
-    await sql(server, "CREATE ROLE legacy CREATEDB");
+    await sql(server, "CREATE ROLE legacy");
     await sql(
       server,
       `CREATE DATABASE "${name.replaceAll('"', '""')}" OWNER legacy ENCODING LATIN1 TEMPLATE template0`,
@@ -508,6 +508,7 @@ withSource(
     await sql(server, `GRANT legacy TO "${OPERATOR.user}"`);
     const source = { id: `${id.split("/")[0]}/${encodeURIComponent(name)}`, owner: crypto.randomUUID() };
     await provider.tag(source.id, { [TAG.uid]: source.owner }, CALL);
+    await sql(server, "ALTER ROLE legacy CREATEDB");
     const fill =
       "SET ROLE legacy; CREATE TABLE t AS SELECT chr(233) AS letter; COMMENT ON SCHEMA public IS 'ours'";
     await sql(server, `ALTER DATABASE "${name.replaceAll('"', '""')}" RENAME TO plain`);

@@ -1,0 +1,124 @@
+/** Runs `kubectl edb server` with the real kubectl, an operator and two PostgreSQL servers. @module */
+import { dirname } from "node:path";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { postgresImportSql } from "../../../src/plugin/admin/import_sql.ts";
+import { identifier } from "../../../src/providers/postgres/statements.ts";
+import { shellEnv } from "../../docs/run.ts";
+import { newServer, OPERATOR, sql } from "../postgres/support.ts";
+import { CLASSES, SECRETS, TestCluster } from "../providers/cluster.ts";
+import { findBinary } from "../support/kube.ts";
+import { installPlugin } from "../support/plugin.ts";
+import { run } from "../support/process.ts";
+import { inOrder } from "../support/steps.ts";
+
+const PASSWORD = "never-shown-0123";
+
+Deno.test("an administrator manages the servers of a class", async (t) => {
+  const step = inOrder(t);
+  await using first = await newServer(17);
+  await using second = await newServer(17);
+  await sql(second, `ALTER ROLE "${OPERATOR.user}" PASSWORD '${PASSWORD}'`);
+  const [one, two] = [`127.0.0.1:${first.port}`, `127.0.0.1:${second.port}`];
+  const url = second.urlOf({ ...OPERATOR, password: PASSWORD });
+  const initial = { servers: `# Ours\n\n ${first.urlOf(OPERATOR)}?sslmode=disable\n`, note: "kept" };
+  const both = { ...initial, servers: `${initial.servers}${url}\n` };
+  await using cluster = await TestCluster.start({ provider: "postgres" }, initial);
+  cluster.version = "17";
+  const bin = await installPlugin(cluster.dir);
+  const env = { ...shellEnv(bin, dirname(await findBinary("kubectl"))), KUBECONFIG: cluster.kubeconfig };
+  const secret = () => cluster.secret("account", "");
+
+  async function edb(expected: number, args: string, stdin = ""): Promise<string> {
+    const { code, stdout, stderr } = await run(`${bin}/kubectl-edb`, args.split(" "), {
+      env,
+      stdin,
+      timeoutMs: 240_000,
+    });
+    assertEquals(code, expected, stdout + stderr);
+    assert(!(stdout + stderr).includes(PASSWORD));
+    return stdout + stderr;
+  }
+  async function refused(args: string, cause: string, stdin?: string): Promise<void> {
+    const before = await secret();
+    assertStringIncludes(await edb(1, args, stdin), cause);
+    assertEquals(await secret(), before);
+  }
+  /** Types the URL in a terminal, once the prompt is there and `meanwhile` has run. Returns the exit code. */
+  async function addInTerminal(meanwhile?: () => Promise<void>): Promise<number> {
+    await using child = new Deno.Command("script", {
+      args: ["-qefc", "kubectl edb server add production", "/dev/null"],
+      env,
+      stdin: "piped",
+      stdout: "piped",
+      signal: AbortSignal.timeout(240_000),
+    }).spawn();
+    const keyboard = child.stdin.getWriter();
+    let screen = "";
+    for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
+      screen += text;
+      if (!screen.endsWith("(not shown): ")) continue;
+      await meanwhile?.();
+      await keyboard.write(new TextEncoder().encode(`${url}x\x7f\r`));
+    }
+    await keyboard.close();
+    assert(!screen.includes(PASSWORD), screen);
+    return (await child.status).code;
+  }
+
+  await cluster.create("orders");
+  await step("a server that would break the class is not added", async () => {
+    await refused(`server add production ${url}`, "standard input");
+    await refused("server add production", "one line", `${url}\n${url}`);
+    await refused("server add production", "ca.crt", `${url}?sslmode=verify-ca`);
+    const identity = (await cluster.get("orders"))!.status!.providerId!.split("/")[0];
+    await refused("server add production", "two primaries", `${url}?identity=${identity}`);
+  });
+  await step("a terminal does not show the URL, and a concurrent change is not overwritten", async () => {
+    const edited = { ...initial, servers: `${initial.servers}# Theirs\n` };
+    assertEquals([await addInTerminal(() => cluster.setCredentials(edited)), await secret()], [1, edited]);
+    await cluster.setCredentials(initial);
+    assertEquals([await addInTerminal(), await secret()], [0, both]);
+  });
+  await step("a cordon outlasts a new login, and undoing it restores the line", async () => {
+    await edb(0, `server cordon production ${two}`);
+    await refused("server add production --replace", "password", url.replace(PASSWORD, `${PASSWORD}x`));
+    await edb(0, "server add production --replace", url);
+    assertStringIncludes(await edb(0, "server list production"), "Cordoned");
+    await edb(0, `server uncordon production ${two}`);
+    assertEquals(await secret(), both);
+  });
+  await step("the class warns until a server with resources is listed again", async () => {
+    await cluster.setCredentials({ servers: url });
+    await cluster.classReports("Warning", "default/orders");
+    await cluster.setCredentials(both);
+    await cluster.until(
+      "the warning ends",
+      async () => !JSON.stringify(await cluster.request("GET", CLASSES)).includes("default/orders"),
+    );
+  });
+  await step("a server stays while it has a recoverable database, or cannot be read", async () => {
+    await cluster.delete("orders");
+    await refused(`server remove production ${one}`, "default/orders");
+    await second.halt();
+    await refused(`server remove production ${two}`, "unavailable");
+    await edb(0, `server remove production ${two} --lost`);
+    assertEquals(await secret(), initial);
+    await refused(`server remove production ${one}`, "only server");
+  });
+  await step("what another tool manages is not changed", async () => {
+    const metadata = { labels: { "kustomize.toolkit.fluxcd.io/name": "platform" } };
+    for (const path of [`${SECRETS}/account`, `${CLASSES}/production`]) {
+      await cluster.request("PATCH", path, { metadata });
+    }
+    await refused(`server remove production ${one} --lost`, "Flux");
+    await refused("import production legacy", "Flux");
+    assert(!JSON.stringify(await cluster.request("GET", CLASSES)).includes("legacy"));
+  });
+  await step("the SQL of an import quotes any name", async () => {
+    const name = `a'"\\$$;b`;
+    await sql(first, "CREATE ROLE legacy");
+    await sql(first, `CREATE DATABASE ${identifier(name)} OWNER legacy`);
+    await sql(first, postgresImportSql(name, OPERATOR.user).join("\n"));
+    await sql(first, "SET ROLE legacy", OPERATOR);
+  });
+});

@@ -1,0 +1,47 @@
+/** Tests the checks of the administrator's commands. @module */
+import { assert, assertEquals } from "@std/assert";
+import type { ClassServer } from "../../../src/api/class_schema.ts";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
+import { URL_PARTS } from "../../../src/api/server_list.ts";
+import { mysqlImportSql } from "../../../src/plugin/admin/import_sql.ts";
+import { managingTool } from "../../../src/plugin/admin/managing_tool.ts";
+import { reasonsToKeep } from "../../../src/plugin/admin/remove.ts";
+import { urlOptions } from "../../../src/providers/sql/definition.ts";
+
+const EMPTY: ClassServer = { address: "a:1", identity: "1", reachable: true, held: [] };
+
+function mayRemove(server: Partial<ClassServer>, status: object = {}, ...others: ClassServer[]): boolean {
+  const resource = { metadata: { namespace: "shop", name: "orders" }, status } as ExternalDatabase;
+  return reasonsToKeep("a:1", [{ ...EMPTY, ...server }, ...others], [resource]).length === 0;
+}
+
+Deno.test("a server may be removed only if it is known to be empty, or its primary stays", () => {
+  assert(mayRemove({}, { providerId: "2/db" }));
+  assert(mayRemove({ message: "standby" }, { providerId: "1/db" }, { ...EMPTY, address: "b:1" }));
+  assert(!mayRemove({}, { providerId: "1/db" }, { ...EMPTY, address: "b:1", message: "standby" }));
+  for (const state of ["Live", "Retained", "Deleted", "Moved", "Unreadable"] as const) {
+    assert(!mayRemove({ held: [{ id: "1/db", state }] }), state);
+  }
+  assert(!mayRemove({ held: undefined }));
+  assert(!mayRemove({ message: "records are lost" }));
+  assert(!mayRemove({}, { internal: { server: "1" } }));
+  assert(!mayRemove({}, { providerId: "2/db", leftBehind: [{ providerId: "1/db" }] }));
+  assert(!mayRemove({}, { transfer: { phase: "Filling", source: { providerId: "2/db" }, target: "1/db" } }));
+});
+
+Deno.test("an owner or a tool's mark makes an object managed, but kubectl apply does not", () => {
+  assert(
+    managingTool({ ownerReferences: [{ apiVersion: "v1", kind: "SealedSecret", name: "a", uid: "1" }] }),
+  );
+  assert(managingTool({ labels: { "app.kubernetes.io/managed-by": "Helm" } }));
+  assert(managingTool({ annotations: { "argocd.argoproj.io/tracking-id": "a" } }));
+  assert(!managingTool({ annotations: { "kubectl.kubernetes.io/last-applied-configuration": "{}" } }));
+});
+
+Deno.test("the plugin knows every class parameter that conflicts with a list", () => {
+  assertEquals(Object.keys(urlOptions.shape).filter((key) => !URL_PARTS.includes(key)), []);
+});
+
+Deno.test("the grant for a MySQL import matches only one database", () => {
+  assertEquals(mysqlImportSql("a_%`", "op"), ["GRANT ALL ON `a\\_\\%```.* TO `op` WITH GRANT OPTION;"]);
+});
