@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { OWN_FIELD_MANAGER } from "../../api/constants.ts";
 import { type Database, ProviderError } from "../../providers/provider.ts";
 import type { Observation } from "../../resource/model/database.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";

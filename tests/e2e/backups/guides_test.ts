@@ -47,6 +47,7 @@ Deno.test("the guides to backups work", async (t) => {
     ...bucket.secret,
     AWS_ENDPOINT_URL: s3.directEndpoint,
     AWS_REGION: "us-east-1",
+    KEY_FILE: `${server.dir}/backups.key`,
     BUCKET: bucket.name,
     KUBECONFIG: kubeconfig,
   };
@@ -106,6 +107,7 @@ Deno.test("the guides to backups work", async (t) => {
       URI: await reader.secret("spare-connection"),
     });
     await reader.assertHasRow("spare");
+    await reader.assertLeftNoSecret(bucket.secret.AWS_SECRET_ACCESS_KEY);
   });
 
   await step("take a backup and open it, and restore the one with the older key", async () => {

@@ -11,6 +11,7 @@ import { applyAll } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
 import { CLASSES, classManifest, classReaches, Namespace, request, until } from "../support/namespace.ts";
 import { manifest, messageOf } from "../support/operator.ts";
+import { installPlugin } from "../support/plugin.ts";
 import { concurrently } from "../support/steps.ts";
 import {
   type Credentials,
@@ -72,12 +73,17 @@ class App {
   }
 
   run(markdown: string, env: object): Promise<void> {
-    const { kubeconfig, kubectlBin } = this.ns.kube;
-    return runDocument(this.ns.name, markdown.replaceAll("edbclass postgres", `edbclass ${this.className}`), {
-      directory: this.dir,
-      env: { ...shellEnv(dirname(kubectlBin)), KUBECONFIG: kubeconfig, ...env },
-      prelude: `kubectl() { command kubectl -n ${this.ns.name} "$@"; }`,
-    });
+    const { kubeconfig, kubectlBin, dir } = this.ns.kube;
+    return runDocument(
+      this.ns.name,
+      markdown.replaceAll(/(edbclass|import) postgres/g, `$1 ${this.className}`),
+      {
+        directory: this.dir,
+        env: { ...shellEnv(`${dir}/bin`, dirname(kubectlBin)), KUBECONFIG: kubeconfig, ...env },
+        prelude:
+          `kubectl() { if [ $1 = edb ]; then command kubectl "$@"; else command kubectl -n ${this.ns.name} "$@"; fi; }`,
+      },
+    );
   }
 
   /** Follows the migration guide, with this resource's names. */
@@ -146,6 +152,7 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
     stack.use(startOperator(kube.kubeconfig, ["--poll-interval=10s", "--call-timeout=10s"]));
   const operators = await Promise.all([old, next].map(async (kube) => {
     await installCrd(kube);
+    await installPlugin(kube.dir);
     await applyAll(
       kube,
       servers.flatMap((server) => [
