@@ -39,10 +39,7 @@ export class ServerTracker {
   #reported: readonly ServerStatus[] | undefined;
   #reviewed: readonly ServerStatus[] | undefined;
   /** For each listed server that a poll has read, by identity, the managed databases on it and their number. */
-  readonly #databaseCounts = new Map<
-    string | undefined,
-    { databases: number; held: HeldDatabase[] | undefined }
-  >();
+  readonly #databaseCounts = new Map<string | undefined, { databases: number; held?: HeldDatabase[] }>();
   /** The identities of the servers that the last poll read. */
   #lastRead: ReadonlySet<string | undefined> | undefined;
 
@@ -80,13 +77,9 @@ export class ServerTracker {
     for (const server of read) {
       const count = (items: readonly { id?: string | undefined }[]) =>
         items.filter(({ id = "" }) => serverOf(id) === server).length;
-      // A list from before the cordon can lack databases, and the server's removal relies on this one.
-      const isOpen = this.#reported?.some(({ identity, cordoned, spare }) =>
-        identity === server && !cordoned && !spare
-      );
       this.#databaseCounts.set(server, {
         databases: count(all) + count(allUnreadable),
-        held: isOpen ? undefined : heldBy(server, list),
+        held: heldBy(server, list),
       });
     }
     this.#review();
@@ -114,8 +107,10 @@ export class ServerTracker {
 
   #withCounts(servers: readonly ServerStatus[]): ServerView[] {
     const counts = this.#databaseCounts;
-    for (const known of counts.keys()) {
+    for (const [known, count] of counts) {
       if (!servers.some(({ identity }) => identity === known)) counts.delete(known);
+      // A list from before a cordon can lack databases, and the server's removal relies on it.
+      if (!servers.some(({ identity, cordoned }) => identity === known && cordoned)) delete count.held;
     }
     return servers.map((server) => ({
       ...server,

@@ -13,9 +13,12 @@ import type { Invocation } from "../arguments.ts";
 import { readHidden } from "../programs.ts";
 import { awaitCheck, readForEdit, revert, writeLines } from "./server_secret.ts";
 
+/** How long the operator may retry a server that does not respond. Its first check can simply be slow. */
+const PATIENCE_MS = 20_000;
+
 /** Throws unless the server works. */
 export async function addServer(invocation: Invocation): Promise<void> {
-  const { name, replace, print } = invocation;
+  const { name, replace, print, clock, timeoutMs } = invocation;
   const { stored, format, lines, servers } = await readForEdit(invocation);
   const example = `${format.schemes[0]}://USER:PASSWORD@HOST:${format.defaultPort}`;
   const url = (await readHidden(`URL, as in ${example} (not shown): `)).trim();
@@ -36,7 +39,12 @@ export async function addServer(invocation: Invocation): Promise<void> {
     listed ? lines.with(index, withOptionsOf(listed, url)) : [...lines, url],
   );
   print(`Waiting for the operator to check ${address}.`);
-  const status = await awaitCheck(invocation, written);
+  const giveUpAt = clock.monotonic() + Math.min(PATIENCE_MS, timeoutMs / 2);
+  const status = await awaitCheck(
+    invocation,
+    written,
+    (status) => !isSilent(status, address) || clock.monotonic() >= giveUpAt,
+  );
   const obstacle = obstacleIn(status, address);
   if (obstacle !== undefined) {
     print(sentence(obstacle));
@@ -50,6 +58,11 @@ export async function addServer(invocation: Invocation): Promise<void> {
     throw new Error(`${address} is now listed, but is not ready. ${sentence(message)}`);
   }
   print(`${address} works, and is in the class ${name}. Its version is ${version}.`);
+}
+
+function isSilent({ servers = [], conditions = [] }: ClassStatus, address: string): boolean {
+  return !servers.some((each) => each.address === address && each.reachable) &&
+    conditions.some(({ reason }) => reason === "ProviderUnavailable");
 }
 
 /** A new password must not undo a cordon, or weaken the TLS mode. */

@@ -22,7 +22,9 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
   const url = second.urlOf({ ...OPERATOR, password: PASSWORD });
   const initial = { servers: `# Ours\n\n ${first.urlOf(OPERATOR)}?sslmode=disable\n`, note: "kept" };
   const both = { ...initial, servers: `${initial.servers}${url}\n` };
-  await using cluster = await TestCluster.start({ provider: "postgres" }, initial);
+  await using cluster = await TestCluster.open();
+  await cluster.addClass({ provider: "postgres" }, initial);
+  await cluster.restart({ callTimeout: "60s" });
   cluster.version = "17";
   const bin = await installPlugin(cluster.dir);
   const env = { ...shellEnv(bin, dirname(await findBinary("kubectl"))), KUBECONFIG: cluster.kubeconfig };
