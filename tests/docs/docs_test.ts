@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { assert, assertEquals } from "@std/assert";
 import project from "../../deno.json" with { type: "json" };
-import { ANNOTATION, TAG } from "../../src/api/constants.ts";
+import { ANNOTATION, OWN_FIELD_MANAGER, TAG } from "../../src/api/constants.ts";
 import { parseRoute } from "../../src/dashboard/ui/route.ts";
 import { rdsParametersSchema } from "../../src/providers/aws-rds/parameters.ts";
 import { PAGES } from "../../tools/reference/mod.ts";
@@ -19,6 +19,10 @@ const DOCUMENTS = [
   ...filesIn("deploy", ".md"),
   ...filesIn("docs", ".md"),
 ];
+
+const SOURCES = ["src", "deploy", "crds", "examples", "bench", "tools", "tests"]
+  .flatMap((folder) => filesIn(folder, ""))
+  .filter((path) => /\.(tsx?|html|yaml|json|txt|tpl|sh)$/.test(path));
 
 /** Asserts that the first group of every match of `pattern` is valid, in all documents. */
 async function assertAllValid(
@@ -68,10 +72,7 @@ Deno.test("relative links point to existing files and headings", async () => {
 });
 
 Deno.test("messages, alerts, the chart, the dashboards and comments name existing pages and headings", async () => {
-  const sources = ["src", "deploy", "crds", "examples", "bench", "tools", "tests"]
-    .flatMap((folder) => filesIn(folder, ""))
-    .filter((path) => /\.(tsx?|html|yaml|json|txt|tpl|sh)$/.test(path));
-  await assertAllValid(/\b((?:docs\/[\w/-]+|[A-Z]+)\.md(?:#[\w-]+)?)/g, exists, sources);
+  await assertAllValid(/\b((?:docs\/[\w/-]+|[A-Z]+)\.md(?:#[\w-]+)?)/g, exists, SOURCES);
 });
 
 Deno.test("the dashboard's fixed links lead to its views, or to documented paths of its server", async () => {
@@ -131,4 +132,18 @@ Deno.test("the documented IAM policy allows exactly the RDS calls that the provi
 Deno.test("every task page has an end-to-end test", async () => {
   const tests = (await Promise.all(filesIn("tests/e2e", ".ts").map(read))).join("\n");
   assertEquals(filesIn("docs/tasks", ".md").filter((guide) => !tests.includes(`"${guide}"`)), []);
+});
+
+Deno.test("recommended changes name a field manager, because Flux removes the fields of kubectl's own", async () => {
+  // These change no stored object, or set nothing that Flux could remove.
+  const exempt = /--local|--subresource=status|"finalizers":null/;
+  await assertAllValid(
+    /\b(kubectl (?:-n \S+ )?(?:annotate|label|patch|edit) .*)/g,
+    (command) => command.includes(OWN_FIELD_MANAGER) || exempt.test(command),
+    [...filesIn("docs/tasks", ".md"), ...filesIn("docs/reference", ".md")],
+  );
+});
+
+Deno.test("nothing calls PostgreSQL and MySQL by the name of Microsoft's product", async () => {
+  await assertAllValid(/\b(SQL[\s*/]+servers?)\b/g, () => false, [...DOCUMENTS, ...SOURCES]);
 });

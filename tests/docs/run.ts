@@ -2,7 +2,8 @@
  * Runs the commands in a guide.
  *
  * All `sh` blocks run in one shell. A `text` block after an `sh` block lists lines that the commands must print,
- * where `…` matches any text. Other blocks, including `shell` blocks, are ignored.
+ * where `…` matches any text. A `console` block is a whole output of `kubectl edb status`, whose outline must match.
+ * Other blocks, including `shell` blocks, are ignored.
  *
  * @module
  */
@@ -38,11 +39,22 @@ export async function runDocument(name: string, markdown: string, options: Shell
   const outputs = shell.output().split(SEPARATOR);
   for (const [index, { line, next }] of steps.entries()) {
     assert(index < outputs.length - 1, `${name}:${line} failed or timed out:\n${outputs[index]}`);
-    if (next?.language !== "text") continue;
-    for (const expected of next.text.trim().split("\n")) {
+    for (const expected of next === undefined ? [] : expectedLines(next)) {
       assertMatch(outputs[index]!, linePattern(expected), `${name}:${line} printed unexpected output`);
     }
   }
+}
+
+function expectedLines({ language, text }: { language: string; text: string }): string[] {
+  const lines = text.trim().split("\n");
+  if (language === "text") return lines;
+  if (language !== "console") return [];
+  // Names, times and sizes differ in each run, and the usage and Events can arrive late.
+  return lines.flatMap((line) => {
+    if (/^(Ready|BackedUp):/.test(line)) return line;
+    const [outline] = /^(?!Usage)\w+:|^(?!LAST SEEN)[A-Z ]+$/.exec(line) ?? [];
+    return outline === undefined ? [] : `${outline}…`;
+  });
 }
 
 function linePattern(line: string): RegExp {

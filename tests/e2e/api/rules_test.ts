@@ -141,7 +141,7 @@ Deno.test("two field managers each keep their adoption grant", async () => {
 
 Deno.test("the copy guide's grant for a second team keeps the first team's", async () => {
   const guide = await Deno.readTextFile(
-    new URL("../../../docs/tasks/developer/copy-and-restore.md", import.meta.url),
+    new URL("../../../docs/tasks/administrator/share-between-namespaces.md", import.meta.url),
   );
   const [, flags, patch] = /kubectl patch edbclass postgres (.*) <<EOF\n([^]*?)EOF/.exec(guide)!;
   await request(kube, "POST", CLASSES, rdsClass(ns.name, {}));

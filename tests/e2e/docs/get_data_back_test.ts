@@ -20,7 +20,8 @@ import {
 } from "../workload/servers.ts";
 import { assertRefused } from "../support/refusals.ts";
 
-const SECTIONS = (await read("docs/tasks/developer/get-data-back.md")).split(/^## /m);
+const PAGES = ["docs/tasks/developer/get-data-back.md", "docs/tasks/administrator/reclaim-databases.md"];
+const SECTIONS = (await Promise.all(PAGES.map(read))).flatMap((page) => page.split(/^## /m));
 const MIGRATION = await readSection("docs/tasks/administrator/migrate.md", "Migrate to another cluster");
 
 /** Each server has a class that is named after its engine. */

@@ -57,7 +57,10 @@ async function withOrders(kube: Kube, server: Server, namespace: string, fields:
     },
     async follow(page: string, heading: string) {
       const section = (await read(page)).split(/^## /m).find((text) => text.startsWith(heading))!;
-      const commands = section.replaceAll("edbclass postgres", `edbclass ${engine}`).replaceAll(
+      const commands = section.replaceAll("cart", "orders").replaceAll(
+        "edbclass postgres",
+        `edbclass ${engine}`,
+      ).replaceAll(
         "store",
         `store-${engine}`,
       );
@@ -131,7 +134,7 @@ Deno.test("following the advice about manifests loses no data", async (t) => {
       await app.assertRow(1, "reader");
       const store = new Namespace(kube, `store-${server.engine}`);
       await store.kubectl(`create namespace ${store.name}`);
-      await app.follow(GITOPS, "Move a resource");
+      await app.follow("docs/tasks/administrator/share-between-namespaces.md", "Move a resource");
       await app.assertRow(1, "login", store);
       for (const old of ["login", "reader"]) await assertRefused(app.sql("SELECT 1", old), "login refused");
     },

@@ -29,6 +29,11 @@ export class Reader {
     await runDocument(`${page} ${heading ?? ""}`, this.fillIn(text), { ...this.shell, env });
   }
 
+  /** Returns a reader in the same folder who has other rights. */
+  withKubeconfig(KUBECONFIG: string): Reader {
+    return new Reader({ ...this.shell, env: { ...this.shell.env, KUBECONFIG } }, this.fillIn);
+  }
+
   async run(script: string): Promise<string> {
     const { directory: cwd, env } = this.shell;
     return (await succeeds(run("bash", ["-ec", this.fillIn(script)], { cwd, env }))).trim();
@@ -44,11 +49,6 @@ export class Reader {
 
   async ready(name = "orders"): Promise<void> {
     await this.run(`kubectl wait --for=condition=Ready edb/${name} --timeout=60s`);
-  }
-
-  async applyAgain(): Promise<void> {
-    await this.run("kubectl apply -f manifests/");
-    await this.ready();
   }
 
   async assertHasRow(target = "orders"): Promise<void> {
@@ -114,7 +114,7 @@ export async function deleteAndUndo(reader: Reader): Promise<void> {
     const uri = await reader.secret();
     await reader.follow(DELETE, heading);
     assertEquals(await logsIn(uri), staysOpen);
-    await reader.applyAgain();
+    await reader.follow(DELETE, "Start again");
     await reader.assertHasRow();
   }
 }
@@ -122,7 +122,7 @@ export async function deleteAndUndo(reader: Reader): Promise<void> {
 /** Checks that erased data does not come back. */
 export async function erase(reader: Reader): Promise<void> {
   await reader.follow(DELETE, "Erase the data now");
-  await reader.applyAgain();
+  await reader.follow(DELETE, "Start again");
   await reader.assertIsEmpty();
 }
 

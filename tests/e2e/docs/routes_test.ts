@@ -1,6 +1,6 @@
 /**
- * Follows the administrator's route and then the developer's, in the order of the index, on one cluster. The chart
- * is installed on a real API server, and the operator and its Jobs run as local processes.
+ * Follows the administrator's route in the order of the index, and then the developer's guides in reverse, with only the
+ * role `edit`. The chart is installed on a real API server. The operator and its Jobs are local processes.
  *
  * @module
  */
@@ -18,14 +18,24 @@ import { Namespace, until } from "../support/namespace.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { inOrder } from "../support/steps.ts";
-import { createAndConnect, deleteAndUndo, manageUsers, Reader, startEmpty, troubleshoot } from "./reader.ts";
+import { addTenants } from "../support/tenants.ts";
+import {
+  createAndConnect,
+  deleteAndUndo,
+  erase,
+  manageUsers,
+  Reader,
+  startEmpty,
+  troubleshoot,
+} from "./reader.ts";
 
 const SETUP = "docs/tasks/administrator/set-up-server.md";
 const IMPORT = "docs/tasks/administrator/import.md";
 const PRODUCTION = "docs/tasks/administrator/prepare-for-production.md";
 const MOVE = "docs/tasks/administrator/move-databases.md";
+const RECLAIM = "docs/tasks/administrator/reclaim-databases.md";
+const SHARE = "docs/tasks/administrator/share-between-namespaces.md";
 const COPY = "docs/tasks/developer/copy-and-restore.md";
-const DELETE = "docs/tasks/developer/delete.md";
 const GET_BACK = "docs/tasks/developer/get-data-back.md";
 const GITOPS = "docs/tasks/developer/gitops.md";
 const PASSWORD = "operator-0123456789";
@@ -35,10 +45,16 @@ async function blockWith(page: string, words: string): Promise<string> {
   return codeBlocks(await read(page)).find(({ text }) => text.includes(words))!.text;
 }
 
-/** Returns the pages of a numbered list in the index. */
+/** Returns the pages of a list in the index. */
 async function route(heading: string): Promise<string[]> {
   const list = await readSection("docs/README.md", heading);
-  return [...list.matchAll(/^\d+\. \[.*?\]\((.*?)\)/gm)].map(([, link]) => `docs/${link}`);
+  return [...list.matchAll(/^(?:\d+\.|-) \[.*?\]\((.*?)\)/gm)].map(([, link]) => `docs/${link}`);
+}
+
+/** Returns the variable that selects the newest restore point of a kind. */
+async function newest(reader: Reader, kind: string): Promise<{ POINT: string }> {
+  const [, point] = (await reader.run("kubectl edb status orders")).match(`\n(\\S+) +${kind} +\\d`)!;
+  return { POINT: point! };
 }
 
 Deno.test("the administrator's and the developer's guides work one after another", async (t) => {
@@ -85,11 +101,6 @@ Deno.test("the administrator's and the developer's guides work one after another
   }
   const grant = async (name: string) =>
     await reader.run((await blockWith(IMPORT, "ENTRY=")).replaceAll("legacy", name));
-  /** Restores the newest point of a kind, with the guide's command. */
-  async function restoreNewest(kind: string) {
-    const [, point] = (await reader.run("kubectl edb status orders")).match(`\n(db_\\w+) +${kind} `)!;
-    await reader.follow(COPY, "Go back further", { POINT: point! });
-  }
 
   await step("set up a server", async () => {
     await sql(server, createLogin);
@@ -140,79 +151,90 @@ Deno.test("the administrator's and the developer's guides work one after another
     );
   });
 
-  await step("create and connect", () => createAndConnect(reader));
-  await step("add a user and rotate passwords", () => manageUsers(reader));
-  await step("copy and restore", async () => {
-    await reader.follow(COPY, "Make a copy");
-    await reader.query("UPDATE orders SET id = 2");
-    await reader.follow(COPY, "Restore");
-    await reader.assertHasRow();
-    await reader.follow(COPY, "Undo a restore");
-    assertEquals(await reader.query("TABLE orders"), "2");
-    await reader.follow(COPY, "See what happened");
-    await restoreNewest("Replaced");
-    await reader.assertHasRow();
-    await reader.follow(COPY, "Copy with a manifest");
-    assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
-  });
-  await step("troubleshoot", () => troubleshoot(reader));
-  await step("delete and undo", async () => {
-    await deleteAndUndo(reader);
-    // The data that the restore replaced is still promised, so the database is only locked.
-    await ns.patch("orders", { spec: { deletionPolicy: "Delete", recoveryWindow: "0s" } });
-    await reader.run("kubectl edb reconcile orders");
-    const [{ purgeAt } = {}] = (await ns.get("orders"))!.status!.replaced!;
-    assertStringIncludes(await reader.run("kubectl edb status orders"), `until ${purgeAt}`);
-    await reader.follow(DELETE, "Erase the data now");
-    await reader.applyAgain();
-    await reader.assertHasRow();
+  assertEquals([...reader.pages], await route("For administrators"));
+
+  const developer = reader.withKubeconfig(await addTenants(kube, "default"));
+  await assertRejects(() => developer.run("kubectl get edbclass"), Error, "Forbidden");
+  await step("create and connect", () => createAndConnect(developer));
+  await step("rename a resource", async () => {
+    await developer.follow(GITOPS, "Add a manifest");
+    await developer.query("CREATE TABLE orders AS SELECT 1", "cart");
+    const uri = await developer.secret("cart-connection");
+    await developer.follow(GITOPS, "Rename a resource");
+    assertEquals(await developer.secret("shop-connection"), uri);
+    await developer.assertHasRow("shop");
   });
   await step("get data back", async () => {
-    await reader.query("DROP TABLE orders");
-    await reader.follow(GET_BACK, "A table was dropped");
-    await reader.assertHasRow();
-    await sql(server, `DROP DATABASE ${await reader.secret("orders-connection", "database")} WITH (FORCE)`);
-    await assertRejects(() => reader.run("kubectl edb reconcile orders"), Error, "was not found");
-    await reader.follow(GET_BACK, "The database is missing");
+    await developer.run("kubectl edb copy orders");
+    const copy = await newest(developer, "Copy");
+    await developer.query("DROP TABLE orders");
+    await developer.follow(GET_BACK, "A table was dropped", copy);
+    await developer.assertHasRow();
+    await sql(
+      server,
+      `DROP DATABASE ${await developer.secret("orders-connection", "database")} WITH (FORCE)`,
+    );
+    await assertRejects(() => developer.run("kubectl edb reconcile orders"), Error, "was not found");
+    await developer.follow(GET_BACK, "The database is missing");
     // The newest point is the data without the table, so choose another, as the guide says.
-    const [advised] = (await reader.run("kubectl edb status orders")).match(/kubectl edb restore [^"]+/)!;
-    await reader.run(`${advised.replace(/db_replaced__\w+/, "orders-before")} --yes`);
-    await reader.assertHasRow();
-    await reader.run("kubectl delete edb orders");
-    await reader.follow(GET_BACK, "A resource was deleted");
-    await reader.ready();
-    await reader.assertHasRow();
-    await startEmpty(reader);
+    const [advised] = (await developer.run("kubectl edb status orders")).match(/kubectl edb restore [^"]+/)!;
+    await developer.run(`${advised.replace(/db_replaced__\w+/, copy.POINT)} --yes`);
+    await developer.assertHasRow();
+    await developer.run("kubectl delete edb orders");
+    await developer.follow(GET_BACK, "A resource was deleted");
+    await developer.ready();
+    await developer.assertHasRow();
+    await startEmpty(developer);
   });
-  await step("rename the resource, and move it to another namespace", async () => {
-    const uri = await reader.secret();
-    await reader.follow(GITOPS, "Rename a resource");
-    assertEquals(await reader.secret("shop-connection"), uri);
-    await reader.assertHasRow("shop");
+  await step("delete and undo", () => deleteAndUndo(developer));
+  await step("troubleshoot", () => troubleshoot(developer));
+  await step("copy and restore", async () => {
+    await developer.follow(COPY, "Make a copy");
+    await developer.query("UPDATE orders SET id = 2");
+    await developer.follow(COPY, "Restore");
+    await developer.assertHasRow();
+    await developer.follow(COPY, "Undo a restore");
+    assertEquals(await developer.query("TABLE orders"), "2");
+    await developer.follow(COPY, "See what happened");
+    await developer.follow(COPY, "Go back further", await newest(developer, "Replaced"));
+    await developer.assertHasRow();
+    await developer.follow(COPY, "Copy with a manifest");
+    assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
+  });
+  await step("add a user and rotate passwords", () => manageUsers(developer));
+  await step("erase the database, its replaced data and its copy", async () => {
+    const names = [
+      await developer.secret("orders-connection", "database"),
+      await developer.secret("orders-before-connection", "database"),
+      (await newest(developer, "Replaced")).POINT,
+    ];
+    const select = `SELECT 1 FROM pg_database WHERE datname = ANY('{${names}}')`;
+    assertEquals((await sql(server, select)).length, 3);
+    await erase(developer);
+    assertEquals(await sql(server, select), []);
+  });
+  const [first, ...others] = await route("For application developers");
+  assertEquals([...developer.pages], [first, ...others.toReversed()]);
+
+  await step("copy and move a resource to another namespace", async () => {
     await reader.run("kubectl create namespace store");
-    await reader.follow(GITOPS, "Move a resource to another namespace");
+    await reader.follow(SHARE);
     await reader.assertHasRow("shop -n store");
   });
   await step("get data back after that namespace is deleted", async () => {
     await reader.run("kubectl patch edbclass postgres --type=merge -p 'spec: {adoption: []}'");
     await reader.run("kubectl delete namespace store; kubectl create namespace store");
-    await reader.follow(GET_BACK, "A namespace was deleted");
+    await reader.follow(RECLAIM, "A namespace was deleted");
     await reader.ready("shop -n store");
     await reader.assertHasRow("shop -n store");
   });
 
-  assertEquals([...reader.pages], [
-    ...await route("For administrators"),
-    ...await route("For application developers"),
-  ]);
-
   await step("move one database, drain the first server, and remove it", async () => {
-    await ns.provision("orders", { version: "15", ifExists: "Create" });
     await reader.query("CREATE TABLE moved AS SELECT 7");
     await reader.follow(MOVE, "Move one database");
     await reader.query("DROP TABLE moved");
     await reader.follow(MOVE, "Go back after a move");
-    await restoreNewest("Moved");
+    await reader.follow(COPY, "Go back further", await newest(reader, "Moved"));
     await reader.follow(MOVE, "Move an imported database");
     await reader.run("kubectl delete edb billing");
     // The guide to renaming has set this field, and the table of refusals says to remove it.

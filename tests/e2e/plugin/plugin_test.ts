@@ -10,13 +10,14 @@ import { newServer, OPERATOR, serveTls } from "../postgres/support.ts";
 import { makeCertificates } from "../support/certificates.ts";
 import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
-import { freshNamespace, type Kube, startKube } from "../support/kube.ts";
+import { freshNamespace, startKube } from "../support/kube.ts";
 import { startMysql } from "../support/mysql.ts";
 import { until } from "../support/namespace.ts";
 import { apply, manifest, read } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { type Output, run } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
+import { addTenants } from "../support/tenants.ts";
 
 const USERS = [{ name: "reports", access: "ReadOnly" }];
 
@@ -38,6 +39,7 @@ Deno.test("kubectl edb", async (t) => {
   ]);
   const operator = stack.use(startOperator(kube.kubeconfig));
 
+  await applyAll(kube, (await renderRbac()).filter(({ kind }) => kind === "ClusterRole"));
   const env = { ...shellEnv(bin, dirname(kube.kubectlBin)), KUBECONFIG: await addTenants(kube, namespace) };
   const edb = (line: string, ...args: string[]) =>
     run("kubectl", ["edb", ...line.split(" "), ...args], { env, timeoutMs: 150_000 });
@@ -200,30 +202,4 @@ function classOf(provider: string, servers: string, dir: string): object[] {
     { apiVersion: "v1", kind: "Secret", metadata, stringData },
     { apiVersion: API_VERSION, kind: CLASS_KIND, metadata: { name: provider }, spec },
   ];
-}
-
-/**
- * Returns a kubeconfig whose current context has the role `edit` in the namespace. Its context `viewer` has
- * `view` there, but selects no namespace.
- */
-async function addTenants(kube: Kube, namespace: string): Promise<string> {
-  await applyAll(kube, (await renderRbac()).filter(({ kind }) => kind === "ClusterRole"));
-  const admin = (...args: string[]) => succeeds(kube.kubectl(...args));
-  // The test cluster does not run the controller that aggregates roles.
-  for (const [role, users] of Object.entries({ view: ["viewer", "editor"], edit: ["editor"] })) {
-    const selector = `--selector=rbac.authorization.k8s.io/aggregate-to-${role}=true`;
-    const parts = await admin("get", "clusterroles", selector, "-o=jsonpath={.items[*].metadata.name}");
-    for (const part of parts.split(" ")) {
-      const subjects = users.map((user) => `--user=${user}`);
-      await admin("create", "rolebinding", part, "-n", namespace, `--clusterrole=${part}`, ...subjects);
-    }
-  }
-  const config = JSON.parse(await admin("config", "view", "--raw", "-o=json"));
-  config.users = ["editor", "viewer"].map((name) => ({ name, user: { ...config.users[0].user, as: name } }));
-  config.contexts = [
-    { name: "test", context: { cluster: "test", user: "editor", namespace } },
-    { name: "viewer", context: { cluster: "test", user: "viewer" } },
-  ];
-  await Deno.writeTextFile(`${kube.dir}/tenants`, JSON.stringify(config));
-  return `${kube.dir}/tenants`;
 }

@@ -11,7 +11,7 @@ import { findBinary } from "../support/kube.ts";
 import { connect, startMysql } from "../support/mysql.ts";
 import { CLASSES, RESOURCES, TestCluster } from "./cluster.ts";
 
-const GUIDE = "docs/tasks/developer/get-data-back.md";
+const GUIDE = "docs/tasks/administrator/reclaim-databases.md";
 
 type Secret = Partial<Record<string, string>>;
 
