@@ -4,7 +4,7 @@ metadata:
   name: storefront
 spec:
   engine: postgres
-  version: "16"
+  version: "14" # Or the nearest newer version that a server has
   sizeGb: 20
   connectionSecretRef:
     labels:

@@ -4,5 +4,5 @@ metadata:
   name: my-database
 spec:
   engine: postgres
-  version: "16"
+  version: "14" # Or the nearest newer version that a server has
   sizeGb: 20

@@ -5,7 +5,7 @@ metadata:
   name: payments
 spec:
   engine: postgres
-  version: "16"
+  version: "14" # Or the nearest newer version that a server has
   sizeGb: 20
   rotation:
     interval: 720h

@@ -6,7 +6,7 @@ metadata:
   name: sales
 spec:
   engine: postgres
-  version: "16"
+  version: "14" # Or the nearest newer version that a server has
   sizeGb: 20
   users:
     - name: reporting

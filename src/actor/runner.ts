@@ -322,6 +322,13 @@ export class ActorRunner implements Host {
     if (now >= this.#unreadAt) this.resync();
   }
 
+  /** Crashes the actor for the demo, unless it has finished or a mutation is in flight. Returns whether it did. */
+  crash(error: Error): boolean {
+    if (this.finished || this.busy) return false;
+    this.#crashed(error);
+    return true;
+  }
+
   /** Stops the actor for good. */
   stop(): void {
     this.#stopActor();

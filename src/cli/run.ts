@@ -32,6 +32,9 @@ const DEMO_DIRECTORY = ".demo";
 
 const DEMO_TOOLS = {
   kubectl: () => import("../demo/tools/kubectl.ts"),
+  edb: () => import("../demo/tools/edb.ts"),
+  crash: () => import("../demo/tools/crash.ts"),
+  "lose-server": () => import("../demo/tools/lose_server.ts"),
   psql: () => import("../demo/tools/psql.ts"),
   console: () => import("../demo/tools/console.ts"),
 };
@@ -49,8 +52,7 @@ export async function run(
       await stderr(invocation.text);
       return EXIT_USAGE;
     }
-    await dispatch(invocation, stdout);
-    return 0;
+    return await dispatch(invocation, stdout) ?? 0;
   } catch (error) {
     await stderr(`error: ${describeFailure(error)}\n`);
     return EXIT_FAILED;
@@ -61,7 +63,7 @@ export async function run(
 async function dispatch(
   invocation: Exclude<Invocation, { command: "usage" }>,
   print: Output["stdout"],
-): Promise<void> {
+): Promise<number | void> {
   switch (invocation.command) {
     case "help":
       return await print(invocation.text);

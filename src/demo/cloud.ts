@@ -1,5 +1,5 @@
 /**
- * Where the demo's databases live: a simulated cloud and, if it can be downloaded, a PostgreSQL server.
+ * Where the demo's databases live: a simulated cloud and, if PostgreSQL can be downloaded, two servers.
  *
  * @module
  */
@@ -7,10 +7,8 @@ import type { Clock } from "../util/clock.ts";
 import type { Random } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
 import { SimulatedCloud } from "../providers/simulated/cloud.ts";
-import { type PostgresServer, startPostgres } from "./postgres/server.ts";
-
-/** The version of the demo's server. The samples and the examples ask for it. */
-export const POSTGRES_VERSION = "16";
+import { type Clients, findClients, INSTALL_CLIENTS, USUAL_VERSION } from "./postgres/clients.ts";
+import { ServerPair } from "./postgres/pair.ts";
 
 /** Options of {@linkcode openDemoCloud}. */
 export interface DemoCloudOptions {
@@ -21,9 +19,11 @@ export interface DemoCloudOptions {
 /** The services that host the demo's databases. */
 export interface DemoCloud {
   readonly simulated: SimulatedCloud;
-  /** The server of the default class. Without it, the default class uses the simulated cloud. */
-  readonly postgres?: PostgresServer | undefined;
-  /** Why the server could not be started. */
+  /** The servers of the default class. Without them, the default class uses the simulated cloud. */
+  readonly postgres?: ServerPair | undefined;
+  /** The client programs for those servers. Without them, the class has no backups. */
+  readonly clients?: Clients | undefined;
+  /** Why the servers could not be started. */
   readonly fallbackReason?: string | undefined;
 }
 
@@ -49,12 +49,25 @@ export async function openDemoCloud(
   if (options.cloud === "simulated") return { simulated };
   try {
     await checkPermissions();
-    await print(`Downloading and starting PostgreSQL ${POSTGRES_VERSION}...\n\n`);
-    return { simulated, postgres: await startPostgres(POSTGRES_VERSION, { clock, signal }) };
+    const clients = await findClients(signal);
+    const version = clients?.version ?? USUAL_VERSION;
+    await print(`Downloading PostgreSQL ${version} and starting two servers...\n\n`);
+    return { simulated, clients, postgres: await ServerPair.start(version, { clock, signal }) };
   } catch (error) {
     if (options.cloud === "postgres" || signal.aborted) throw error;
     return { simulated, fallbackReason: messageOf(error) };
   }
+}
+
+/** Returns the servers and their client programs. Throws an error with advice if the demo lacks either. */
+export function requirePostgres(
+  { postgres, clients, fallbackReason = "it was started with --cloud simulated" }: DemoCloud,
+): { postgres: ServerPair; clients: Clients } {
+  if (postgres === undefined) {
+    throw new Error(`This needs PostgreSQL, which the demo does not run: ${fallbackReason}`);
+  }
+  if (clients === undefined) throw new Error(INSTALL_CLIENTS);
+  return { postgres, clients };
 }
 
 /** Checks Deno permissions up front, so that no permission prompt interrupts the demo. */

@@ -1,5 +1,5 @@
 /**
- * The `.demo` directory, which holds the demo's credentials while it runs.
+ * The `.demo` directory, which holds the demo's credentials and backups while it runs.
  *
  * @module
  */
@@ -8,6 +8,8 @@ import { takeLock } from "./lock.ts";
 
 /** An open demo directory. */
 export interface DemoDirectory {
+  /** The path of a folder for backups, which starts empty. */
+  readonly bucket: string;
   /** Writes a file that only the current user can read, and returns its path. */
   write(name: string, text: string): Promise<string>;
   /** Removes the demo's files, and the directory too if it is then empty. */
@@ -36,19 +38,23 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
       `Another demo is using "${path}". Stop it, or run this demo from another directory.`,
     );
   }
-  const written = new Set<string>();
+  const bucket = `${path}/bucket`;
+  await removePath(bucket); // The key to the backups of a killed demo is gone, and they would block new databases.
+  await Deno.mkdir(bucket, { mode: 0o700 });
+  const written = new Set([bucket]);
   const write = async (name: string, text: string) => {
     const file = `${path}/${name}`;
-    await removeFile(file); // Overwriting would keep an old file's looser permissions.
+    await removePath(file); // Overwriting would keep an old file's looser permissions.
     await Deno.writeTextFile(file, text, { mode: 0o600, createNew: true });
     written.add(file);
     return file;
   };
   return {
+    bucket,
     write,
     async remove() {
-      for (const file of written) await removeFile(file);
-      await removeFile(lockPath);
+      for (const file of written) await removePath(file);
+      await removePath(lockPath);
       lock.close();
       for await (const _ of Deno.readDir(path)) return; // Keep the directory if it has other files.
       await Deno.remove(path);
@@ -56,9 +62,9 @@ export async function openDemoDirectory(path: string, clock: Clock): Promise<Dem
   };
 }
 
-async function removeFile(path: string): Promise<void> {
+async function removePath(path: string): Promise<void> {
   try {
-    await Deno.remove(path);
+    await Deno.remove(path, { recursive: true });
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   }

@@ -5,6 +5,7 @@
  */
 import type { FleetRow } from "../dashboard/server/fleet.ts";
 import type { DemoCloud } from "./cloud.ts";
+import { INSTALL_CLIENTS, USUAL_VERSION } from "./postgres/clients.ts";
 import { alignColumns } from "../util/columns.ts";
 
 /** The URLs and credential files of a running demo. */
@@ -20,11 +21,11 @@ const MAX_ROWS = 20;
 /** The demo command shown to users. It uses npx, so it works even if Deno is not installed. */
 const DEMO = `npx --yes deno@${Deno.version.deno} task -q demo`;
 
-/** Returns the welcome text, which lists the endpoints and some commands to try. */
+/** Returns the welcome text, which lists the endpoints and says how to reach them. */
 export function introduction(endpoints: DemoEndpoints, { postgres, fallbackReason }: DemoCloud): string {
   const { api, kubeconfig, dashboard, cloud, tokenFile } = endpoints;
   const databases = postgres !== undefined
-    ? 'The default class uses a PostgreSQL server on this machine, and the class "simulated" a mock cloud.'
+    ? `The class "demo" has two PostgreSQL ${postgres.version} servers, and "simulated" a mock cloud.`
     : `The databases are simulated${fallbackReason === undefined ? "" : ` (${fallbackReason})`}.`;
   return `ExternalDatabase operator demo. ${databases}
 
@@ -33,39 +34,44 @@ export function introduction(endpoints: DemoEndpoints, { postgres, fallbackReaso
   Metrics          ${dashboard}metrics
   Cloud API        ${cloud}/v1/databases   (token: ${tokenFile})
 
-Open another terminal in this directory and try:
+Open another terminal in this directory, and define these functions. The second sends that terminal's
+kubectl commands to the demo, including any "kubectl edb" command that a message suggests.
 
-  export KUBECONFIG=$PWD/${kubeconfig}
-  kubectl get externaldatabases
-  kubectl describe externaldatabase inventory
-  kubectl patch externaldatabase inventory --type=merge -p '{"spec":{"sizeGb":40}}'
-  kubectl delete externaldatabase analytics
+  demo() { ${DEMO} "$@"; }
+  kubectl() { demo kubectl "$@"; }
 
-If you do not have kubectl, define this substitute first:
-
-  kubectl() { ${DEMO} kubectl "$@"; }
-
-Delete a database directly in the mock cloud, and watch the operator recreate it:
-
-  ${DEMO} console delete catalog
-  kubectl get externaldatabases --watch
-
+To use your own kubectl instead, run: export KUBECONFIG=$PWD/${kubeconfig}
 Press Ctrl-C to stop the demo and delete its data.
 
 `;
 }
 
-/** Explains how to connect to a sample database. */
-export const CONNECT_INSTRUCTIONS = `
-Connect to a database with the credentials in its Secret:
+/** Returns commands to try on the samples. */
+export function suggestions({ postgres, clients }: DemoCloud): string {
+  const rows = [
+    ["demo edb status inventory", "Show a database's health"],
+    ["demo crash inventory", "Crash its actor"],
+    ["demo console delete catalog", "Delete a mock database, which the operator then recreates"],
+  ];
+  if (postgres !== undefined) rows.push(["demo psql inventory 'SELECT version()'", "Run SQL"]);
+  if (clients !== undefined) {
+    rows.push(
+      ["demo edb copy inventory", "Copy a database"],
+      ["demo lose-server inventory", "Destroy its server"],
+    );
+  }
+  const lines = alignColumns(rows).map((line) => `  ${line}`);
+  return `\nFollow docs/tutorials/first-database.md, or try:\n\n${lines.join("")}`;
+}
 
-  psql "$(kubectl get secret inventory-connection -o jsonpath='{.data.uri}' | base64 -d)" -c 'SELECT version()'
-
-With the kubectl plugin (docs/reference/kubectl-plugin.md), that is "kubectl edb connect inventory".
-If you do not have psql:
-
-  ${DEMO} psql inventory 'SELECT version()'
-`;
+/** Says what does not work with this machine's client programs, if anything. */
+export function limitations({ postgres, clients }: DemoCloud): string {
+  if (postgres === undefined) return "";
+  if (clients === undefined) return `\n${INSTALL_CLIENTS}\n`;
+  if (Number(clients.version) >= Number(USUAL_VERSION)) return "";
+  return "\nThe servers have the version of your client programs. " +
+    `Where a guide asks for version "${USUAL_VERSION}", write "${clients.version}".\n`;
+}
 
 /** Formats resources as a table under a heading. */
 export function resourceTable(rows: readonly FleetRow[], heading: string): string {

@@ -4,21 +4,21 @@
  *
  * @module
  */
+import { pathToFileURL } from "node:url";
 import { API_VERSION, CLASS_PLURAL, IS_DEFAULT_CLASS, PLURAL } from "../api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../api/crd.ts";
-import { type DemoCloud, POSTGRES_VERSION } from "./cloud.ts";
+import type { DemoCloud } from "./cloud.ts";
 import { CRDS } from "./kube_api/resources/custom.ts";
 import { pathOf } from "./kube_api/resources/resource.ts";
+import { USUAL_VERSION } from "./postgres/clients.ts";
 import type { DemoClient } from "./tools/tool.ts";
 import { PROVIDERS } from "../providers/index.ts";
 
-const POSTGRES = { engine: "postgres", version: POSTGRES_VERSION };
-
 // Avoid names that the documentation uses, so that applying its examples does not overwrite a sample.
 const SAMPLES = [
-  { name: "inventory", ...POSTGRES, sizeGb: 20 },
+  { name: "inventory", sizeGb: 20 },
   { name: "catalog", className: "simulated", engine: "mysql", version: "8.0", sizeGb: 50 },
-  { name: "analytics", ...POSTGRES, sizeGb: 100 },
+  { name: "analytics", sizeGb: 100 },
 ];
 
 /** Installs the ExternalDatabase and ExternalDatabaseClass CRDs. */
@@ -30,9 +30,14 @@ export async function installCrds(api: DemoClient): Promise<void> {
 
 /**
  * Creates the class `simulated` and, if PostgreSQL runs, the class `demo`. The last one is the default. The Secrets
- * that list the server have the names that examples/postgres.yaml and examples/quickstart/class.yaml refer to.
+ * that list the servers have the names that examples/postgres.yaml and examples/quickstart/class.yaml refer to.
+ * With client programs, `demo` keeps backups in the folder `bucket`.
  */
-export async function createClasses(api: DemoClient, { postgres }: DemoCloud): Promise<void> {
+export async function createClasses(
+  api: DemoClient,
+  { postgres, clients }: DemoCloud,
+  bucket?: string,
+): Promise<void> {
   const createClass = (metadata: object, spec: object) =>
     api.request("POST", `/apis/${API_VERSION}/${CLASS_PLURAL}`, { metadata, spec });
   const asDefault = { annotations: { [IS_DEFAULT_CLASS]: "true" } };
@@ -45,22 +50,33 @@ export async function createClasses(api: DemoClient, { postgres }: DemoCloud): P
   for (const [namespace, name] of [["default", "postgres-servers"], [system, "trial-postgres"]]) {
     await api.request("POST", `/api/v1/namespaces/${namespace}/secrets`, {
       metadata: { name },
-      data: { servers: btoa(postgres.url) },
+      stringData: { servers: postgres.urls.map((url) => `${url}\n`).join("") },
     });
   }
   await createClass({ name: "demo", ...asDefault }, {
     provider: "postgres",
-    credentialsSecretRef: { name: "postgres-servers" },
+    credentialsSecretRef: { namespace: "default", name: "postgres-servers" },
+    backups: clients && bucket && await prepareBackups(api, bucket),
   });
 }
 
+/** Stores a new encryption key, and returns a class's `spec.backups`. */
+async function prepareBackups(api: DemoClient, folder: string): Promise<object> {
+  const { generateX25519Identity } = await import("age-encryption");
+  await api.request("POST", "/api/v1/namespaces/default/secrets", {
+    metadata: { name: "backups" },
+    stringData: { ageIdentity: await generateX25519Identity() },
+  });
+  return { url: pathToFileURL(folder).href, secretRef: { name: "backups" } };
+}
+
 /** Creates sample resources in the `default` namespace. */
-export async function createSamples(api: DemoClient, count: number): Promise<void> {
+export async function createSamples(api: DemoClient, count: number, version = USUAL_VERSION): Promise<void> {
   for (let index = 0; index < count; index++) {
-    const { name, ...spec } = SAMPLES[index] ?? { name: `sample-${index + 1}`, ...POSTGRES, sizeGb: 10 };
+    const { name, ...spec } = SAMPLES[index] ?? { name: `sample-${index + 1}`, sizeGb: 10 };
     await api.request("POST", `/apis/${API_VERSION}/namespaces/default/${PLURAL}`, {
       metadata: { name },
-      spec,
+      spec: { engine: "postgres", version, ...spec },
     });
   }
 }

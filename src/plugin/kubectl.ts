@@ -23,9 +23,21 @@ export class KubectlFailed extends Error {
   }
 }
 
+/** Runs one kubectl command, which prints its own errors. Returns its exit code and its output. */
+export type RunKubectl = (
+  args: readonly string[],
+  input: string | undefined,
+  signal: AbortSignal,
+) => Promise<{ code: number; text: string }>;
+
 /** Runs kubectl with the user's flags. `timeoutMs` limits each run. */
 export class Kubectl {
-  constructor(readonly flags: readonly string[], readonly timeoutMs: number, readonly clock: Clock) {}
+  constructor(
+    readonly flags: readonly string[],
+    readonly timeoutMs: number,
+    readonly clock: Clock,
+    private readonly runKubectl: RunKubectl = runInstalled,
+  ) {}
 
   /** Reads a resource that must exist. */
   async database(name: string): Promise<ExternalDatabase> {
@@ -55,7 +67,12 @@ export class Kubectl {
 
   /** Returns the same access to another namespace. */
   inNamespace(namespace: string): ClusterAccess {
-    return new Kubectl([...this.flags, `--namespace=${namespace}`], this.timeoutMs, this.clock);
+    return new Kubectl(
+      [...this.flags, `--namespace=${namespace}`],
+      this.timeoutMs,
+      this.clock,
+      this.runKubectl,
+    );
   }
 
   /** Creates a resource whose name must be free. */
@@ -119,21 +136,23 @@ export class Kubectl {
 
   #exec(verb: string, args: readonly string[], input?: string): Promise<{ code: number; text: string }> {
     const deadline = { clock: this.clock, ms: this.timeoutMs, action: `kubectl ${verb}` };
-    return withDeadline(deadline, async (signal) => {
-      const child = spawn("kubectl", {
-        args: [verb, ...args],
-        // A credential helper can prompt on the terminal. Piped input is for the database client.
-        stdin: input !== undefined ? "piped" : terminalInput(),
-        stdout: "piped",
-        signal,
-      });
-      if (child === undefined) throw new Error("kubectl is not on the PATH. Install it, and try again.");
-      if (input !== undefined) await new Blob([input]).stream().pipeTo(child.stdin);
-      const { code, stdout } = await child.output();
-      return { code, text: new TextDecoder().decode(stdout) };
-    });
+    return withDeadline(deadline, (signal) => this.runKubectl([verb, ...args], input, signal));
   }
 }
+
+const runInstalled: RunKubectl = async (args, input, signal) => {
+  const child = spawn("kubectl", {
+    args: [...args],
+    // A credential helper can prompt on the terminal. Piped input is for the database client.
+    stdin: input !== undefined ? "piped" : terminalInput(),
+    stdout: "piped",
+    signal,
+  });
+  if (child === undefined) throw new Error("kubectl is not on the PATH. Install it, and try again.");
+  if (input !== undefined) await new Blob([input]).stream().pipeTo(child.stdin);
+  const { code, stdout } = await child.output();
+  return { code, text: new TextDecoder().decode(stdout) };
+};
 
 /** The requests that commands can make. */
 export type ClusterAccess = Omit<Kubectl, "flags" | "timeoutMs" | "clock">;

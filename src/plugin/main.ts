@@ -13,7 +13,7 @@ import { cancel } from "./cancel.ts";
 import { connect } from "./connect.ts";
 import { copy } from "./copy.ts";
 import { drain } from "./drain.ts";
-import { Kubectl, KubectlFailed } from "./kubectl.ts";
+import { Kubectl, KubectlFailed, type RunKubectl } from "./kubectl.ts";
 import { move } from "./move.ts";
 import { PartingNote } from "./parting_note.ts";
 import { recover } from "./recover.ts";
@@ -26,7 +26,7 @@ const COMMANDS = { status, connect, rotate, reconcile, backup, copy, restore, mo
 const REQUEST_MS = 120_000;
 
 /** Returns the exit code: 1 after any error, as in kubectl, or that of the database client. */
-async function main(args: readonly string[]): Promise<number> {
+export async function main(args: readonly string[], runKubectl?: RunKubectl): Promise<number> {
   // Tenants control much of the text, which must not control the reader's terminal.
   const print = (line: string) => console.log(escapeUnsafe(line));
   const note = new PartingNote();
@@ -37,7 +37,12 @@ async function main(args: readonly string[]): Promise<number> {
       console.log(USAGE);
       return 0;
     }
-    const kubectl = new Kubectl(command.kubectlFlags, Math.min(command.timeoutMs, REQUEST_MS), systemClock);
+    const kubectl = new Kubectl(
+      command.kubectlFlags,
+      Math.min(command.timeoutMs, REQUEST_MS),
+      systemClock,
+      runKubectl,
+    );
     return await COMMANDS[command.verb]({ ...command, kubectl, clock: systemClock, print, ifStopped }) ?? 0;
   } catch (error) {
     if (error instanceof KubectlFailed) {

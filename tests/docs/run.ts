@@ -45,7 +45,8 @@ export async function runDocument(name: string, markdown: string, options: Shell
   }
 }
 
-function linePattern(line: string): RegExp {
+/** Returns the pattern for one line of a `text` block. */
+export function linePattern(line: string): RegExp {
   const words = line.trim().split(/ +/).map((word) => word.split("…").map(RegExp.escape).join(".*"));
   return new RegExp(`^ *${words.join(" +")} *$`, "m");
 }
@@ -85,10 +86,10 @@ export function startShell(script: string, { directory, env, prelude = "" }: She
   };
 }
 
-/** Starts the demo with the simulated cloud, and waits until its samples are ready. */
-export async function startDemo(options: ShellOptions, cloud = "simulated"): Promise<AsyncDisposable> {
+/** Starts the demo on PostgreSQL, and waits until its samples are ready. */
+export async function startDemo(options: ShellOptions): Promise<AsyncDisposable> {
   const demo = startShell(
-    `deno task -q demo --cloud ${cloud} --provisioning 1s --listen 127.0.0.1:0`,
+    "deno task -q demo --cloud postgres --provisioning 1s --listen 127.0.0.1:0",
     options,
   );
   try {

@@ -3,13 +3,15 @@
 #
 #   terminal.sh FOLDER COMMAND [UID]
 #
-# FOLDER becomes the home directory, and must be empty or absent. Standard input is the keyboard, and standard output
+# FOLDER becomes the home directory, which a second terminal can share. Standard input is the keyboard, and standard output
 # the screen. The exit code is that of COMMAND. Only root can choose another UID.
 set -euo pipefail
 home=$1 command=$2 uid=${3:-$EUID}
 cd "$(dirname "$0")/../.."
-mkdir -p "$home/clone"
-tar -c --exclude=./.git --exclude-from=<(sed 's:^/:./:; s:/$::' .gitignore) . | tar -x --no-same-owner -C "$home/clone"
+if [ ! -d "$home/clone" ]; then
+  mkdir -p "$home/clone"
+  tar -c --exclude=./.git --exclude-from=<(sed 's:^/:./:; s:/$::' .gitignore) . | tar -x --no-same-owner -C "$home/clone"
+fi
 [ ! -f ~/.npmrc ] || cp ~/.npmrc "$home" # It may name a mirror.
 cd "$home/clone"
 

@@ -5,9 +5,9 @@ import { PROVIDERS } from "../../src/providers/index.ts";
 
 /** The folders of `src/`. Each can import only from itself and from those after it. */
 const LAYERS = [
-  "plugin",
   "cli",
   "demo",
+  "plugin",
   "dashboard",
   "controller",
   "actor",

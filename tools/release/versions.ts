@@ -15,6 +15,7 @@ const LOCATIONS = [
   [".ci/run", /^deno_version=(\S+)$/gm, DENO_VERSION],
   [".github/workflows/release.yaml", /deno-version: (\S+)/g, DENO_VERSION],
   ["README.md", /deno@(\d[\d.]*\d)/g, DENO_VERSION],
+  ["docs/tutorials/first-database.md", /deno@(\d[\d.]*\d)/g, DENO_VERSION],
   ["CONTRIBUTING.md", /deno@(\d[\d.]*\d)/g, DENO_VERSION],
 ] as const;
 

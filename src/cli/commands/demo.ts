@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { noBuckets } from "../../backups/open_bucket.ts";
+import { bucketOpener } from "../../backups/open_bucket.ts";
 import { hostOf } from "../../util/address.ts";
 import { createProvider } from "../../providers/index.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -15,8 +15,10 @@ import { serveEmbeddedApi } from "../../demo/kube_api/serve.ts";
 import { loadClusterConfig } from "../../kube/config/load.ts";
 import { createSimulatedProvider } from "../../providers/simulated/provider.ts";
 import { openDemoCloud } from "../../demo/cloud.ts";
+import { serveControl } from "../../demo/control.ts";
+import { LocalJobs } from "../../kube/local_jobs/jobs.ts";
 import { openDemoDirectory } from "../../demo/directory.ts";
-import { CONNECT_INSTRUCTIONS, introduction, resourceTable } from "../../demo/instructions.ts";
+import { introduction, limitations, resourceTable, suggestions } from "../../demo/instructions.ts";
 import { fleetRows } from "../../dashboard/server/operator/rows.ts";
 import { type HostEnvironment, hostOperator } from "../runtime/host.ts";
 import { listenOn } from "../runtime/listen.ts";
@@ -69,8 +71,8 @@ async function serveDemo(
   await installCrds(api);
 
   const cloud = await openDemoCloud(options, environment);
-  if (cloud.postgres !== undefined) defer(cloud.postgres.stop);
-  await createClasses(api, cloud);
+  defer(async () => await cloud.postgres?.stop());
+  await createClasses(api, cloud, directory.bucket);
   const token = crypto.randomUUID();
   const cloudServer = serveCloud(cloud.simulated, {
     tokens: () => [token],
@@ -88,21 +90,27 @@ async function serveDemo(
   const failed = new AbortController();
   const signal = AbortSignal.any([environment.signal, failed.signal]);
   async function welcome(dashboard: string, operator: Operator): Promise<void> {
+    const control = serveControl({ operator, cloud, dashboard, clock, signal });
+    defer(control.close);
+    await directory.write("control-url", `${control.url}\n`);
     await print(introduction({ ...endpoints, dashboard }, cloud));
-    if (options.samples === 0) return;
-    await createSamples(api, options.samples);
-    await print(await waitForSamples(operator, options.samples, clock, signal));
-    if (cloud.postgres !== undefined) await print(CONNECT_INSTRUCTIONS);
+    if (options.samples > 0) {
+      await createSamples(api, options.samples, cloud.postgres?.version);
+      await print(await waitForSamples(operator, options.samples, clock, signal) + suggestions(cloud));
+    }
+    await print(limitations(cloud));
   }
 
   const providerOptions = { clock, random, timeoutMs: CALL_TIMEOUT_MS };
   const simulated = createSimulatedProvider(cloud.simulated, providerOptions);
   let welcomed = Promise.resolve();
+  using jobs = new LocalJobs({ clock, searchPath: Deno.env.get("PATH") ?? "", temporaryFolder: "/tmp" });
   await hostOperator({
+    jobs,
     config: await loadClusterConfig({ clock, kubeconfig, env: () => undefined }),
     classes: {
       ownNamespace: "default",
-      openBucket: noBuckets,
+      openBucket: bucketOpener({ localJobs: true }, clock),
       // Simulated classes share the cloud that `demo console` changes.
       createProvider: (request) =>
         request.provider === "simulated" ? simulated : createProvider(request, providerOptions),

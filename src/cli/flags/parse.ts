@@ -16,11 +16,14 @@ import { STATECHART_FLAGS, type StatechartOptions } from "./statechart.ts";
 /** The exit code for an invalid command line. */
 export const EXIT_USAGE = 2;
 
-const DEMO_TOOLS = ["kubectl", "psql", "console"] as const;
+const DEMO_TOOLS = ["kubectl", "edb", "psql", "crash", "lose-server", "console"] as const;
 
 const DEMO_TOOLS_HELP = `
 While the demo is running, use these commands in another terminal:
   demo kubectl COMMAND ...                      run get, describe, apply, patch, annotate, label, delete or wait
+  demo edb COMMAND ...                          run the kubectl plugin; "demo edb --help" lists its commands
+  demo crash NAME                               crash the actor of a resource
+  demo lose-server [NAME]                       destroy the server of a resource (default: of the newest one)
   demo psql NAME [SQL]                          run SQL in a database
   demo console show|snapshots                   list the databases or snapshots in the cloud
   demo console create|edit NAME FIELD=VALUE...  change the simulated cloud, bypassing the operator
@@ -48,15 +51,22 @@ export interface CommandLineOptions extends Surroundings {
   readonly version: string;
 }
 
+/** The demo's subcommands parse their own arguments, so those are passed on unchanged. Only the plugin has its own help. */
+function parseDemoTool([command, name, ...args]: readonly string[]): Invocation | undefined {
+  const tool = DEMO_TOOLS.find((each) => each === name);
+  if (command !== "demo" || tool === undefined) return undefined;
+  if (tool === "kubectl" && args[0] === "edb") return parseDemoTool([command, ...args]);
+  const wantsHelp = args.includes("--help") || args.includes("-h");
+  return wantsHelp && tool !== "edb" ? undefined : { command: "demo-tool", tool, args };
+}
+
 /** Parses the arguments and the `EDB_*` environment variables. */
 export async function parseCommandLine(
   args: readonly string[],
   options: CommandLineOptions,
 ): Promise<Invocation> {
-  // `demo kubectl`, `demo psql` and `demo console` parse their own arguments, so pass those on unchanged.
-  const tool = DEMO_TOOLS.find((name) => args[0] === "demo" && args[1] === name);
-  const wantsHelp = args.includes("--help") || args.includes("-h");
-  if (tool !== undefined && !wantsHelp) return { command: "demo-tool", tool, args: args.slice(2) };
+  const demoTool = parseDemoTool(args);
+  if (demoTool !== undefined) return demoTool;
 
   let out = "";
   let result: Invocation | undefined;

@@ -16,6 +16,12 @@ export interface PostgresServer {
   stop(): Promise<void>;
 }
 
+/** Dependencies of {@linkcode startPostgres}. */
+export interface ServerEnvironment {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
 /** The user ID of `nobody`. PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
 /** The time limit for the download and the start together. */
@@ -38,10 +44,15 @@ function setUpStatements(password: string): string[] {
   ];
 }
 
-/** Downloads a major version of PostgreSQL, starts it and prepares it for the `postgres` provider. */
+/**
+ * Downloads a major version of PostgreSQL, starts it and prepares it for the `postgres` provider.
+ *
+ * @param predecessor The URL of a stopped server, whose port and password the new one takes.
+ */
 export async function startPostgres(
   version: string,
-  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  { clock, signal }: ServerEnvironment,
+  predecessor?: URL,
 ): Promise<PostgresServer> {
   const build = buildOf(version);
   if (build === undefined) {
@@ -51,8 +62,8 @@ export async function startPostgres(
   const folder = await Deno.makeTempDir({ dir: "/tmp", prefix: "externaldatabase-demo-" });
   const user = Deno.uid() === 0 ? { uid: NOBODY, gid: NOBODY } : undefined;
   const asServer = { ...user, cwd: "/", env: { LC_ALL: "C" } };
-  const [adminPassword, password] = [crypto.randomUUID(), crypto.randomUUID()];
-  const port = freePort();
+  const [adminPassword, password] = [crypto.randomUUID(), predecessor?.password ?? crypto.randomUUID()];
+  const port = predecessor?.port ?? freePort();
   const urlOf = (login: string) => `postgres://${login}@127.0.0.1:${port}/postgres?sslmode=disable`;
   const limit = AbortSignal.any([signal, AbortSignal.timeout(START_MS)]);
   let stop = () => Deno.remove(folder, { recursive: true });

@@ -18,7 +18,17 @@ import { type Column, pathOf, type Resource } from "../kube_api/resources/resour
 import type { KubeObject } from "../kube_api/types.ts";
 import { DemoClient, type ToolEnvironment } from "./tool.ts";
 
-const COMMANDS = ["get", "describe", "apply", "patch", "annotate", "label", "delete", "wait"] as const;
+const COMMANDS = [
+  "get",
+  "describe",
+  "create",
+  "apply",
+  "patch",
+  "annotate",
+  "label",
+  "delete",
+  "wait",
+] as const;
 const USAGE = `Usage: deno task demo kubectl ${COMMANDS.join("|")} ... For anything else, install kubectl.`;
 const POLL_MS = 200;
 
@@ -35,6 +45,10 @@ const FLAGS = {
   wait: { type: "string" },
   watch: { type: "boolean", short: "w" },
   overwrite: { type: "boolean" },
+  "ignore-not-found": { type: "boolean" },
+  "field-selector": { type: "string" },
+  // The demo's API has no field managers.
+  "field-manager": { type: "string" },
 } as const;
 
 interface Table {
@@ -50,7 +64,13 @@ export async function runTool(args: readonly string[], environment: ToolEnvironm
   const api = await DemoClient.connect(environment.directory);
   const crds = await api.request<{ items: KubeObject[] }>("GET", pathOf(CRDS));
   const resources = [...BUILT_IN, ...crds.items.map(customResource)];
-  await new Kubectl(api, resources, values, environment)[command](operands);
+  await new Kubectl(api, resources, values, environment)[command](operands).catch((error) => {
+    if (!values["ignore-not-found"] || !isNotFound(error)) throw error;
+  });
+}
+
+function isNotFound(error: unknown): boolean {
+  return error instanceof ApiError && error.code === 404;
 }
 
 function parseFlags(args: readonly string[]) {
@@ -70,8 +90,9 @@ class Kubectl {
   ) {}
 
   async get(operands: string[]): Promise<void> {
-    const { path, type } = this.#select(operands);
-    const { output } = this.flags;
+    const { path: all, type } = this.#select(operands);
+    const { output, "field-selector": fieldSelector } = this.flags;
+    const path = fieldSelector === undefined ? all : `${all}?${new URLSearchParams({ fieldSelector })}`;
     const { print } = this.environment;
     if (output === "" || output === "wide") return await this.#printTable(path);
 
@@ -104,22 +125,19 @@ class Kubectl {
     );
   }
 
+  async create(): Promise<void> {
+    for await (const manifest of this.#manifests()) {
+      const { path, type } = this.#select([manifest.kind], manifest.metadata.namespace);
+      await this.#report(
+        type,
+        "created",
+        await this.api.request("POST", `${path}?fieldValidation=Strict`, manifest),
+      );
+    }
+  }
+
   async apply(): Promise<void> {
-    const file = this.flags.filename;
-    if (file === undefined) throw new Error("Specify a manifest with -f FILE, or -f - for standard input");
-    // `deno task` changes to the project root and stores the original directory in INIT_CWD.
-    const text = file === "-"
-      ? await new Response(Deno.stdin.readable).text()
-      : await Deno.readTextFile(resolve(Deno.env.get("INIT_CWD") ?? ".", file));
-    for (const document of parseAllDocuments(text)) {
-      if (document.errors[0] !== undefined) {
-        throw new Error(`Cannot parse ${file}`, { cause: document.errors[0] });
-      }
-      const manifest = document.toJS();
-      if (manifest === null) continue;
-      if (typeof manifest.kind !== "string" || typeof manifest.metadata?.name !== "string") {
-        throw new Error(`Every manifest in ${file} needs apiVersion, kind and metadata.name`);
-      }
+    for await (const manifest of this.#manifests()) {
       const { kind, metadata } = manifest;
       const { path, type, name } = this.#selectOne([kind, metadata.name], metadata.namespace);
       const before = await this.#find(path);
@@ -132,15 +150,14 @@ class Kubectl {
   }
 
   async patch(operands: string[]): Promise<void> {
-    const { path, type, name } = this.#selectOne(operands);
+    const { path, type } = this.#selectOne(operands);
     let patch: unknown;
     try {
       patch = JSON.parse(this.flags.patch);
     } catch (cause) {
       throw new Error("The value of -p must be JSON", { cause });
     }
-    await this.#sendPatch(path, patch, `${this.flags.type}-patch+json`);
-    await this.environment.print(`${type}/${name} patched\n`);
+    await this.#report(type, "patched", await this.#sendPatch(path, patch, `${this.flags.type}-patch+json`));
   }
 
   annotate(operands: string[]): Promise<void> {
@@ -164,6 +181,36 @@ class Kubectl {
     const { path, type, name } = this.#selectOne(operands);
     await this.#waitFor(path, this.flags.for);
     await this.environment.print(`${type}/${name} condition met\n`);
+  }
+
+  async *#manifests(): AsyncIterable<KubeObject & { kind: string }> {
+    const file = this.flags.filename;
+    if (file === undefined) throw new Error("Specify a manifest with -f FILE, or -f - for standard input");
+    for (const document of parseAllDocuments(await this.#read(file))) {
+      if (document.errors[0] !== undefined) {
+        throw new Error(`Cannot parse ${file}`, { cause: document.errors[0] });
+      }
+      const manifest = document.toJS();
+      if (manifest === null) continue;
+      if (typeof manifest.kind !== "string" || typeof manifest.metadata?.name !== "string") {
+        throw new Error(`Every manifest in ${file} needs apiVersion, kind and metadata.name`);
+      }
+      yield manifest;
+    }
+  }
+
+  async #read(file: string): Promise<string> {
+    if (file === "-") return this.environment.input ?? await new Response(Deno.stdin.readable).text();
+    // `deno task` changes to the project root and stores the original directory in INIT_CWD.
+    return await Deno.readTextFile(resolve(Deno.env.get("INIT_CWD") ?? ".", file));
+  }
+
+  /** Prints the result of a write. */
+  #report(type: string, verb: string, object: KubeObject): Promise<void> {
+    const line = this.flags.output === "json"
+      ? JSON.stringify(object)
+      : `${type}/${object.metadata.name} ${verb}`;
+    return this.environment.print(`${line}\n`);
   }
 
   /** Resolves `TYPE`, `TYPE NAME` or `TYPE/NAME` to an API path. */
@@ -195,7 +242,7 @@ class Kubectl {
 
   #find(path: string): Promise<KubeObject | undefined> {
     return this.api.request<KubeObject>("GET", path).catch((error) => {
-      if (error instanceof ApiError && error.code === 404) return undefined;
+      if (isNotFound(error)) return undefined;
       throw error;
     });
   }

@@ -10,6 +10,8 @@ export interface ToolEnvironment {
   /** The path of the `.demo` directory. */
   readonly directory: string;
   readonly print: (text: string) => Promise<void>;
+  /** Takes the place of the standard input. */
+  readonly input?: string | undefined;
   /** Stops a watch. */
   readonly signal?: AbortSignal;
 }
@@ -17,11 +19,22 @@ export interface ToolEnvironment {
 /** Reads a file that the running demo wrote. */
 export async function readDemoFile(directory: string, name: string): Promise<string> {
   try {
-    return (await Deno.readTextFile(`${directory}/${name}`)).trim();
+    // A killed demo leaves its files behind, but not its lock.
+    using lock = await Deno.open(`${directory}/lock`);
+    if (!await lock.tryLock(false)) return (await Deno.readTextFile(`${directory}/${name}`)).trim();
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
-    throw new Error('The demo is not running. Start it in another terminal with "deno task demo".');
   }
+  throw new Error('The demo is not running. Start it in another terminal with "deno task demo".');
+}
+
+/** Sends a request to the server of `../control.ts`, and returns its answer. */
+export async function askDemo(directory: string, action: string, name = ""): Promise<string> {
+  return await new DemoClient(await readDemoFile(directory, "control-url")).request(
+    "POST",
+    `/${action}`,
+    name,
+  );
 }
 
 /** A minimal client for the demo's Kubernetes API. */

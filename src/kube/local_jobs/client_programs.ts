@@ -9,6 +9,9 @@ const PROGRAMS = ["pg_dump", "pg_restore", "psql"];
 /** Where a Job finds `bash` and the standard utilities. */
 const SYSTEM_PATH = "/usr/bin:/bin";
 
+/** This machine lacks the client programs of a version. */
+export class ClientsMissing extends Error {}
+
 /** The folders that the packages of Debian, RHEL, Homebrew and Postgres.app leave off the PATH. */
 function installFolders(major: number): string[] {
   return [
@@ -34,7 +37,7 @@ export async function pathWithClients(major: number, searchPath: string, signal:
     if (majors.every((each) => each === major)) return `${folder}:${SYSTEM_PATH}`;
     rejected.push(folder);
   }
-  throw new Error(
+  throw new ClientsMissing(
     `The operator's machine lacks pg_dump, pg_restore or psql of PostgreSQL ${major}. ` +
       `Install postgresql-client-${major} (Debian, Ubuntu), postgresql${major} (RHEL) or ` +
       `postgresql@${major} (Homebrew), or add their folder to the operator's PATH.` +

@@ -11,14 +11,17 @@ const LIMIT_MS = 300_000;
 
 /** The terminal of a new user. Disposal hangs up, and removes the user's files. */
 export class Terminal implements AsyncDisposable {
-  // Deno's cache must be outside /tmp, as it is for a real user, because the tasks may write there.
-  readonly #home = Deno.makeTempDirSync({ dir: "/var/tmp", prefix: "externaldatabase-terminal-" });
+  readonly #home: string;
   readonly #process: Deno.ChildProcess;
   readonly #keyboard: WritableStreamDefaultWriter<Uint8Array>;
   readonly #reading: Promise<void>;
   #output = "";
 
-  private constructor(uid: number) {
+  private constructor(private readonly uid: number, private readonly first?: Terminal) {
+    // Deno's cache must be outside /tmp, as it is for a real user, because the tasks may write there.
+    this.#home = first
+      ? first.#home
+      : Deno.makeTempDirSync({ dir: "/var/tmp", prefix: "externaldatabase-terminal-" });
     this.#process = new Deno.Command(`${ROOT}tests/support/terminal.sh`, {
       args: [this.#home, "PS1='[exit $?] ' exec bash --norc", `${uid}`],
       env: { KUBECONFIG: "/nonexistent" },
@@ -32,6 +35,13 @@ export class Terminal implements AsyncDisposable {
   /** Starts a shell as the user `uid`, and waits for its prompt. */
   static async open(uid = Deno.uid()!): Promise<Terminal> {
     const terminal = new Terminal(uid);
+    await terminal.exitCode();
+    return terminal;
+  }
+
+  /** Opens another terminal in the same clone. Dispose of it before this one. */
+  async openSecond(): Promise<Terminal> {
+    const terminal = new Terminal(this.uid, this);
     await terminal.exitCode();
     return terminal;
   }
@@ -82,6 +92,7 @@ export class Terminal implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#process.kill("SIGKILL");
     await Promise.all([this.#process.status, this.#reading, this.#keyboard.close()]);
+    if (this.first !== undefined) return;
     const left = await this.#denoProcesses();
     if (left.length > 0) await run("bash", ["-c", `kill -KILL ${left.join(" ")}`]);
     await Deno.remove(this.#home, { recursive: true });

@@ -1,6 +1,7 @@
-/** The README's commands, as a new user runs them. `.ci/run` runs the test command to its end. */
-import { assertEquals } from "@std/assert";
-import { read } from "../../docs/support.ts";
+/** The commands of the README and the tutorial, as a new user runs them. `.ci/run` runs the test command to its end. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { linePattern } from "../../docs/run.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
 import { inOrder } from "../support/steps.ts";
 import { folderOf, remainsOf } from "./support.ts";
 import { Terminal } from "./terminal.ts";
@@ -12,10 +13,43 @@ async function commandOf(task: string): Promise<string> {
   return new RegExp(`^npx .* task ${task}\\b`, "m").exec(await read("README.md"))![0];
 }
 
-async function runDemo(terminal: Terminal): Promise<void> {
+/** Replaces the PATH with a folder that has every program but kubectl. */
+const HIDE_KUBECTL = 'mkdir ~/bin; for each in ${PATH//:/ }; do ln -s "$each"/* ~/bin 2> /dev/null; done; ' +
+  "rm -f ~/bin/kubectl*; PATH=~/bin; ! type kubectl";
+
+/** Types one line, answers its question with yes, and returns the output. */
+async function succeeds(terminal: Terminal, line: string): Promise<string> {
+  await terminal.enter(line);
+  const [, question] = await terminal.shows(/(\[y\/N\] )|\[exit \d+\] /);
+  const before = question ? terminal.screen : "";
+  if (question) await terminal.enter("y");
+  assertEquals(await terminal.exitCode(), 0, before + terminal.screen);
+  return before + terminal.screen;
+}
+
+async function followTutorial(first: Terminal): Promise<void> {
+  await using terminal = await first.openSecond();
+  await succeeds(terminal, HIDE_KUBECTL);
+  let output = "";
+  for (const { language, text } of codeBlocks(await read("docs/tutorials/first-database.md"))) {
+    const lines = text.trim().split("\n");
+    if (language === "text") { for (const line of lines) assertMatch(output, samplePattern(line)); }
+    if (language !== "sh") continue;
+    output = "";
+    for (const line of lines) output += `${await succeeds(terminal, line)}\n`;
+  }
+}
+
+/** The tutorial shows a real run, so any word with a digit can differ: a time, a size, a port or a version. */
+function samplePattern(line: string): RegExp {
+  return linePattern(line.replace(/\S*\d\S*/g, "…"));
+}
+
+async function runDemo(terminal: Terminal, meanwhile?: typeof followTutorial): Promise<void> {
   await terminal.enter(`${await commandOf("demo")} --listen 127.0.0.1:0`);
   await terminal.shows(/All 3 are Ready/);
   const [, endpoint] = await terminal.shows(/inventory +postgres .*(127\.0\.0\.1:\d+)\s/);
+  await meanwhile?.(terminal);
   const folder = await folderOf(endpoint!);
   await terminal.interrupt();
   assertEquals(await remainsOf(endpoint!, folder), []);
@@ -36,7 +70,10 @@ Deno.test("the README's commands work in a terminal with empty caches", async (t
     await terminal.interrupt();
   });
 
-  await step("the demo starts, and Ctrl-C ends it", () => runDemo(terminal));
+  await step(
+    "the tutorial works without kubectl, and Ctrl-C ends the demo",
+    () => runDemo(terminal, followTutorial),
+  );
 
   await step("Ctrl-C ends the tests", async () => {
     await terminal.enter(await commandOf("test"));

@@ -4,14 +4,14 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { checkOut, runDocument, shellEnv, startDemo } from "../../docs/run.ts";
-import { read, readSection, ROOT } from "../../docs/support.ts";
+import { readSection } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
-import { denoArgs, tempDirectory } from "../../unit/cli/support.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { applyAll, installManifest } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { findBinary, type Kube, startKube } from "../support/kube.ts";
+import { CLIENTS_PATH } from "../support/local_jobs.ts";
 import { apply, conditionOf, fastCloud, manifest } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { inOrder } from "../support/steps.ts";
@@ -36,23 +36,12 @@ async function workspace(stack: AsyncDisposableStack) {
   return { directory, env: { ...env, KUBECONFIG: `${directory}/.demo/kubeconfig` } };
 }
 
-Deno.test("the tutorial works in the demo, without kubectl", async () => {
-  await using directory = await tempDirectory();
-  await Deno.symlink(`${ROOT}examples`, `${directory.path}/examples`);
-  // Each `deno task -q` in the tutorial would build the dashboard and contact the JSR registry. To save that
-  // time, a shell function named `deno` runs main.ts directly.
-  const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
-  const prelude = `deno() { shift 2; command deno ${main} "$@"; }`;
-  const shell = { directory: directory.path, env: shellEnv(), prelude };
-  await using _demo = await startDemo(shell);
-  await runDocument("tutorial.md", await read("docs/tutorials/first-database.md"), shell);
-});
-
 Deno.test("the guides for application developers work in the demo", async (t) => {
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();
   const shell = await workspace(stack);
-  stack.use(await startDemo(shell, "postgres"));
+  // The guides ask for version 16, and the system's client programs may be older.
+  stack.use(await startDemo({ ...shell, env: shellEnv(CLIENTS_PATH) }));
   const reader = new Reader(shell);
 
   await step("create and connect", () => createAndConnect(reader));
