@@ -5,9 +5,10 @@
  */
 import { TAG } from "../../../api/constants.ts";
 import type { Target, TransferRef } from "../../capabilities/transfers.ts";
-import { leftDataOf } from "../catalog/siblings.ts";
+import { type LeftData, leftDataOf } from "../catalog/siblings.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";
 import { withArrival } from "../move/new_database.ts";
+import type { DatabaseRecord } from "../record.ts";
 import { endSessionsIn, reopenDatabase, saveRecord } from "../statements.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 import { rename } from "../transfer/rename.ts";
@@ -33,19 +34,9 @@ export function reopeningTarget({ read, change }: Steps, transfer: TransferRef):
     accept: () => Promise.resolve({ outcome: "open", attempt: 0 }),
     prepare: (_source, _login, options) =>
       change(id, options, async (step) => {
-        const [found, plan] = [await step.readRecord(), planOf(transfer)];
+        const found = await step.readRecord();
         requireReopenable(found, transfer);
-        const fields = {
-          ...presentUsers(found.key, found.record, plan),
-          tags: { ...plan.tags, [TAG.original]: id },
-        };
-        await saveReopening(step, found, {
-          request,
-          attempt,
-          from: plan.from,
-          generation: plan.generation,
-          fields,
-        });
+        await step.session.mutate(saveLedger(found, withReopening(found, transfer)));
         return { notices: NOTICES };
       }),
     size: () => Promise.resolve(0),
@@ -54,7 +45,7 @@ export function reopeningTarget({ read, change }: Steps, transfer: TransferRef):
       change(id, options, async (step) => {
         const found = await step.readRecord();
         if (outcomeOf(found.record, transfer) === "committed") return "committed";
-        if (reopeningOf(found, transfer) !== undefined) await saveReopening(step, found, undefined);
+        await preventReopening(step, found, transfer);
         return mayRetry ? "open" : "aborted";
       }),
     finish: () => Promise.resolve(),
@@ -69,9 +60,27 @@ function reopeningOf({ record }: Recorded, { request, attempt }: TransferRef): R
   return reopening?.request === request && reopening.attempt === attempt ? reopening : undefined;
 }
 
-async function saveReopening({ session }: Step, found: Recorded, reopening: Reopening): Promise<void> {
+/** Returns the ledger with which this attempt, and no other, may put the record back into service. */
+export function withReopening(
+  { key, record }: Pick<Recorded, "key" | "record">,
+  transfer: TransferRef,
+): Ledger {
+  const { target, request, attempt } = transfer;
+  const [plan, ledger] = [planOf(transfer), record.transfers!];
+  const fields = { ...presentUsers(key, record, plan), tags: { ...plan.tags, [TAG.original]: target } };
+  const reopening = { request, attempt, from: plan.from, generation: plan.generation, fields };
+  return { ...ledger, move: { ...ledger.move!, reopening } };
+}
+
+/** Undoes {@linkcode withReopening}. */
+export async function preventReopening(
+  { session }: Step,
+  found: Recorded,
+  transfer: TransferRef,
+): Promise<void> {
+  if (reopeningOf(found, transfer) === undefined) return;
   const ledger = found.record.transfers!;
-  await session.mutate(saveLedger(found, { ...ledger, move: { ...ledger.move!, reopening } }));
+  await session.mutate(saveLedger(found, { ...ledger, move: { ...ledger.move!, reopening: undefined } }));
 }
 
 /** Returns the name that the data has now. Throws `rejected` if it is gone, or if its own name is taken. */
@@ -81,46 +90,55 @@ function requireReopenable(found: Recorded, { source }: TransferRef): string {
     throw cannotRestore(`The restore point ${source.replaced} no longer exists. Choose another.`);
   }
   requireState(found, source.owner, true);
-  if (left.name !== found.name && found.row.owner !== null) {
-    throw cannotRestore(
-      `The database name ${found.name} is taken on the server. Choose another restore point.`,
-    );
-  }
-  if (found.conflict !== undefined) throw cannotRestore(found.conflict);
+  requireFreeName(found, left);
   return left.name;
 }
 
-async function reopen({ session, server, readRecord }: Step, transfer: TransferRef): Promise<void> {
-  const found = await readRecord();
+/** Throws `rejected` unless the record can have its database's name again. */
+export function requireFreeName(found: Recorded, left: LeftData): void {
+  if (left.name !== found.name && found.row.owner !== null) {
+    throw cannotRestore(
+      `The database name ${found.name} is taken on the server. Ask an administrator to add another server, and choose a backup.`,
+    );
+  }
+  if (found.conflict !== undefined) throw cannotRestore(found.conflict);
+}
+
+async function reopen(step: Step, transfer: TransferRef): Promise<void> {
+  const found = await step.readRecord();
   if (outcomeOf(found.record, transfer) === "committed") return;
   const current = requireReopenable(found, transfer);
+  const record = reopened(step, found, transfer);
+  const { name, owner } = found;
+  await regainRoles(step.session, found);
+  const [stamp = record.stamp, stamping] = raiseStamp(found, STEP.newOwner);
+  const save = saveRecord(found, { ...record, stamp });
+  const renaming = current === name ? [] : [endSessionsIn(current), rename(found, [[current, name]])];
+  await step.session.mutate([...renaming, reopenDatabase(name, owner, null), save, ...stamping].join("; "));
+}
+
+/** Returns the record that commits the attempt. Throws `rejected` if that was aborted. */
+export function reopened(
+  { server }: Step,
+  found: Recorded,
+  transfer: TransferRef,
+): DatabaseRecord & { transfers: Ledger } {
   const reopening = reopeningOf(found, transfer);
   if (reopening === undefined) throw cannotRestore("The attempt was aborted. Try again.");
   const { request, attempt, from, generation, fields } = reopening;
-  const { name, owner, record, row } = found;
-  const ledger = record.transfers!;
-  await regainRoles(session, found);
-  const [stamp = record.stamp, stamping] = raiseStamp(found, STEP.newOwner);
-  const save = saveRecord(found, {
-    ...record,
+  const ledger = found.record.transfers!;
+  const time = found.row.now.toISOString();
+  return {
+    ...found.record,
     ...fields,
     address: server.label,
     lock: undefined,
-    stamp,
     transfers: {
       ...ledger,
       generation,
       last: { request, outcome: "committed", attempt },
       move: undefined,
-      arrivals: withArrival(ledger, {
-        from,
-        request,
-        generation,
-        time: row.now.toISOString(),
-        isRecovery: true,
-      }),
+      arrivals: withArrival(ledger, { from, request, generation, time, isRecovery: true }),
     },
-  });
-  const renaming = current === name ? [] : [endSessionsIn(current), rename(found, [[current, name]])];
-  await session.mutate([...renaming, reopenDatabase(name, owner, null), save, ...stamping].join("; "));
+  };
 }

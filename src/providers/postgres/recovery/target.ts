@@ -1,16 +1,20 @@
 /**
  * The target of a recovery from a backup or a copy. It is made like a move's, but its own record decides.
+ * If the server still has the database from before a move, each step goes to `refill.ts` instead.
  *
  * @module
  */
 import type { Target, TransferRef } from "../../capabilities/transfers.ts";
 import type { Description } from "../dump/description.ts";
 import { check, complete, discard, open, prepare, readUnopened } from "../move/new_database.ts";
+import { discardStaging } from "../restore/target.ts";
 import { saveRecord } from "../statements.ts";
 import { outcomeOf } from "../transfer/request.ts";
 import type { OpenedDatabase } from "../transfer/source.ts";
 import { hasRecord, sizeOf, Step, type Steps } from "../transfer/step.ts";
 import { blueprintFor } from "./blueprint.ts";
+import { checkRefill, commitRefill, prepareRefill, readRefillable } from "./refill.ts";
+import { preventReopening } from "./reopening.ts";
 
 /** Returns the target that rebuilds a lost database. */
 export function recoveryTarget(
@@ -20,7 +24,10 @@ export function recoveryTarget(
   const { target: id } = transfer;
   return {
     check: (source, options) =>
-      change(id, options, (step) => check(step, transfer, blueprintFor(step, transfer, source))),
+      change(id, options, async (step) => {
+        const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
+        return await (old ? checkRefill(step, old, transfer, source) : check(step, transfer, blueprint));
+      }),
     // There is no record to write yet. Once a request has committed, its database refuses every other.
     accept: (_, options) =>
       read(id, options, async (step) => {
@@ -28,19 +35,21 @@ export function recoveryTarget(
         return last?.request === transfer.request ? last : { outcome: "open", attempt: 0 };
       }),
     prepare: (source, login, options) =>
-      change(
-        id,
-        options,
-        (step) =>
-          prepare(step, transfer, login, {
-            ...blueprintFor(step, transfer, source),
-            connection: source.connection,
-          }),
-      ),
-    size: (options) => read(id, options, (step) => sizeOf(step, [step.id.name])),
-    commit: (_, options) =>
+      change(id, options, async (step) => {
+        const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
+        if (old) return await prepareRefill(step, old, transfer, login, source);
+        return await prepare(step, transfer, login, { ...blueprint, connection: source.connection });
+      }),
+    size: (options) =>
+      read(id, options, async (step) => {
+        const staging = (await step.readAny())?.record?.transfers?.staging;
+        return await sizeOf(step, [staging?.name ?? step.id.name]);
+      }),
+    commit: (windowSeconds, options) =>
       change(id, options, async (step) => {
         if (await hasCommitted(step, transfer)) return;
+        const old = await readRefillable(step);
+        if (old) return await commitRefill(step, old, transfer, windowSeconds);
         await complete(step, transfer);
         await open(step);
       }),
@@ -51,7 +60,11 @@ export function recoveryTarget(
         return mayRetry ? "open" : "aborted";
       }),
     finish: () => Promise.resolve(),
-    discard: (options) => change(id, options, (step) => discard(step, transfer)),
+    discard: (options) =>
+      change(id, options, async (step) => {
+        const hasStaging = (await step.readAny())?.record?.transfers?.staging !== undefined;
+        await (hasStaging ? discardStaging(step) : discard(step, transfer));
+      }),
   };
 }
 
@@ -61,6 +74,8 @@ async function hasCommitted({ readAny }: Step, transfer: TransferRef): Promise<b
 }
 
 async function preventCommit(step: Step, transfer: TransferRef): Promise<void> {
+  const earlier = await step.readAny();
+  if (hasRecord(earlier)) await preventReopening(step, earlier, transfer);
   const found = await readUnopened(step, transfer);
   if (found === undefined) return;
   const { record } = found;

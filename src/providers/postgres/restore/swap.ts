@@ -49,7 +49,7 @@ export async function swap(
   const incoming = incomingOf(found, transfer);
   for (const { name } of [found, incoming]) await requireNoObstacle(session, name, obstaclesIn(name));
   const roles = await ownRoles(session, found.key);
-  const extensions = await prepare(session, found, incoming.name, roles);
+  const extensions = await grantInside(session, found, incoming.name, roles);
   const outgoing = newSiblingName(found.row, "replaced");
   const save = saveSwap(found, { ...swapped(found, incoming, outgoing, windowSeconds), extensions });
   if (!found.exists) {
@@ -73,7 +73,8 @@ function saveSwap(found: CatalogEntry, record: DatabaseRecord): string {
   return [saveRecord(found, { ...completed(found, record), logins: [], stamp }), ...stamping].join("; ");
 }
 
-function incomingOf(found: CatalogEntry, { kind, source, attempt }: TransferRef): Incoming {
+/** Returns the database that is to become the live one. Throws `rejected` if it is gone. */
+export function incomingOf(found: CatalogEntry, { kind, source, attempt }: TransferRef): Incoming {
   if (kind === "Undo") return requireReplaced(found, source.replaced ?? "");
   const { last, staging } = found.record!.transfers!;
   const filled = siblingsOf(found.row, "staging").find(({ instance }) => instance === staging?.instance);
@@ -117,7 +118,12 @@ function swapped(
 }
 
 /** Gives the current users their privileges inside the incoming database, and returns its extensions. */
-async function prepare(session: Session, found: CatalogEntry, database: string, roles: readonly OwnRole[]) {
+export async function grantInside(
+  session: Session,
+  found: CatalogEntry,
+  database: string,
+  roles: readonly OwnRole[],
+) {
   const { key, owner, record } = found;
   const names = roles.map(({ name }) => name);
   const fillers = names.filter((name) => name === copyLoginName(key, FILLER));
@@ -156,7 +162,7 @@ function carryAccess({ name, owner }: CatalogEntry, incoming: string): string {
 }
 
 /** Returns the statements that let the users in if there are no grants and settings to carry over. */
-function rebuildAccess(found: CatalogEntry, roles: readonly OwnRole[]): string[] {
+export function rebuildAccess(found: CatalogEntry, roles: readonly OwnRole[]): string[] {
   const { name, owner, record, row } = found;
   const logins = allLogins(record!.users?.length).flatMap((n) => {
     const login = usernameOf(row, n);

@@ -21,6 +21,7 @@ import {
 import {
   accept,
   generationOf,
+  type Ledger,
   outcomeOf,
   readOwned,
   requireOpen,
@@ -100,7 +101,7 @@ function swapping({ read, change }: Steps, transfer: TransferRef): Omit<Target, 
       }),
     abort: (mayRetry, options) => change(id, options, (step) => abort(step, transfer, mayRetry)),
     finish: () => Promise.resolve(),
-    discard: (options) => change(id, options, discard),
+    discard: (options) => change(id, options, discardStaging),
   };
 }
 
@@ -136,31 +137,51 @@ async function liveTypes({ session }: Step, found: Recorded): Promise<string[]> 
   }
 }
 
-/** Tries an empty staging database, because the operator cannot look into a template. */
 async function check(step: Step, transfer: TransferRef, source: Description) {
   const found = await readSwappable(step, transfer);
   requireFillable(found, source);
   const warnings = await checkSessions(step.session, found);
   const lost = await losses(step, found, source);
+  return {
+    generation: generationOf(found.record),
+    notices: [...lost, ...await tryStaging(step, found, source), ...warnings],
+    ...changed(source.types),
+  };
+}
+
+/** Tries an empty staging database, because the operator cannot look into a template. Returns its notices. */
+export async function tryStaging(
+  step: Step,
+  found: Recorded,
+  source: Description,
+): Promise<readonly string[]> {
   try {
-    const { notices } = await makeStaging(step, found, newSiblingName(found.row, "staging"), source);
-    return {
-      generation: generationOf(found.record),
-      notices: [...lost, ...notices, ...warnings],
-      ...changed(source.types),
-    };
+    return (await makeStaging(step, found, newSiblingName(found.row, "staging"), source)).notices;
   } finally {
     await dropStaging(step.session, await step.readRecord(), found.record.transfers?.staging?.name);
   }
 }
 
 async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin, source: OpenedDatabase) {
-  const { server, session } = step;
-  let found = await readLive(step, transfer);
+  const { session } = step;
+  const found = await readLive(step, transfer);
   const ledger = withAttempt(found, transfer);
   await requireSwappable(session, found);
   requireFillable(found, source);
   const lost = await losses(step, found, source);
+  const { program, notices } = await prepareStaging(step, found, ledger, login, source);
+  return { program, notices: [...lost, ...notices] };
+}
+
+/** Makes a staging database and its login, saves `ledger` with them, and returns the program that fills it. */
+export async function prepareStaging(
+  step: Step,
+  found: Recorded,
+  ledger: Ledger,
+  login: TemporaryLogin,
+  source: OpenedDatabase,
+) {
+  const { server, session } = step;
   const name = newSiblingName(found.row, "staging");
   await session.mutate(saveLedger(found, { ...ledger, staging: { name } }));
   await removeStaging(step, found);
@@ -179,7 +200,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
     saveLedger(found, { ...ledger, staging: { name, instance, settings } }),
   );
   const program = copyProgram({ ...plan, source: source.connection, target }, server.parameters.copyImage);
-  return { program, notices: [...lost, ...notices] };
+  return { program, notices };
 }
 
 async function abort(
@@ -202,11 +223,13 @@ async function abort(
   return "open";
 }
 
-async function discard(step: Step): Promise<void> {
+/** Removes the staging database and its login, unless an attempt can still commit. */
+export async function discardStaging(step: Step): Promise<void> {
   const found = await step.readRecord();
   const { transfers } = found.record;
   if (transfers?.last.outcome === "open" && transfers.staging !== undefined) return;
   if (transfers?.move !== undefined && transfers.move.stage !== "retired") return;
+  if (transfers?.move?.reopening !== undefined) return;
   await regainRoles(step.session, found);
   await removeStaging(step, found);
   if (transfers?.staging === undefined) return;

@@ -1,0 +1,121 @@
+/**
+ * Recovers newer data onto a server on which a move has left the database behind.
+ *
+ * The old database has the record and the roles, so the data goes into a staging database beside it. One transaction
+ * puts that into service and turns the old database into replaced data. No application sees the old rows.
+ *
+ * @module
+ */
+import type { TemporaryLogin, TransferRef } from "../../provider.ts";
+import { type LeftData, leftDataOf, siblingPrefix } from "../catalog/siblings.ts";
+import { raiseStamp, STEP } from "../catalog/stamp.ts";
+import type { Description } from "../dump/description.ts";
+import { createGroups } from "../dump/sharing.ts";
+import { foreignSessions, requireNoObstacle } from "../lifecycle/siblings.ts";
+import { grantInside, incomingOf, rebuildAccess } from "../restore/swap.ts";
+import { prepareStaging, tryStaging } from "../restore/target.ts";
+import { endSessionsIn, saveRecord } from "../statements.ts";
+import { requireLoadable } from "../transfer/checks.ts";
+import { rename } from "../transfer/rename.ts";
+import type { OpenedDatabase } from "../transfer/source.ts";
+import { hasRecord, type Recorded, type Step } from "../transfer/step.ts";
+import { regainRoles } from "../users/altered_users.ts";
+import { ownRoles } from "../users/users.ts";
+import { planOf } from "./plan.ts";
+import { reopened, requireFreeName, withReopening } from "./reopening.ts";
+
+const NOTICE =
+  "The server still has the database from before a move, which is kept as replaced data. The users' roles have the " +
+  "settings of that time. Logins that the operator did not create need CONNECT again.";
+
+/** A record with the data that its move has left behind. */
+interface Refillable extends Recorded {
+  readonly left: LeftData;
+}
+
+/** Reads what a move has left. A returned database does not count, because its last writes must not expire. */
+export async function readRefillable({ readAny }: Step): Promise<Refillable | undefined> {
+  const found = await readAny();
+  if (!hasRecord(found) || found.record.deleting || found.record.transfers?.move?.hasReturned) {
+    return undefined;
+  }
+  const left = leftDataOf(found);
+  return left && { ...found, left };
+}
+
+/** Implements `Target.check`. */
+export async function checkRefill(step: Step, found: Refillable, transfer: TransferRef, source: Description) {
+  await prepareRoles(step, found, source);
+  return {
+    generation: planOf(transfer).generation,
+    notices: [NOTICE, ...await tryStaging(step, found, source)],
+  };
+}
+
+/** Implements `Target.prepare`. */
+export async function prepareRefill(
+  step: Step,
+  found: Refillable,
+  transfer: TransferRef,
+  login: TemporaryLogin,
+  source: OpenedDatabase,
+) {
+  await prepareRoles(step, found, source);
+  const ledger = withReopening(
+    { ...found, record: { ...found.record, grantedUsers: source.users } },
+    transfer,
+  );
+  const { program, notices } = await prepareStaging(step, found, ledger, login, source);
+  return { program, notices: [NOTICE, ...notices] };
+}
+
+/** Throws `rejected` if the source does not fit. Users that were added after the move have no groups here yet. */
+async function prepareRoles({ session }: Step, found: Refillable, source: Description): Promise<void> {
+  requireFreeName(found, found.left);
+  requireLoadable(found, source);
+  await regainRoles(session, found);
+  await createGroups(session, found, source.sharing);
+}
+
+/** Implements `Target.commit`. */
+export async function commitRefill(
+  step: Step,
+  old: Refillable,
+  transfer: TransferRef,
+  windowSeconds: number | undefined,
+): Promise<void> {
+  const { session } = step;
+  const { key, name, left, row } = old;
+  const record = reopened(step, old, transfer);
+  const incoming = incomingOf({ ...old, record }, transfer);
+  requireFreeName(old, left);
+  await requireNoObstacle(session, left.name, foreignSessions(left.name));
+  // The privileges come from the source, and not from the old database.
+  const found = { ...old, exists: false };
+  const roles = await ownRoles(session, key);
+  const extensions = await grantInside(session, found, incoming.name, roles);
+  // The name tells the time of the data, but the window starts now.
+  const leftAt = Date.parse(left.time);
+  const kept = {
+    name: siblingPrefix(key, "replaced") + leftAt,
+    instance: record.instance!,
+    windowSeconds: windowSeconds && windowSeconds + Math.ceil((row.now.getTime() - leftAt) / 1_000),
+  };
+  const { instance } = incoming;
+  const replaced = [...record.transfers.replaced ?? [], kept];
+  const transfers = {
+    ...record.transfers,
+    replaced,
+    created: instance,
+    recreatedAt: undefined,
+    servingSince: undefined,
+  };
+  const [stamp = record.stamp, stamping] = raiseStamp(old, STEP.newOwner);
+  await session.mutate([
+    endSessionsIn(left.name),
+    rename(found, [[left.name, kept.name], [incoming.name, name]]),
+    saveRecord(found, { ...record, extensions, instance, stamp, transfers }),
+    ...stamping,
+    ...rebuildAccess(found, roles),
+  ].join("; "));
+}
