@@ -190,7 +190,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
   }
 
   /**
-   * Whether all databases have been listed since the account ID or the provider instance last changed. A SQL
+   * Whether all databases have been listed since the account ID or the provider instance last changed. A database
    * server that was never read may hold the database of an earlier resource, to which `spec.ifExists` applies.
    */
   get listed(): boolean {
@@ -308,7 +308,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     this.#host.onUnknownOutcome();
   }
 
-  /** The request for the account ID also probes the SQL servers, and the class's status shows its error. */
+  /** The request for the account ID also probes the servers, and the class's status shows its error. */
   onFailure({ errorClass }: ProviderError): void {
     const mayBeServerDown = this.servers !== undefined &&
       (errorClass === "retryable" || errorClass === "unknown");

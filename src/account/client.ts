@@ -81,7 +81,7 @@ export interface ClientAccount {
   readonly effectBoundMs?: number;
   /** The provider's `sharedConnections`. If it is set, each namespace has a limit. */
   readonly poolSize?: number | undefined;
-  /** The SQL servers, each of which has its own connection pool. */
+  /** The servers, each of which has its own connection pool. */
   readonly servers?: readonly unknown[] | undefined;
   /** Throws if this process is not the leader or is shutting down. */
   fence(): void;

@@ -1,5 +1,5 @@
 /**
- * Lists the databases of a SQL server for the class's status, so that a drain can name what remains.
+ * Lists the databases of a database server for the class's status, so that a drain can name what remains.
  *
  * @module
  */

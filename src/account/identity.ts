@@ -20,7 +20,7 @@ import type { ServerTracker } from "./server_tracker.ts";
 /** Interval between requests for the provider account ID while they succeed, in milliseconds. */
 const REFRESH_MS = 60_000;
 const RETRY = { baseMs: 1_000, capMs: 30_000 };
-/** Backoff for probing SQL servers while one needs attention. A probe is cheap, and resources wait for it. */
+/** Backoff for probing database servers while one needs attention. A probe is cheap, and resources wait for it. */
 const PROBE = { baseMs: 1_000, capMs: 8_000 };
 /**
  * Minimum interval between requests for the provider account ID, even if a caller asks for an early one, in
@@ -70,7 +70,7 @@ export class AccountIdentity {
        * called for each new error.
        */
       readonly onChange: () => void;
-      /** Gets the state of the SQL servers, which the same request probes. */
+      /** Gets the state of the servers, which the same request probes. */
       readonly servers?: Pick<ServerTracker, "probed" | "awaitsFix">;
     },
   ) {

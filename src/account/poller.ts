@@ -41,9 +41,9 @@ export interface ListResult {
    * cannot show that a database is missing.
    */
   readonly unidentified?: string | undefined;
-  /** The identities of the SQL servers that were read to the end. Undefined for other providers. */
+  /** The identities of the servers that were read to the end. Undefined for other providers. */
   readonly servers?: ReadonlySet<string> | undefined;
-  /** Why a SQL server could not be read, if one could not. */
+  /** Why a database server could not be read, if one could not. */
   readonly outage?: string | undefined;
 }
 
@@ -70,7 +70,7 @@ export interface PollerOptions extends Services {
   readonly clusterId: () => string;
   /** The first poll waits until all resources have been delivered to their actors. */
   readonly resources?: { isSynced(): boolean };
-  /** A poll that missed a SQL server is repeated soon. */
+  /** A poll that missed a database server is repeated soon. */
   readonly servers?: { readonly missedByPoll: boolean };
   /** Each gets every result, in this order. */
   readonly consumers: readonly PollConsumer[];

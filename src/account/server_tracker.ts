@@ -1,5 +1,5 @@
 /**
- * Combines what a provider reports about its SQL servers with what the polls and the resources show.
+ * Combines what a provider reports about its servers with what the polls and the resources show.
  *
  * @module
  */
@@ -29,7 +29,7 @@ export interface ServerTrackerOptions extends Pick<Services, "clock" | "log"> {
   readonly listener: ServerListener;
 }
 
-/** Holds all that is known about the SQL servers of one account. */
+/** Holds all that is known about the servers of one account. */
 export class ServerTracker {
   /** The listed servers, even while all are down. Undefined if the provider has none, or has not reported them. */
   servers: readonly ServerView[] | undefined;

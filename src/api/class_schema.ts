@@ -41,7 +41,7 @@ const adoptionGrantSchema = z.object({
   ),
   providerIds: z.array(z.string().min(1).max(253)).max(256).meta({ "x-kubernetes-list-type": "set" })
     .describe(
-      "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore. To import a database on a SQL server, you can give its name, such as legacy. A database that the operator created needs its full ID.",
+      "IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore. To import a database on a PostgreSQL or MySQL server, you can give its name, such as legacy. A database that the operator created needs its full ID.",
     ),
 });
 
@@ -201,7 +201,7 @@ export type HeldDatabase = z.infer<typeof heldDatabaseSchema>;
 /** Schema of a class's `status`. */
 export const classStatusSchema = z.object({
   account: z.string().max(1024).optional().describe(
-    "ID of the cloud account that the class's credentials belong to. On SQL servers, the provider's name.",
+    "ID of the cloud account that the class's credentials belong to. On PostgreSQL and MySQL servers, the provider's name.",
   ),
   servers: z.array(z.object({
     address: z.string().max(300).describe("The host:port that the operator connects to."),

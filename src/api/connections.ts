@@ -1,5 +1,5 @@
 /**
- * Divides a database's connection limit among its users. SQL servers enforce only the limit of a login, because
+ * Divides a database's connection limit among its users. Database servers enforce only the limit of a login, because
  * MySQL has none for a database, and on PostgreSQL the owner can lift it.
  *
  * @module

@@ -48,7 +48,7 @@ export const ENGINE_VERSION = matching(
   'must start with a digit or letter and have only digits, letters and ._+-, such as "16" or "8.0.36"',
 );
 
-/** The name that a resource chooses for its database on a SQL server. */
+/** The name that a resource chooses for its database on a database server. */
 export const DATABASE_NAME = matching(
   /^[a-z][a-z0-9_-]{0,62}$/,
   "must start with a lowercase letter and have at most 63 lowercase letters, digits, _ and -, such as my_orders",

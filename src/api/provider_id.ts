@@ -1,5 +1,5 @@
 /**
- * Reads the IDs of databases on SQL servers, which have the form `SERVER/DATABASE`.
+ * Reads the IDs of databases on database servers, which have the form `SERVER/DATABASE`.
  *
  * @module
  */

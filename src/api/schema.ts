@@ -82,7 +82,7 @@ export const specSchema = z.object({
     ),
   sizeGb: z.int32().min(1).max(65536)
     .describe(
-      "Storage size in GiB. Cloud storage never shrinks. On a SQL server, it is a quota that can be lowered.",
+      "Storage size in GiB. Cloud storage never shrinks. On a PostgreSQL or MySQL server, it is a quota that can be lowered.",
     ),
   databaseName: text(63, DATABASE_NAME).optional()
     .describe(
@@ -148,7 +148,7 @@ export const specSchema = z.object({
     ),
   providerId: z.string().min(1).max(253).optional()
     .describe(
-      "ID of an existing database to adopt instead of creating one. On SQL servers, it can also be the database's name, and on RDS, the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.",
+      "ID of an existing database to adopt instead of creating one. On PostgreSQL and MySQL servers, it can also be the database's name, and on RDS, the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.",
     ),
   connectionSecretRef: secretRefSchema("-connection").optional()
     .describe(
@@ -244,7 +244,7 @@ const internalStatusSchema = z.object({
     "ID of the database that the resource is switching to after a change to spec.providerId.",
   ),
   server: z.string().max(64).optional().describe(
-    "Identity of the SQL server that was sent the create request. Set only until providerId is.",
+    "Identity of the server that was sent the create request. Set only until providerId is.",
   ),
   wasReady: z.boolean().optional().describe("True if the resource has ever been Ready."),
   observeOnly: z.boolean().optional().describe(
@@ -356,7 +356,7 @@ export const statusSchema = z.object({
     "State of the database as reported by the provider.",
   ),
   account: z.string().max(1024).optional().describe(
-    "ID of the cloud account that holds the database. On SQL servers, the provider's name.",
+    "ID of the cloud account that holds the database. On PostgreSQL and MySQL servers, the provider's name.",
   ),
   className: z.string().max(253).optional().describe(
     "The ExternalDatabaseClass that manages the database. Set once provisioning starts.",

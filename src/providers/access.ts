@@ -10,7 +10,7 @@ import type { Access } from "../api/users.ts";
 export { SSL_MODES, type SslMode } from "../api/server_list.ts";
 
 /**
- * Identifies a login (a role or account on a SQL server) of one database. Each user has two, and with
+ * Identifies a login (a role or account on a database server) of one database. Each user has two, and with
  * `spec.rotation.overlap` each rotation switches to the other, so that the old credentials keep working.
  *
  * A login's rights never change. A user whose `access` changes gets different logins.

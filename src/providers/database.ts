@@ -26,7 +26,7 @@ export interface DatabaseLock {
 
 /** Data that a restore has replaced. It is closed to applications, and shares the live database's roles. */
 export interface ReplacedDatabase {
-  /** Its name on the SQL server. */
+  /** Its name on the server. */
   readonly name: string;
   /** When it was replaced, by the server's clock, in RFC 3339 format. */
   readonly replacedAt: string;
@@ -106,15 +106,15 @@ export interface Database {
    * `endpoint` then does not mean that the database is empty.
    */
   readonly mayHoldData?: true | undefined;
-  /** The database's name on its SQL server. Absent if the provider does not support `spec.databaseName`. */
+  /** The database's name on its server. Absent if the provider does not support `spec.databaseName`. */
   readonly databaseName?: string | undefined;
   /**
-   * Set if an application's database was created on its SQL server without the operator, whether or not it has
+   * Set if an application's database was created on its server without the operator, whether or not it has
    * been imported since. Never set for a system database or a template.
    */
   readonly handmade?: true | undefined;
   /**
-   * Set if the operator did not create the database on its SQL server. The provider then locks it, but refuses to
+   * Set if the operator did not create the database on its server. The provider then locks it, but refuses to
    * delete or purge it. The value is the statement with which an administrator drops it.
    */
   readonly dropStatement?: string | undefined;

@@ -82,7 +82,7 @@ export interface CreateRequest {
   readonly engine: string;
   readonly version: string;
   /**
-   * If set, and no open SQL server has the major version, the nearest newer one takes its place. `allowed` limits
+   * If set, and no open server has the major version, the nearest newer one takes its place. `allowed` limits
    * that to servers that satisfy one of these versions.
    */
   readonly orNewer?: { readonly allowed?: readonly string[] | undefined } | undefined;
@@ -93,7 +93,7 @@ export interface CreateRequest {
    * resource's UID and a counter (the incarnation) that increases when the database is replaced.
    */
   readonly clientToken: string;
-  /** The name on the SQL server. If it is in use, the create fails as `rejected` with the code `NameTaken`. */
+  /** The name on the server. If it is in use, the create fails as `rejected` with the code `NameTaken`. */
   readonly databaseName?: string | undefined;
   /** The main user's login name. If it is in use, the create fails as it does for `databaseName`. */
   readonly username?: string | undefined;
@@ -158,7 +158,7 @@ export interface UnreadableDatabase {
   readonly tags?: Database["tags"] | undefined;
   /** Names the database and the invalid field. Safe to show in a resource's status. */
   readonly message: string;
-  /** Set if this entry stands for a whole SQL server that could not be read, instead of one database. */
+  /** Set if this entry stands for a whole server that could not be read, instead of one database. */
   readonly unreachable?: true;
 }
 
@@ -168,7 +168,7 @@ export interface DatabasePage {
   /** List items that could not be parsed. These databases exist and must not be treated as deleted. */
   readonly unreadable?: readonly UnreadableDatabase[];
   readonly nextPageToken?: string | undefined;
-  /** The identity of the SQL server whose last page this is. */
+  /** The identity of the server whose last page this is. */
   readonly completedServer?: string | undefined;
 }
 
@@ -260,7 +260,7 @@ export class ProviderError extends Error {
       readonly code?: string | undefined;
       /** How long to pause all calls to the provider account, in milliseconds. Any error class can set it. */
       readonly retryAfterMs?: number | undefined;
-      /** Set if `info` failed because no SQL server is usable. */
+      /** Set if `info` failed because no server is usable. */
       readonly servers?: readonly ServerStatus[] | undefined;
       /** Whether an update with fewer fields might succeed. @default true if `rejected` */
       readonly retryByField?: boolean | undefined;

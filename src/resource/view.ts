@@ -65,7 +65,7 @@ export interface Predecessor extends Pick<Database, "id" | "tags"> {
   readonly error?: string | undefined;
 }
 
-/** A listed SQL server. */
+/** A listed server. */
 export interface ServerView extends ServerStatus {
   /** The number of managed databases when a poll last read the server. Undefined until one has. */
   readonly databases: number | undefined;
@@ -144,9 +144,9 @@ export interface View {
   readonly awaitedClass?: string | undefined;
   /** Why the last attempt to list the provider's databases failed, if it did. */
   readonly listError?: ProviderFailure | undefined;
-  /** The provider's SQL servers, if it has any. */
+  /** The provider's servers, if it has any. */
   readonly servers?: readonly ServerView[] | undefined;
-  /** When a SQL server was last added or removed, or its state changed. */
+  /** When a database server was last added or removed, or its state changed. */
   readonly serversChangedAt?: number | undefined;
   /** This resource's database is one of many that disappeared at once. */
   readonly heldByBreaker: boolean;

@@ -60,7 +60,7 @@ function classGauges(instruments: Instruments): (classes: readonly ClassSample[]
   const classReady = instruments.gauge("externaldatabase_class_ready", "1 if the class is Ready.", "class");
   const serverUp = instruments.gauge(
     "externaldatabase_server_up",
-    "0 if the last probe found the SQL server, or its clientEndpoint, unusable.",
+    "0 if the last probe found the server, or its clientEndpoint, unusable.",
     "class",
     "server",
   );

@@ -63,7 +63,7 @@ export interface BackupSample {
 
 /** What the databases of one class use on one server. */
 export interface UsageSample {
-  /** `host:port`, or empty if the provider has no SQL servers. */
+  /** `host:port`, or empty if the provider has no servers. */
   readonly server: string;
   /** The connections of all of the server's clients, and how many it accepts. */
   readonly connections: { readonly open: number; readonly capacity: number } | undefined;
@@ -83,7 +83,7 @@ export interface DatabaseSample {
 export interface ClassSample {
   readonly name: string;
   readonly ready: boolean;
-  /** Its SQL servers, as of their last probe. An address is `host:port`. */
+  /** Its servers, as of their last probe. An address is `host:port`. */
   readonly servers: readonly {
     readonly address: string;
     readonly up: boolean;

@@ -13,19 +13,19 @@ const BOUND =
 export function usageGauges(instruments: Instruments): (accounts: readonly AccountSample[]) => void {
   const open = instruments.gauge(
     "externaldatabase_server_connections",
-    "Connections of all clients to the SQL server.",
+    "Connections of all clients to the server.",
     "class",
     "server",
   );
   const capacity = instruments.gauge(
     "externaldatabase_server_max_connections",
-    "Connections that the SQL server accepts, without its reserved ones.",
+    "Connections that the server accepts, without its reserved ones.",
     "class",
     "server",
   );
   const connections = instruments.gauge(
     "externaldatabase_database_connections",
-    `Connections of each database on a SQL server. ${BOUND}`,
+    `Connections of each database on a database server. ${BOUND}`,
     "class",
     "server",
     "namespace",

@@ -1,4 +1,4 @@
-/** Makes the databases of a simulated cloud need repairs, as those on SQL servers can. */
+/** Makes the databases of a simulated cloud need repairs, as those on database servers can. */
 import {
   type CallOptions,
   type Database,

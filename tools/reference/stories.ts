@@ -83,7 +83,7 @@ export const STORIES: readonly Story[] = [
     title: "A deletion is undone",
     name: "undo",
     summary:
-      "On a SQL server, a deletion only locks the database. It is dropped when the recovery window ends.",
+      "On a database server, a deletion only locks the database. It is dropped when the recovery window ends.",
     words: {
       "Deleting.locking": "Disables the logins and records when to drop the database.",
       "Deleting.removingFinalizer": "Deletes the Secret and lets the resource go.",

@@ -123,7 +123,7 @@ function rememberAccount({ env, stores }: OperationRun): void {
 /**
  * Runs the create. If it takes more than a second, reports in the status that the request is in progress.
  *
- * `work` calls `record` before it sends the request to a SQL server. That writes the report at once, with the
+ * `work` calls `record` before it sends the request to a database server. That writes the report at once, with the
  * server's identity, so that any process looks for the database there, whatever the list of servers is by then.
  */
 async function reportIfSlow(

@@ -1,5 +1,5 @@
 /**
- * Rebuilds the lost record of a database on a SQL server from the resource that records its ID.
+ * Rebuilds the lost record of a database on a database server from the resource that records its ID.
  *
  * @module
  */

@@ -28,7 +28,7 @@ export async function readTarget(
   knownId: string = target,
 ): Promise<Observation> {
   const { object, view } = run.ctx;
-  // A tenant can guess the names on SQL servers. Without a grant, it must not learn how many servers have one.
+  // A tenant can guess the names on database servers. Without a grant, it must not learn how many servers have one.
   const mayKnow = view.servers === undefined || knownId === object.status?.providerId ||
     isListed(run, object.spec.providerId ?? target);
   const id =

@@ -83,7 +83,7 @@ export async function readForEdit(invocation: Invocation): Promise<EditableSecre
   if (tool !== undefined) {
     throw new Error(
       `The Secret ${namespace}/${name} is managed by ${tool}, which could revert a change. ` +
-        "Edit it at its source, as in docs/reference/sql-servers.md#the-server-list.",
+        "Edit it at its source, as in docs/reference/database-servers.md#the-server-list.",
     );
   }
   const classes = (await kubectl.classes()).filter((each) =>

@@ -1,11 +1,11 @@
 /**
- * The capability to keep databases on several existing SQL servers. A provider has it if it reports `servers`.
+ * The capability to keep databases on several existing database servers. A provider has it if it reports `servers`.
  *
  * @module
  */
 import type { ProviderErrorClass } from "../error_class.ts";
 
-/** A listed SQL server, as of its last probe. */
+/** A listed server, as of its last probe. */
 export interface ServerStatus {
   /** The `host:port` that the operator connects to. */
   readonly address: string;
@@ -51,7 +51,7 @@ export interface SessionCount {
   readonly count: number;
 }
 
-/** The connections of a SQL server. */
+/** The connections of a database server. */
 export interface ServerLoad extends Pick<ServerStatus, "address"> {
   /** How many connections the server accepts from logins without special privileges. */
   readonly capacity: number;
@@ -60,7 +60,7 @@ export interface ServerLoad extends Pick<ServerStatus, "address"> {
 
 export { idOnServer, isSameDatabase, serverOf } from "../../api/provider_id.ts";
 
-/** Lets the caller of a create take part in choosing its SQL server. */
+/** Lets the caller of a create take part in choosing its server. */
 export interface Placement {
   /** If true, the create fails while a database whose record is lost may be that of an earlier resource. */
   readonly mayBeUndo?: boolean;
@@ -75,7 +75,7 @@ export interface Placement {
 /** What `info` reports about the servers. */
 export interface ServersInfo {
   /**
-   * The SQL servers that hold the databases, in any order. The ID of each database starts with its server's
+   * The servers that hold the databases, in any order. The ID of each database starts with its server's
    * identity (see {@linkcode serverOf}), so `account` names only the provider.
    */
   readonly servers?: readonly ServerStatus[] | undefined;
@@ -93,14 +93,14 @@ export interface ServerOptions {
   readonly mayUseLastList?: boolean | undefined;
   /**
    * For a create: true if the caller has verified that no database was created with the same client token. A
-   * provider with several SQL servers may then skip an unreachable server. Otherwise it must not, because
+   * provider with several servers may then skip an unreachable server. Otherwise it must not, because
    * that server could already hold the database.
    */
   readonly tokenUnused?: boolean | undefined;
-  /** For a create. Providers without SQL servers ignore it. */
+  /** For a create. Providers without database servers ignore it. */
   readonly placement?: Placement | undefined;
   /**
-   * For a list: the identities of the only SQL servers that must be read. The list fails if one of them is
+   * For a list: the identities of the only database servers that must be read. The list fails if one of them is
    * unlisted or unusable, and omits other unusable servers. By default, those are reported in `unreadable`.
    */
   readonly requiredServers?: readonly string[] | undefined;

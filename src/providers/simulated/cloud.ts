@@ -75,7 +75,7 @@ export class SimulatedCloud {
     return this.#ledger;
   }
 
-  /** Chooses the IDs of new databases, so that a test can imitate the IDs of SQL servers. */
+  /** Chooses the IDs of new databases, so that a test can imitate the IDs of database servers. */
   identifyWith(idOf: CloudModel["idOf"]): void {
     this.#model.idOf = idOf;
   }

@@ -1,5 +1,5 @@
 /**
- * Matches the engine and version of a spec with those of SQL servers.
+ * Matches the engine and version of a spec with those of database servers.
  *
  * @module
  */

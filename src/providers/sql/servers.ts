@@ -1,5 +1,5 @@
 /**
- * Tracks the configured SQL servers and chooses one for each new database.
+ * Tracks the configured servers and chooses one for each new database.
  *
  * @module
  */

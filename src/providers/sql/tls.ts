@@ -1,5 +1,5 @@
 /**
- * TLS settings for SQL servers. On every engine, `sslmode` has the meaning that libpq gives it.
+ * TLS settings for database servers. On every engine, `sslmode` has the meaning that libpq gives it.
  *
  * @module
  */

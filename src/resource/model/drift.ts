@@ -109,7 +109,7 @@ function comparedSetting(name: string): ComparedField {
 }
 
 /**
- * Returns whether the database is on a SQL server with a newer major version than the spec's. That is no drift,
+ * Returns whether the database is on a database server with a newer major version than the spec's. That is no drift,
  * because only an administrator decides the version of a server.
  */
 export function isServerNewer(
@@ -188,7 +188,7 @@ export const COMPARED_FIELDS: Readonly<Record<string, ComparedField>> = {
   sizeGb: {
     observed: (database) => database.sizeGb,
     compare: ({ sizeGb }, database) => {
-      // A database on a SQL server has no quota until it is imported.
+      // A database on a database server has no quota until it is imported.
       if (database.handmade && !database.configuration?.sizeIsQuota) return undefined;
       if (database.sizeGb > sizeGb && database.configuration?.sizeIsQuota) return { change: { sizeGb } };
       if (database.sizeGb >= sizeGb) {

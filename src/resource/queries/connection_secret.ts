@@ -61,7 +61,7 @@ export function needsSecret(ctx: Context): boolean | undefined {
   if (user !== undefined) return false;
   const database = presentDatabase(ctx);
   const binding = object.status?.binding;
-  // Resetting the password of a database that was created by hand would lock out its clients. On a SQL server,
+  // Resetting the password of a database that was created by hand would lock out its clients. On a database server,
   // such a database gets a login of its own instead.
   const hasOwnLogin = database?.handmade || database?.tags[TAG.provisioned];
   if (isAdopted(object) && binding?.id === undefined && !hasOwnLogin) return false;

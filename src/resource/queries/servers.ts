@@ -1,5 +1,5 @@
 /**
- * Checks a resource against the SQL server that holds its database. The state of other servers matters only
+ * Checks a resource against the server that holds its database. The state of other servers matters only
  * before a create.
  *
  * @module

@@ -105,7 +105,7 @@ export const Deleting: StateConfig = {
     resolving: classifying(),
     transferring: runningTransfer("resolving"),
     present: choice(
-      `Deletes the database, or on a SQL server locks it for ${DEFAULT_WINDOW}. Reapplying undoes a lock.`,
+      `Deletes the database, or on a database server locks it for ${DEFAULT_WINDOW}. Reapplying undoes a lock.`,
       [
         { guard: "isProvisioningOrUpdating", target: "awaitingStableState" },
         { guard: "isBeingDeleted", target: "awaitingDeletion" },

@@ -186,8 +186,7 @@ const notOwned: StateConfig = {
       { target: "reported" },
     ]),
     rebuildingRecord: operation("rebuildRecord", {
-      description:
-        "Rebuilds the database's lost record on its SQL server, unless another resource records it.",
+      description: "Rebuilds the database's lost record on its server, unless another resource records it.",
       synced: conflict,
     }),
     retagging: operation("adopt", {

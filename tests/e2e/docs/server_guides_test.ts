@@ -1,4 +1,4 @@
-/** Runs the guides for SQL servers with the real kubectl and real PostgreSQL servers. @module */
+/** Runs the guides for database servers with the real kubectl and real PostgreSQL servers. @module */
 import { dirname } from "node:path";
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { runDocument, shellEnv } from "../../docs/run.ts";
@@ -15,7 +15,7 @@ const GUIDE = "docs/tasks/administrator/maintain-servers.md";
 const SYSTEM = "externaldatabase-system";
 const INSTALLATION = `${Deno.env.get("POSTGRES_INSTALLATIONS") ?? "/usr/lib/postgresql"}/15`;
 
-Deno.test("the guides for SQL servers work on PostgreSQL", async (t) => {
+Deno.test("the guides for database servers work on PostgreSQL", async (t) => {
   const step = inOrder(t);
   await using server = await newServer(15);
   await using spare = await newServer(15);

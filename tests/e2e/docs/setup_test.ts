@@ -1,4 +1,4 @@
-/** Runs the set-up page and the import guide with a real API server and real SQL servers. @module */
+/** Runs the set-up page and the import guide with a real API server and real database servers. @module */
 import { dirname } from "node:path";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";

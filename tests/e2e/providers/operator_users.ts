@@ -1,4 +1,4 @@
-/** Takes the users of a resource through their whole life, with the operator and a real SQL server. */
+/** Takes the users of a resource through their whole life, with the operator and a real database server. */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { assertRefused } from "../support/refusals.ts";

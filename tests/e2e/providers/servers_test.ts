@@ -1,4 +1,4 @@
-/** Runs the operator on two SQL servers that are reordered, retired, stopped and replaced. @module */
+/** Runs the operator on two servers that are reordered, retired, stopped and replaced. @module */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
@@ -13,7 +13,7 @@ import { concurrently, inOrder } from "../support/steps.ts";
 import { CLASSES, RESOURCES, TestCluster } from "./cluster.ts";
 import { logsInBy } from "./logins.ts";
 
-/** A real SQL server that the operator reaches through a proxy on `port`. */
+/** A real database server that the operator reaches through a proxy on `port`. */
 interface Server {
   readonly port: number;
   readonly proxy: FaultProxy<string>;
@@ -453,7 +453,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
   );
 }
 
-Deno.test("the operator on several SQL servers", (t) =>
+Deno.test("the operator on several servers", (t) =>
   concurrently(t, {
     postgres: (t) => scenario(t, postgresServers),
     ...LONG && {

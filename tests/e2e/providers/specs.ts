@@ -1,4 +1,4 @@
-/** A database on a SQL server follows its spec and its class. */
+/** A database on a database server follows its spec and its class. */
 import { assertEquals } from "@std/assert";
 import type { Subject, Tests } from "../../contract/provider/sql/subject.ts";
 import { CALL } from "../../support/provider_calls.ts";

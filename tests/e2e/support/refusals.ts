@@ -1,5 +1,5 @@
 /**
- * Checks why a SQL server refused a client. Without that, a typo in a statement or a stopped server would pass
+ * Checks why a database server refused a client. Without that, a typo in a statement or a stopped server would pass
  * for a refusal.
  *
  * @module

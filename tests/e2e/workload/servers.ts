@@ -1,5 +1,5 @@
 /**
- * The SQL servers of the workload, behind one interface.
+ * The servers of the workload, behind one interface.
  *
  * A crash ends the server's processes but not the machine. Both engines hand their log to the operating system
  * before they acknowledge a commit, so the commit survives although the test servers do not call fsync.

@@ -1,5 +1,5 @@
 /**
- * On SQL servers, a namespace whose calls hang leaves room for the other namespaces.
+ * On database servers, a namespace whose calls hang leaves room for the other namespaces.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { inWorld, type World } from "../../support/world.ts";
 import { aroundChanges } from "../../support/provider_calls.ts";
 
 /**
- * Starts the operator with a provider that has the connection pool of a SQL server. Changes to the databases of the
+ * Starts the operator with a provider that has the connection pool of a database server. Changes to the databases of the
  * namespace `hostile` take `stallMs`.
  */
 function startOnServer(world: World, deps: Partial<OperatorDeps> = {}, pooled = true) {
@@ -103,7 +103,7 @@ for (const namespaces of [1, 20]) {
     }));
 }
 
-for (const [where, pooled, expected] of [["a SQL server", true, 5], ["a cloud", false, 64]] as const) {
+for (const [where, pooled, expected] of [["a database server", true, 5], ["a cloud", false, 64]] as const) {
   Deno.test(`a single namespace runs ${expected} calls at once on ${where}`, () =>
     inWorld({}, async (world) => {
       const server = startOnServer(world, {}, pooled);

@@ -38,7 +38,7 @@ async function startOnServer(world: World): Promise<void> {
 
 const IMMEDIATE = { provisionMs: 0, deleteMs: 0, readLagMs: 0, latencyMs: 5 };
 
-Deno.test("a create on a SQL server takes eleven Kubernetes requests, and a delete takes six", () =>
+Deno.test("a create on a database server takes eleven Kubernetes requests, and a delete takes six", () =>
   inWorld(IMMEDIATE, async (world) => {
     await startOnServer(world);
     const create = () => world.cluster.create("default", "orders", { connectionSecretRef: {} });

@@ -27,7 +27,7 @@ import { inWorld, type Process, type World } from "../../support/world.ts";
 const SECRET = { namespace: "default", name: "orders-connection" };
 const REPLACES_WEST = { recovery: { previousClusters: ["west"] } };
 
-/** Clusters that take turns, and one database that has an application's session, as on a SQL server. */
+/** Clusters that take turns, and one database that has an application's session, as on a database server. */
 class Clusters {
   readonly classes: FakeClasses;
   id = "";

@@ -46,7 +46,7 @@ const restoring: readonly TimedAction[] = [create(0), create(0, "b"), {
 }];
 const moving: readonly TimedAction[] = [create(0), { at: 6_000, do: "move", name: "a" }];
 
-/** Scripts that run on SQL servers with transfers. A Job reads for half a second. */
+/** Scripts that run on database servers with transfers. A Job reads for half a second. */
 const TRANSFER_SCRIPTS: Readonly<Record<string, readonly TimedAction[]>> = {
   "copied": [
     create(0, "b"),

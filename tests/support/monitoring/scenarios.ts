@@ -216,7 +216,7 @@ export const SCENARIOS: readonly Scenario[] = [
   })),
   {
     // The mock cloud has no servers. tests/e2e/providers/servers_test.ts checks this metric with real ones.
-    name: "a SQL server is down",
+    name: "a database server is down",
     fires: ["ExternalDatabaseServerDown"],
     minutes: 20,
     editScrape: (text, minute) =>
@@ -224,7 +224,7 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     // tests/e2e/providers/connection_limits.ts checks these metrics with real servers.
-    name: "a SQL server is nearly full",
+    name: "a database server is nearly full",
     fires: ["ExternalDatabaseServerNearlyFull"],
     minutes: 20,
     editScrape: (text) =>

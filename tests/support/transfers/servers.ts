@@ -1,5 +1,5 @@
 /**
- * Spreads the simulated cloud's databases over SQL servers that can go down.
+ * Spreads the simulated cloud's databases over database servers that can go down.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { type Clock, LONG_AGO } from "../../../src/util/clock.ts";
 import { aroundChanges } from "../provider_calls.ts";
 
-/** A SQL server. Unlike a real one, it creates a database of any version, so `version` matters only to a move. */
+/** A database server. Unlike a real one, it creates a database of any version, so `version` matters only to a move. */
 export class Server {
   version = "14.2";
   cordoned = false;

@@ -1,5 +1,5 @@
 /**
- * What SQL servers keep besides the simulated cloud's fields: each database's rows, and the operator's record of its
+ * What database servers keep besides the simulated cloud's fields: each database's rows, and the operator's record of its
  * transfers. All of it is plain data.
  *
  * @module
@@ -221,7 +221,7 @@ export function pointIn(stored: Stored, name: string): Data | undefined {
   return left.name === name ? stored.data : stored.replaced.find((each) => each.name === name)?.data;
 }
 
-/** The cloud takes time for changes that a SQL server makes at once, so `Modifying` counts too. */
+/** The cloud takes time for changes that a database server makes at once, so `Modifying` counts too. */
 export function isUp({ state }: Pick<Database, "state">): boolean {
   return state === "Available" || state === "Modifying";
 }

@@ -28,7 +28,7 @@ export interface Recipe {
   readonly creates?: number;
   /** Number of retained or locked databases that remain without a resource. @default 0 */
   readonly retains?: number;
-  /** The identities of the SQL servers. @default none */
+  /** The identities of the servers. @default none */
   readonly servers?: readonly string[];
 }
 

@@ -20,7 +20,7 @@ import { aroundChanges } from "../../support/provider_calls.ts";
 export class RestartWorld extends World {
   /** Setting this renames every database. */
   identifierSuffix = "";
-  /** What the provider reports as its SQL servers. */
+  /** What the provider reports as its servers. */
   servers: ProviderInfo["servers"];
   readonly transfers: SimulatedTransfers;
   readonly repairs = new SimulatedRepairs();

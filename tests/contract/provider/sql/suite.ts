@@ -1,4 +1,4 @@
-/** The contract tests that every provider for SQL servers must pass, in addition to `../suite.ts`. */
+/** The contract tests that every provider for database servers must pass, in addition to `../suite.ts`. */
 import { READ_TESTS } from "./reads.ts";
 import { RECORD_TESTS } from "./records.ts";
 import { REFUSAL_TESTS } from "./refusals.ts";

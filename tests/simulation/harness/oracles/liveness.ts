@@ -365,7 +365,7 @@ function observedProblem(
   return healthy ? undefined : `Ready ${condition(object, "Ready")}, Synced ${condition(object, "Synced")}`;
 }
 
-/** A tenant can guess the names on SQL servers, so a missing database that it never had looks like a refused one. */
+/** A tenant can guess the names on database servers, so a missing database that it never had looks like a refused one. */
 function hidesAbsence({ plan }: PlannedWorld, object: ExternalDatabase): boolean {
   // A refusal from before the purge of a move's old database changes at the next retry.
   if (object.status?.conditions?.some(({ message }) => message.includes("has moved to"))) return false;

@@ -210,7 +210,7 @@ export interface Plan {
   readonly adoption?: "none" | "all" | "class";
   /** Set if the provider has transfers. */
   readonly transfers?: {
-    /** The identities of its SQL servers. */
+    /** The identities of its servers. */
     readonly servers: readonly string[];
     /** The probability that a step of a transfer, or a request for a Job, gets no response. */
     readonly faultRate: number;

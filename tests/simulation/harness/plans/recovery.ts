@@ -36,7 +36,7 @@ export function drawRecovery(plan: Plan): Plan {
   return {
     ...plan,
     chaosMs,
-    // Like a SQL server, the provider reports its capabilities and takes no snapshots.
+    // Like a database server, the provider reports its capabilities and takes no snapshots.
     cloud: { ...plan.cloud, recovery: true, snapshots: false },
     actions: actions.sort((a, b) => a.at - b.at),
   };

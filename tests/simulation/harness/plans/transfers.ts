@@ -17,7 +17,7 @@ export const SPEC: ExternalDatabaseSpec = {
 };
 const WEEK = 7 * 24 * 60 * MINUTE;
 
-/** Faults that SQL servers do not have: they have no accounts, and nothing clones a database with its record. */
+/** Faults that database servers do not have: they have no accounts, and nothing clones a database with its record. */
 const CLOUD_ONLY: ReadonlySet<Action["do"]> = new Set(["switchAccount", "duplicate"]);
 
 export const CALM_CLOUD = {
@@ -88,7 +88,7 @@ function drawOnServers(original: Plan): Plan {
       servers: ["a", "b", "c"].slice(0, rng.int(2, 3)),
       jobMs: 20_000,
     },
-    // A SQL server changes nothing by itself.
+    // A database server changes nothing by itself.
     cloud: { ...plan.cloud, autogrowAfterMs: 0, minorUpgradeAfterMs: 0, ...(isCalm && CALM_CLOUD) },
     actions: actions.sort((a, b) => a.at - b.at),
   };

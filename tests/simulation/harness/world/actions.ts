@@ -265,7 +265,7 @@ function act(world: PlannedWorld, action: Action): void {
     }
     case "retag": {
       const chosen = nthOf(cloud.databases(), action.nth);
-      // A SQL server keeps the tags and the lock in one record, so it cannot lose only the owner tag.
+      // A database server keeps the tags and the lock in one record, so it cannot lose only the owner tag.
       if (chosen === undefined || chosen.state === "Locked") return;
       const { [TAG.uid]: _uid, ...tags } = chosen.tags;
       cloud.edit(chosen.id, { tags });
