@@ -9,7 +9,7 @@ import { sleep } from "../util/wait.ts";
 import type { Invocation } from "./arguments.ts";
 import { isStalled } from "./resource.ts";
 
-const POLL_MS = { first: 250, max: 2_000 };
+const POLL_MS = { min: 250, max: 2_000 };
 /** How long `Stalled` must last to count as a refusal. At first, it can describe the time before the request. */
 const STALLED_MS = 5_000;
 
@@ -33,9 +33,11 @@ export async function follow(
 ): Promise<ExternalDatabase | undefined> {
   const start = clock.monotonic();
   let [shown, progressAt] = ["", start];
-  for (let pauseMs = POLL_MS.first;; pauseMs = Math.min(2 * pauseMs, POLL_MS.max)) {
+  for (let pauseMs = POLL_MS.min;;) {
     await sleep(clock, pauseMs);
+    const readAt = clock.monotonic();
     const database = await kubectl.find(name);
+    pauseMs = nextPause(readAt - start, clock.monotonic() - readAt);
     if (database?.metadata.uid !== uid) return undefined;
     const step = remaining(database);
     if (step === undefined) return database;
@@ -61,4 +63,9 @@ export async function reach(
   const after = await follow(invocation, database, goal);
   if (after === undefined) throw new Error(`${database.metadata.name} was deleted.`);
   return after;
+}
+
+/** Adds about a tenth to a wait, at most. Each read starts kubectl, so a busy machine or API server gets longer pauses. */
+function nextPause(waitedMs: number, readMs: number): number {
+  return Math.min(Math.max(POLL_MS.min, waitedMs / 10, 5 * readMs), POLL_MS.max);
 }
