@@ -11,13 +11,16 @@ import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
 import { ownership } from "../model/ownership.ts";
-import { hasRoom, JOBS_PER_SERVER, RETRY_MS } from "../model/transfer.ts";
+import { hasRoom, JOBS_PER_SERVER, phaseTime, RETRY_MS } from "../model/transfer.ts";
 import { type BackupFacts, backupFacts, whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 
 /** How often work that is due looks for a free turn, in milliseconds. It makes no request. */
 const TURN_CHECK_MS = 5_000;
+
+/** How long a recovered database leaves its server's turns to other recoveries, in milliseconds. */
+const AFTER_RECOVERY_MS = 1_800_000;
 
 /** The longest delay after a failure, in milliseconds, unless the class's interval is shorter. */
 const MAX_RETRY_MS = 3_600_000;
@@ -102,14 +105,22 @@ function retryAt(ctx: Context, kind: ScheduledKind, { intervalMs }: BackupSettin
 }
 
 /** A tenant can make its Jobs slow, and restart them at will. Neither may stop the backups and trials of the others. */
-function hasTurn({ object, view, backoff }: Context, kind: ScheduledKind, { id }: Database): boolean {
+function hasTurn(ctx: Context, kind: ScheduledKind, { id }: Database): boolean {
+  const { object, view, backoff } = ctx;
   // Everyone who waits gets one look before the resource takes the same turn again.
   if (view.now < backoff.turnEndedAt[kind] + TURN_CHECK_MS) return false;
   const others = view.activeTransfers?.().filter(({ servers }) => servers.includes(serverOf(id))) ?? [];
+  // After the loss of a server, the applications that are still down come first.
+  if (isNewlyRecovered(ctx) && others.some((other) => other.kind === "Recovery")) return false;
   const scheduled = others.filter((other) => isScheduled(other.kind));
   const { namespace } = object.metadata;
   return hasRoom(others, namespace) && scheduled.length < JOBS_PER_SERVER.scheduled &&
     !scheduled.some((other) => other.namespace === namespace || (kind === "Trial" && other.kind === kind));
+}
+
+function isNewlyRecovered({ object, view }: Context): boolean {
+  const last = object.status?.transfer;
+  return last?.kind === "Recovery" && Math.abs(view.wallNow - phaseTime(last)) < AFTER_RECOVERY_MS;
 }
 
 /** Each resource looks at another moment, so a free turn is soon taken. */

@@ -6,6 +6,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
+import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { lossTest } from "./loss_rig.ts";
 
@@ -29,6 +31,22 @@ lossTest("a recovery loads the backup that it names, and keeps the password", as
   const id = await rig.recover({ kind: "Recovery", backup: rig.stored()[1]! });
   assertEquals(password(), before);
   assert(rig.world.database(id)!.login);
+});
+
+lossTest("a recovered database's backup gives way to other recoveries, but not for long", async (rig) => {
+  const { world, transfers } = rig;
+  await rig.backedUp("other/slow");
+  await rig.lose();
+  rig.jobs.fate = () => ["succeeds", HOUR];
+  requestTransfer(transfers, "other/slow", recoveryOf(transfers, "other/slow")!);
+  await world.run(MINUTE);
+  rig.jobs.fate = () => ["succeeds", 2_000];
+  const id = await rig.recover();
+  const isBackedUp = () => rig.status().backups!.some(({ providerId }) => providerId === id);
+  await world.run(SWEEP);
+  assert(!isBackedUp());
+  await world.waitFor(isBackedUp, 30 * MINUTE, 10_000);
+  assertEquals(rig.status("other/slow").transfer?.phase, "Filling");
 });
 
 lossTest("the advised point is never a backup whose trial failed", async (rig, backup) => {
