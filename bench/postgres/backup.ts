@@ -33,7 +33,7 @@ import { PostgresRig, serverInRam } from "./rig.ts";
 const MAJOR = 18;
 const SAMPLES = 3;
 const TIMEOUT_MS = 3_600_000;
-/** How long requests are counted. */
+/** How long requests are counted. It is two poll intervals. */
 const WINDOW_SECONDS = 60;
 const LOCAL_JOBS = { flags: ["--local-jobs"] };
 
@@ -115,7 +115,8 @@ async function memory(megabytes: number): Promise<string[][]> {
 
 async function round(count: number): Promise<string[][]> {
   const rig = await PostgresRig.start(stack, { checkout: ROOT, unbundled: false }, MAJOR);
-  const first = stack.use(await rig.startOperator(LOCAL_JOBS));
+  const options = { flags: [...LOCAL_JOBS.flags, `--poll-interval=${WINDOW_SECONDS / 2}s`] };
+  const first = stack.use(await rig.startOperator(options));
   const names = Array.from({ length: count }, (_, n) => `db-${n}`);
   await Promise.all(names.map((name) => rig.provision(name)));
   const rows = [[`${count} databases`, "Time, s", "Lists", "Other requests", "Backups started"]];
@@ -137,7 +138,7 @@ async function round(count: number): Promise<string[][]> {
   await phase("Then until all are verified", () => untilAll("verifiedAt"));
   await phase("Idle", () => delay(WINDOW_SECONDS * 1_000));
   await first[Symbol.asyncDispose]();
-  stack.use(await rig.startOperator(LOCAL_JOBS));
+  stack.use(await rig.startOperator(options));
   await phase("After a restart", () => delay(WINDOW_SECONDS * 1_000));
   return rows;
 }
