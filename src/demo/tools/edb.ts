@@ -27,6 +27,11 @@ function substitute(directory: string): RunKubectl {
     // The demo's API allows everything, and has no workloads.
     if (args[0] === "auth") return { code: 0, text: "yes" };
     if (args.includes(WORKLOAD_RESOURCES.join())) return { code: 0, text: JSON.stringify({ items: [] }) };
+    // This is how the plugin asks which namespace is selected.
+    if (args.includes("--dry-run=client")) {
+      const namespace = args.findLast((arg) => arg.startsWith("--namespace="))?.split("=")[1] ?? "default";
+      return { code: 0, text: JSON.stringify({ metadata: { namespace } }) };
+    }
     const output: string[] = [];
     const print = (text: string) => Promise.resolve(void output.push(text));
     try {

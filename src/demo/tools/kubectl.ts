@@ -39,6 +39,7 @@ const FLAGS = {
   output: { type: "string", short: "o", default: "" },
   filename: { type: "string", short: "f" },
   patch: { type: "string", short: "p", default: "" },
+  "patch-file": { type: "string" },
   type: { type: "string", default: "merge" },
   for: { type: "string", default: "" },
   timeout: { type: "string", default: "30s" },
@@ -151,11 +152,13 @@ class Kubectl {
 
   async patch(operands: string[]): Promise<void> {
     const { path, type } = this.#selectOne(operands);
+    const file = this.flags["patch-file"];
+    const text = file === undefined ? this.flags.patch : await this.#read(file);
     let patch: unknown;
     try {
-      patch = JSON.parse(this.flags.patch);
+      patch = JSON.parse(text);
     } catch (cause) {
-      throw new Error("The value of -p must be JSON", { cause });
+      throw new Error("The value of -p or --patch-file must be JSON", { cause });
     }
     await this.#report(type, "patched", await this.#sendPatch(path, patch, `${this.flags.type}-patch+json`));
   }
@@ -200,7 +203,7 @@ class Kubectl {
   }
 
   async #read(file: string): Promise<string> {
-    if (file === "-") return this.environment.input ?? await new Response(Deno.stdin.readable).text();
+    if (file === "-" || file === "/dev/stdin") return this.environment.input ?? await new Response(Deno.stdin.readable).text();
     // `deno task` changes to the project root and stores the original directory in INIT_CWD.
     return await Deno.readTextFile(resolve(Deno.env.get("INIT_CWD") ?? ".", file));
   }
