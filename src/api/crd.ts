@@ -161,7 +161,9 @@ export function customResourceDefinition(): Json {
       column("Engine", ".spec.engine"),
       column("Version", ".spec.version"),
       column("Size", ".spec.sizeGb", "integer", { description: "Requested storage size in GiB" }),
-      column("Used", ".status.observed.used", "string", { description: "Used storage, on database servers" }),
+      column("Used", ".status.observed.used", "string", {
+        description: "Used storage, on PostgreSQL and MySQL servers",
+      }),
       column("State", ".status.state"),
       column("Ready", condition("Ready", "status")),
       REASON,

@@ -27,7 +27,7 @@ export function deletionEffect(
     return "The effect of a deletion is unknown until the operator has applied the current spec and class.";
   }
   if (spec.managementPolicy === "ObserveOnly") return "Deleting this resource does not change the database.";
-  // The status does not say who created an adopted database. Only database servers report a recovery window.
+  // The status does not say who created an adopted database. Only PostgreSQL and MySQL servers report a recovery window.
   const mayBeImported = status.adopted && status.policies.recoveryWindow !== undefined;
   const isMissing = status.conditions?.some(({ type, reason }) =>
     type === "Ready" && reason === "ExternalMissing"
