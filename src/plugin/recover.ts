@@ -61,7 +61,9 @@ export async function recover(invocation: Invocation): Promise<number> {
       : "These resources remain:",
   );
   for (const each of remaining) print(`  ${nameOf(each)}: ${failures.get(nameOf(each)) ?? problemOf(each)}`);
-  for (const { address } of servers.filter(({ reachable }) => !reachable)) {
+  // A server can have come back during the recoveries.
+  const current = (await kubectl.databaseClass(className)).status?.servers ?? [];
+  for (const { address } of current.filter(({ reachable }) => !reachable)) {
     print(
       `${address} is unreachable. If it is lost, run "kubectl edb server remove ${className} ${address} --lost", and repeat the command.`,
     );

@@ -10,7 +10,6 @@
 import { cp } from "node:fs/promises";
 import { dirname } from "node:path";
 import { assert, assertMatch } from "@std/assert";
-import { eventually } from "../support/eventually.ts";
 import { cleanEnv } from "../unit/cli/support.ts";
 import { codeBlocks, ROOT } from "./support.ts";
 
@@ -96,21 +95,6 @@ export function startShell(script: string, { directory, env, prelude = "" }: She
       await finished;
     },
   };
-}
-
-/** Starts the demo on PostgreSQL, and waits until its samples are ready. */
-export async function startDemo(options: ShellOptions): Promise<AsyncDisposable> {
-  const demo = startShell(
-    "deno task -q demo --cloud postgres --provisioning 1s --listen 127.0.0.1:0",
-    options,
-  );
-  try {
-    await eventually("the samples are ready", () => demo.output().includes("Available"), 120_000);
-    return demo;
-  } catch (cause) {
-    await demo[Symbol.asyncDispose]();
-    throw new Error(`The demo did not start:\n${demo.output()}`, { cause });
-  }
 }
 
 let checkoutPath: string | undefined;

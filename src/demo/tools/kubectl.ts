@@ -203,7 +203,9 @@ class Kubectl {
   }
 
   async #read(file: string): Promise<string> {
-    if (file === "-" || file === "/dev/stdin") return this.environment.input ?? await new Response(Deno.stdin.readable).text();
+    if (file === "-" || file === "/dev/stdin") {
+      return this.environment.input ?? await new Response(Deno.stdin.readable).text();
+    }
     // `deno task` changes to the project root and stores the original directory in INIT_CWD.
     return await Deno.readTextFile(resolve(Deno.env.get("INIT_CWD") ?? ".", file));
   }

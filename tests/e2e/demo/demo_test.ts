@@ -3,6 +3,8 @@ import pg from "pg";
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { runTool as runConsole } from "../../../src/demo/tools/console.ts";
 import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
+import { runTool as runEdb } from "../../../src/demo/tools/edb.ts";
+import { runTool as runLoseServer } from "../../../src/demo/tools/lose_server.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
@@ -42,12 +44,12 @@ async function query(uri: string, text: string): Promise<unknown[]> {
   return (await client.query(text).finally(() => client.end())).rows;
 }
 
-Deno.test("the demo on PostgreSQL", async (t) => {
+Deno.test("the demo on PostgreSQL, without client programs", async (t) => {
   const step = inOrder(t);
   await using cwd = await tempDirectory();
   await using demo = demoIn(cwd.path, ["--provisioning=0s"]);
   const server = await serverOf(demo);
-  const tool = (run: typeof runKubectl) => async (line: string, ...more: string[]) => {
+  const tool = (run: typeof runKubectl | typeof runEdb) => async (line: string, ...more: string[]) => {
     let output = "";
     const print = (text: string) => Promise.resolve(void (output += text));
     await run([...line.split(" "), ...more], { directory: `${cwd.path}/.demo`, print });
@@ -105,7 +107,22 @@ Deno.test("the demo on PostgreSQL", async (t) => {
     // `npx --yes deno@VERSION task -q` would first build the dashboard and contact the JSR registry.
     const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
     const prelude = `npx() { shift 4; deno ${main} "$@"; }`;
-    await runDocument("README.md", readme, { directory: clone.path, env: shellEnv(), prelude });
+    const shell = { directory: clone.path, env: shellEnv(), prelude };
+    // terminal_test.ts runs the rest, which needs client programs.
+    await runDocument("README.md", readme.split("Now **drop the table")[0]!, shell);
+  });
+
+  await step("the demo and the commands that need client programs say what to install", async () => {
+    await demo.line((line) => line.includes("postgresql-client"));
+    await assertRejects(() => tool(runEdb)("copy inventory"), Error, "postgresql-client");
+    await assertRejects(() => tool(runLoseServer)("inventory"), Error, "postgresql-client");
+  });
+
+  await step("the plugin edits the class's servers", async () => {
+    for (const verb of ["cordon", "uncordon"]) {
+      await tool(runEdb)(`server ${verb} demo ${server[0]}`);
+      assertEquals((await secret("postgres-servers", "servers")).includes("cordoned"), verb === "cordon");
+    }
   });
 
   await step("the read-only example can read but not write", async () => {

@@ -1,4 +1,4 @@
-/** Runs the demo with its PostgreSQL server. */
+/** Runs the demo with its PostgreSQL servers. */
 import { assertEquals } from "@std/assert";
 import { Child } from "../../unit/cli/support.ts";
 
@@ -12,6 +12,11 @@ const PERMISSIONS = [
   "--allow-sys=uid",
 ];
 
+/** Hides the system's client programs from the demo. */
+const NO_CLIENTS =
+  "--deny-read=/usr/lib/postgresql,/usr/bin/pg_dump,/bin/pg_dump,/usr/local/opt,/opt/homebrew/opt";
+
+/** Starts a demo that finds no client programs, so that it runs version 16 and takes no backups. */
 export function demoIn(cwd: string, args: readonly string[] = [], env: Record<string, string> = {}): Child {
   // Pass on the proxy and registry settings.
   const network = Object.entries(Deno.env.toObject()).filter(([name]) =>
@@ -19,8 +24,11 @@ export function demoIn(cwd: string, args: readonly string[] = [], env: Record<st
       name,
     )
   );
-  env = { ...Object.fromEntries(network), ...env };
-  return new Child(["demo", "--cloud=postgres", "--listen=127.0.0.1:0", ...args], PERMISSIONS, { cwd, env });
+  env = { ...Object.fromEntries(network), PATH: "/usr/bin:/bin:/usr/sbin", ...env };
+  return new Child(["demo", "--cloud=postgres", "--listen=127.0.0.1:0", ...args], [
+    ...PERMISSIONS,
+    NO_CLIENTS,
+  ], { cwd, env });
 }
 
 /** Returns the folder of the demo's server, given the `host:port` that it listens on. */

@@ -1,7 +1,7 @@
 /** The commands of the README and the tutorial, as a new user runs them. `.ci/run` runs the test command to its end. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { linePattern } from "../../docs/run.ts";
-import { codeBlocks, read } from "../../docs/support.ts";
+import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { inOrder } from "../support/steps.ts";
 import { folderOf, remainsOf } from "./support.ts";
 import { Terminal } from "./terminal.ts";
@@ -27,22 +27,43 @@ async function succeeds(terminal: Terminal, line: string): Promise<string> {
   return before + terminal.screen;
 }
 
-async function followTutorial(first: Terminal): Promise<void> {
-  await using terminal = await first.openSecond();
-  await succeeds(terminal, HIDE_KUBECTL);
+/** Types the `sh` blocks. The outputs are from a real run, so any word with a digit can differ, such as a time or a port. */
+async function follow(terminal: Terminal, markdown: string): Promise<void> {
   let output = "";
-  for (const { language, text } of codeBlocks(await read("docs/tutorials/first-database.md"))) {
+  for (const { language, text } of codeBlocks(markdown)) {
     const lines = text.trim().split("\n");
-    if (language === "text") { for (const line of lines) assertMatch(output, samplePattern(line)); }
-    if (language !== "sh") continue;
-    output = "";
-    for (const line of lines) output += `${await succeeds(terminal, line)}\n`;
+    if (language === "sh") {
+      output = "";
+      for (const line of lines) output += `${await succeeds(terminal, line)}\n`;
+    } else if (language === "text") {
+      // The values in a status depend on how far the scheduled backups are, so only its labels are compared.
+      const expected = text.startsWith("Name:")
+        ? text.match(/^[A-Z]\w+/gm)!.map((label) => `${label}…`)
+        : lines;
+      for (const line of expected) assertMatch(output, linePattern(line.replace(/\S*\d\S*/g, "…")));
+    }
   }
 }
 
-/** The tutorial shows a real run, so any word with a digit can differ: a time, a size, a port or a version. */
-function samplePattern(line: string): RegExp {
-  return linePattern(line.replace(/\S*\d\S*/g, "…"));
+/** Also follows the README's restore, and makes a copy. */
+async function followTutorial(first: Terminal): Promise<void> {
+  await using terminal = await first.openSecond();
+  await succeeds(terminal, HIDE_KUBECTL);
+  const [start, ...rest] = (await read("docs/tutorials/first-database.md")).split("\n## ").slice(1);
+  await follow(terminal, start!);
+  // Samples can be on the lost server too. A person types slowly enough for their first backups.
+  for (const name of ["inventory", "analytics"]) {
+    await succeeds(terminal, `kubectl wait --for=condition=BackedUp edb/${name} --timeout=240s`);
+  }
+  await follow(terminal, rest.join("\n"));
+
+  await succeeds(terminal, "kubectl wait --for=condition=Ready edb/my-database --timeout=120s");
+  await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);
+  await follow(terminal, (await readSection("README.md", "Try it")).split("Now **drop the table")[1]!);
+  assertMatch(
+    await succeeds(terminal, "demo edb copy my-database twin && demo psql twin 'TABLE notes'"),
+    /still here/,
+  );
 }
 
 async function runDemo(terminal: Terminal, meanwhile?: typeof followTutorial): Promise<void> {

@@ -3,15 +3,15 @@ import { dirname } from "node:path";
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
-import { checkOut, runDocument, shellEnv, startDemo } from "../../docs/run.ts";
+import { checkOut, runDocument, shellEnv } from "../../docs/run.ts";
 import { readSection } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
+import { demoIn } from "../demo/support.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { applyAll, installManifest } from "../support/helm.ts";
 import { NAME, SYSTEM } from "../support/installed.ts";
 import { findBinary, type Kube, startKube } from "../support/kube.ts";
-import { CLIENTS_PATH } from "../support/local_jobs.ts";
 import { apply, conditionOf, fastCloud, manifest } from "../support/operator.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { inOrder } from "../support/steps.ts";
@@ -40,8 +40,7 @@ Deno.test("the guides for application developers work in the demo", async (t) =>
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();
   const shell = await workspace(stack);
-  // The guides ask for version 16, and the system's client programs may be older.
-  stack.use(await startDemo({ ...shell, env: shellEnv(CLIENTS_PATH) }));
+  await stack.use(demoIn(shell.directory, ["--samples=1"])).line((line) => line.includes("are Ready"));
   const reader = new Reader(shell);
 
   await step("create and connect", () => createAndConnect(reader));

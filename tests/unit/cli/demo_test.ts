@@ -9,6 +9,7 @@ import {
 import { runDemo } from "../../../src/cli/commands/demo.ts";
 import { parseCommandLine } from "../../../src/cli/flags/parse.ts";
 import { runTool as runConsole } from "../../../src/demo/tools/console.ts";
+import { runTool as runCrash } from "../../../src/demo/tools/crash.ts";
 import { runTool as runKubectl } from "../../../src/demo/tools/kubectl.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
 import { readDemoFile } from "../../../src/demo/tools/tool.ts";
@@ -21,7 +22,7 @@ import { manifest } from "../../e2e/support/operator.ts";
 
 const PERMISSIONS = ["--allow-net=127.0.0.1", "--allow-env", "--allow-read", "--allow-write=.demo"];
 const DEMO = ["demo", "--listen", "127.0.0.1:0", "--provisioning", "0s"];
-const FILES = ["cloud-token", "cloud-url", "kubeconfig", "lock"];
+const FILES = ["cloud-token", "cloud-url", "control-url", "kubeconfig", "lock"];
 
 /** Runs a demo in this process and asserts that it fails with an error that contains `expected`. */
 async function assertDemoFails(directory: string, flags: string[], expected: string): Promise<void> {
@@ -45,8 +46,9 @@ Deno.test("The demo", async (t) => {
   await using cwd = await tempDirectory();
   const directory = `${cwd.path}/.demo`;
   // Start with the files that a killed demo leaves behind.
-  await Deno.mkdir(directory);
+  await Deno.mkdir(`${directory}/bucket/default`, { recursive: true });
   for (const name of FILES) await Deno.writeTextFile(`${directory}/${name}`, "stale", { mode: 0o600 });
+  await assertRejects(() => readDemoFile(directory, "kubeconfig"), Error, "not running");
   await using demo = new Child(DEMO, PERMISSIONS, { cwd: cwd.path });
   await demo.line((line) =>
     /default +inventory +postgres +16 +20Gi +Available +True +True +\S+:5432$/.test(line)
@@ -82,6 +84,7 @@ Deno.test("The demo", async (t) => {
       return response.status;
     }
     assertEquals(await status(`${printedUrl("Kubernetes API")}/api/v1/namespaces`), 404);
+    assertEquals(await status(new URL("/crash", await readDemoFile(directory, "control-url"))), 404);
     const token = await readDemoFile(directory, "cloud-token");
     for (const path of ["/v1/databases", "/admin/databases", "/%61dmin/databases"]) {
       const url = new URL(path, printedUrl("Cloud API"));
@@ -92,7 +95,11 @@ Deno.test("The demo", async (t) => {
 
   await t.step("prevents a second demo in the same directory", async () => {
     await assertDemoFails(directory, [], "Another demo");
-    assertEquals(filesIn(directory), FILES);
+    assertEquals(filesIn(directory), ["bucket", ...FILES]);
+  });
+
+  await t.step("discards the backups of a killed demo", () => {
+    assertEquals(filesIn(`${directory}/bucket`), []);
   });
 
   await t.step("provisions new manifests and accepts classes", async () => {
@@ -187,6 +194,16 @@ Deno.test("The demo", async (t) => {
     assertNotMatch(await row(), /Available/);
     assertEquals(await cloudConsole("snapshots"), "");
     await assertRejects(() => psql("catalog"), Error, "connection Secret");
+  });
+
+  await t.step("crash restarts an actor, which finds its database again", async () => {
+    const id = () => kubectl("get edb analytics -o jsonpath={.status.providerId}");
+    const before = await id();
+    await assertRejects(() => tool(runCrash)("shop/analytics"), Error, "shop/analytics");
+    await tool(runCrash)("analytics");
+    await demo.line((line) => /ActorCrashed.*analytics/.test(line));
+    await kubectl("wait edb/analytics --for=condition=Ready");
+    assertEquals(await id(), before);
   });
 
   await t.step("removes its files on SIGINT", async () => {
