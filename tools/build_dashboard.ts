@@ -17,7 +17,7 @@ const ROOT = new URL("../", import.meta.url);
 const SOURCE = new URL("src/dashboard/ui/", ROOT);
 const TARGET = new URL("dist/page/", ROOT);
 /** Style sheets, in cascade order. */
-const STYLES = ["base.css", "fleet.css", "chart.css", "database.css"];
+const STYLES = ["base.css", "fleet.css", "chart.css", "database.css", "transfer.css"];
 /** Files and folders whose changes trigger a rebuild. */
 const INPUTS = [
   "src/dashboard/",

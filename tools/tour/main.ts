@@ -8,16 +8,18 @@
 import { Command } from "commander";
 import { describeFailure } from "../../src/cli/failure.ts";
 import { heading, pauseForReading, say, waitForEnter } from "./narrator.ts";
-import { MY_DB, SCENES } from "./scenes.ts";
+import { SCENES, setUp, UNLUCKY_DB } from "./scenes.ts";
 import { Stage } from "./stage.ts";
 
 async function tour({ step }: { readonly step?: boolean }): Promise<void> {
   await using stage = await Stage.open();
+  await setUp(stage);
 
   heading("A tour of the ExternalDatabase operator");
   say("The operator is real. Its Kubernetes API and its cloud are mocks in this process.");
   say("Each → is a state that an actor has just entered, and each ✓ is a fact that the tour has checked.");
-  say(`Watch the live statechart at ${stage.pageOf(MY_DB)}`);
+  say(`Everything that goes wrong happens to ${UNLUCKY_DB}, which is paused until scene 2.`);
+  say(`Watch its live statechart at ${stage.pageOf(UNLUCKY_DB)}`);
 
   for (const [index, { title, play }] of SCENES.entries()) {
     await (step ? waitForEnter() : pauseForReading());
@@ -28,7 +30,10 @@ async function tour({ step }: { readonly step?: boolean }): Promise<void> {
   heading("Every check passed");
   say("To try it yourself with a real PostgreSQL server, run `deno task demo`.");
   say("To see how it works, read docs/concepts/architecture.md.");
-  if (step) await waitForEnter("exit");
+  if (step || (Deno.stdin.isTerminal() && Deno.stdout.isTerminal())) {
+    say(`The tour is over. Until you exit, you can step through the crash at ${stage.pageOf(UNLUCKY_DB)}`);
+    await waitForEnter("exit");
+  }
 }
 
 try {

@@ -8,9 +8,9 @@ import { API_ERRORS } from "../../src/providers/simulated/faults.ts";
 import { check, say } from "./narrator.ts";
 import { POLL_SECONDS, type Stage } from "./stage.ts";
 
-/** The name of the resource that the tour is about. */
-export const MY_DB = "my-db";
-const UNLUCKY_DB = "unlucky-db";
+const MY_DB = "my-db";
+/** The resource to which every fault happens, so that one page shows them all. */
+export const UNLUCKY_DB = "unlucky-db";
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 const RECONCILES = 100;
 
@@ -23,6 +23,15 @@ export const SCENES = [
   { title: "Drift is repaired", play: drift },
   { title: "An outage leaks nothing", play: deleteDuringOutage },
 ];
+
+/** Applies the unlucky resource paused, so that its page can be open before its actor crashes. */
+export async function setUp(stage: Stage): Promise<void> {
+  await stage.apply(UNLUCKY_DB, { ...SPEC, paused: true });
+  await stage.until(
+    `${UNLUCKY_DB} has an actor`,
+    async () => (await stage.statusOf(UNLUCKY_DB)).state !== undefined,
+  );
+}
 
 async function create(stage: Stage): Promise<void> {
   say(`We apply ${MY_DB}, which asks for ${SPEC.engine} ${SPEC.version} with ${SPEC.sizeGb} GB.`);
@@ -38,12 +47,14 @@ async function create(stage: Stage): Promise<void> {
 }
 
 async function crash(stage: Stage): Promise<void> {
-  say(`We apply ${UNLUCKY_DB}. The cloud accepts the create, and we crash the actor before it saves the ID.`);
+  say(
+    `We resume ${UNLUCKY_DB}. The cloud accepts the create, and we crash the actor before it saves the ID.`,
+  );
   say("The supervisor starts a new actor from the cluster's state. That actor looks before it creates.");
   const creates = stage.countCalls(({ verb }) => verb === "create");
   stage.follow(UNLUCKY_DB);
   stage.crashAfterNextCreate();
-  await stage.apply(UNLUCKY_DB, SPEC);
+  await stage.resume(UNLUCKY_DB);
   await stage.untilAvailable(UNLUCKY_DB);
 
   check("Crashes", stage.crashes, 1);
@@ -52,33 +63,30 @@ async function crash(stage: Stage): Promise<void> {
 }
 
 async function loseId(stage: Stage): Promise<void> {
-  const { providerId } = await stage.statusOf(MY_DB);
-  say(`We stop the operator and erase status.providerId of ${MY_DB}. Nothing remembers ${providerId} now.`);
-  await stage.stopOperator();
-  await stage.eraseStatus(MY_DB, "providerId");
-
-  say("We start the operator again. It recognizes the database by its tags, which name the resource.");
+  const { providerId } = await stage.statusOf(UNLUCKY_DB);
+  say(`We erase status.providerId of ${UNLUCKY_DB}. The cluster no longer knows of ${providerId}.`);
+  say("A new actor starts, and recognizes the database by its tags, which name the resource.");
   const creates = stage.countCalls(({ verb }) => verb === "create");
-  stage.follow(MY_DB);
-  await stage.startOperator();
+  stage.follow(UNLUCKY_DB);
+  await stage.eraseStatus(UNLUCKY_DB, "providerId");
   await stage.passThrough("Creating.recordingId", "Available.inSync");
-  await stage.untilAvailable(MY_DB);
+  await stage.untilAvailable(UNLUCKY_DB);
 
-  check("status.providerId", (await stage.statusOf(MY_DB)).providerId, providerId);
+  check("status.providerId", (await stage.statusOf(UNLUCKY_DB)).providerId, providerId);
   check("Create requests", creates(), 0);
 }
 
 async function reconcileFromCache(stage: Stage): Promise<void> {
   say(`We erase status.endpoint ${RECONCILES} times. Each time, the actor reconciles and writes it back.`);
   say("A reconciler without a cache would ask the cloud every time.");
-  const { endpoint } = await stage.statusOf(MY_DB);
+  const { endpoint } = await stage.statusOf(UNLUCKY_DB);
   // A poll lists all databases at once, so it is the only kind of read that names no resource.
   const calls = stage.countCalls(({ uid }) => uid !== undefined);
   let restored = 0;
   for (let i = 0; i < RECONCILES; i++) {
-    await stage.eraseStatus(MY_DB, "endpoint");
-    await stage.untilAvailable(MY_DB);
-    if ((await stage.statusOf(MY_DB)).endpoint === endpoint) restored++;
+    await stage.eraseStatus(UNLUCKY_DB, "endpoint");
+    await stage.untilAvailable(UNLUCKY_DB);
+    if ((await stage.statusOf(UNLUCKY_DB)).endpoint === endpoint) restored++;
   }
 
   check("Reconciles that restored the endpoint", restored, RECONCILES);
@@ -86,16 +94,16 @@ async function reconcileFromCache(stage: Stage): Promise<void> {
 }
 
 async function drift(stage: Stage): Promise<void> {
-  const database = () => stage.databasesOf(MY_DB)[0]!;
-  say(`We shrink ${MY_DB} in the cloud's console, behind the operator's back.`);
+  const database = () => stage.databasesOf(UNLUCKY_DB)[0]!;
+  say(`We shrink ${UNLUCKY_DB} in the cloud's console, behind the operator's back.`);
   const updates = stage.countCalls(({ verb }) => verb === "modify");
-  stage.follow(MY_DB);
+  stage.follow(UNLUCKY_DB);
   stage.cloud.edit(database().id, { sizeGb: 10 });
   check("Size in GB", database().sizeGb, 10);
 
   say(`The cache is now stale. One poll refreshes every actor's cache, here every ${POLL_SECONDS} seconds.`);
   await stage.passThrough("Drifted.spec.updating", "Available.inSync");
-  await stage.untilAvailable(MY_DB);
+  await stage.untilAvailable(UNLUCKY_DB);
 
   check("Update requests", updates(), 1);
   check("Size in GB", database().sizeGb, SPEC.sizeGb);
@@ -103,10 +111,10 @@ async function drift(stage: Stage): Promise<void> {
 
 async function deleteDuringOutage(stage: Stage): Promise<void> {
   say("We take the cloud down, and delete both resources.");
-  const { providerId } = await stage.statusOf(MY_DB);
+  const { providerId } = await stage.statusOf(UNLUCKY_DB);
   const attempts = stage.countCalls(({ id }) => id === providerId);
   const endOutage = stage.cloud.faults.outage(API_ERRORS.unavailable);
-  stage.follow(MY_DB);
+  stage.follow(UNLUCKY_DB);
   await stage.delete(MY_DB);
   await stage.delete(UNLUCKY_DB);
   await stage.until("the actor has tried three times", () => attempts() >= 3);

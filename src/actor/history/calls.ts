@@ -19,11 +19,13 @@ import type {
   PasswordRequest,
   UpdateRequest,
 } from "../../providers/provider.ts";
+import { TRANSFER_WORDS } from "../../resource/conditions/transfer.ts";
 import type { Clock } from "../../util/clock.ts";
 import { errorText, list, valueText } from "./text.ts";
 import type { CallRecord, OperationRecord } from "./types.ts";
 
 const MAX_CALLS = 12;
+const TRANSFER_ACTIONS = new Set<string>(Object.values(TRANSFER_WORDS).map(({ action }) => action));
 
 /** Collects the calls and Events of one operation. */
 export class CallRecorder {
@@ -33,9 +35,11 @@ export class CallRecorder {
   /** `guarded` catches errors from recording a call, so that they cannot fail the call itself. */
   constructor(private readonly clock: Clock, private readonly guarded: (record: () => void) => void) {}
 
-  event({ type, reason, note }: EventRecord): void {
+  event({ type, reason, action, note }: EventRecord): void {
+    // The texts of other Normal Events add little to their reasons, and every resource would have them in memory.
+    const text = TRANSFER_ACTIONS.has(action) && { note: errorText(note) };
     this.events = (this.events ?? []).concat(
-      type === "Warning" ? { reason, warning: errorText(note) } : { reason },
+      type === "Warning" ? { reason, warning: errorText(note) } : { reason, ...text },
     );
   }
 

@@ -25,10 +25,11 @@ import type { Operation } from "../../resource/vocabulary.ts";
 import type { Clock } from "../../util/clock.ts";
 import { SupersededError } from "../preconditions.ts";
 import { CallRecorder } from "./calls.ts";
+import { databaseChanges, resourceChanges } from "./changes.ts";
 import { Counts } from "./counts.ts";
 import { type ErrorHandler, rethrow } from "./failure.ts";
 import { ResourceHistory, type Route, Step } from "./resource_history.ts";
-import { databaseChanges, errorText, list, resourceChanges } from "./text.ts";
+import { errorText, list } from "./text.ts";
 
 /** Maximum number of deleted resources whose history is kept. */
 export const MAX_GONE = 100;
@@ -46,7 +47,7 @@ const DOMAIN_EVENTS = new Set(Object.keys(EVENTS)).difference(
 );
 
 const RESTART_CAUSES: Record<Discontinuity, string> = {
-  crashed: "The actor crashed.",
+  crashed: "The supervisor started a new actor from the cluster's state.",
   reappeared: "The resource seemed to be gone, but still exists.",
   idChanged: "Another client changed or cleared status.providerId.",
   finalizerStripped: "Another client removed the finalizer.",
@@ -161,7 +162,7 @@ export class History {
       const cause = list([
         ...resourceChanges(history.object, object),
         ...databaseChanges(history.database, database),
-      ]);
+      ], " ");
       history.object = object;
       history.database = database;
       // If no event was recorded, the step was started by the timer for the next read.

@@ -5,6 +5,7 @@
  */
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
+import { indexToEvict } from "./eviction.ts";
 import { interner } from "./text.ts";
 import type { HistoryAnswer, HistoryEntry, OperationRecord } from "./types.ts";
 
@@ -96,12 +97,9 @@ export class ResourceHistory {
     return "found";
   }
 
-  /** Evicts the oldest steps beyond `limit`. Routine ones go first, or a few backups would push out all others. */
+  /** Evicts the least important steps beyond `limit`. */
   trim(limit: number): void {
-    for (; this.steps.length > limit; this.#dropped++) {
-      const routine = this.steps.findIndex((step) => step.isRoutine && step !== this.current);
-      this.steps.splice(Math.max(0, routine), 1);
-    }
+    for (; this.steps.length > limit; this.#dropped++) this.steps.splice(indexToEvict(this.steps), 1);
   }
 
   /**

@@ -9,7 +9,7 @@ export interface HistoryAnswer {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** The number of old entries that were evicted. */
+  /** The number of entries that were evicted. */
   readonly dropped: number;
   /** How often this process restarted the resource's actor. Waking from hibernation does not count. */
   readonly restarts?: number;
@@ -27,7 +27,7 @@ export interface HistoryEntry {
    * database.notFound`. The supervisor adds `actor.crashed` and `actor.restarted`.
    */
   readonly event: string;
-  /** What changed in the resource or its database since the previous entry, or `""`. */
+  /** What changed in the resource or its database since the previous entry, in sentences, or `""`. */
   readonly cause: string;
   /** Set if the database began to differ from an unchanged spec, or matches that spec again. */
   readonly drift?: "found" | "repaired" | undefined;
@@ -62,8 +62,10 @@ export interface OperationRecord {
   /** The error message and the retry delay. */
   readonly detail?: string | undefined;
   readonly calls: readonly CallRecord[];
-  /** The Kubernetes Events that it emitted. `warning` is the text of a Warning. */
-  readonly events?: readonly { readonly reason: string; readonly warning?: string }[] | undefined;
+  /** The Kubernetes Events that it emitted. `warning` is the text of a Warning, and `note` that of a transfer's other Events. */
+  readonly events?:
+    | readonly { readonly reason: string; readonly warning?: string; readonly note?: string }[]
+    | undefined;
 }
 
 /** A call to the provider or the Kubernetes API. */

@@ -86,6 +86,9 @@ const STATE_OF = {
   "transfer.none": "done",
 } as const satisfies Record<TransferEventType, string>;
 
+/** A state of the transfer machine. */
+export type TransferState = (typeof STATE_OF)[TransferEventType];
+
 /** The last state from which a transfer can be aborted. */
 export const POINT_OF_NO_RETURN = "committing";
 

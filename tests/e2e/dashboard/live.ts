@@ -234,6 +234,19 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
     await waitForText(page, "Finalized", ".history");
   });
 
+  await step(
+    "a deleted database's page has its history, which stays usable without the operator",
+    async () => {
+      await page.reload();
+      await page.waitForSelector('.active[data-state="Finalized"]');
+      await waitForText(page, "Created", ".timeline");
+      await page.setOfflineMode(true);
+      await page.waitForSelector(".connection.lost");
+      await page.$eval('[data-step="1"] button', (button) => button.click());
+      await page.waitForSelector('.active[data-state="Pending"]');
+    },
+  );
+
   assertEquals(errors, []);
   assert(requests.length > 10 && requests.every((url) => url.startsWith(operator.url)), requests.join("\n"));
 });

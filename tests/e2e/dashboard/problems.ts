@@ -158,6 +158,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
     await page.goto(operator.url);
     await page.locator(".recoverable a").click();
     await waitForText(page, "(in 7 d)", ".recoverable:has(pre) h2");
+    await waitForText(page, "Deleted, and kept", ".timeline");
     await operator.kube("POST", DATABASES, parseManifests(await textOf(page, ".recoverable pre"))[0]);
     await page.waitForSelector(".conditions.tone-success");
   });

@@ -1,50 +1,17 @@
 /** Tests that a database's page leads back to its data, with real servers and the real plugin. */
-import { tmpdir } from "node:os";
-import { dirname } from "node:path";
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { generateX25519Identity } from "age-encryption";
-import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
-import { systemClock } from "../../../src/util/clock.ts";
-import { shellEnv } from "../../docs/run.ts";
 import { eventually } from "../../support/eventually.ts";
-import { tempDirectory } from "../../unit/cli/support.ts";
-import { Reader } from "../docs/reader.ts";
-import { newServer, OPERATOR, sql } from "../postgres/support.ts";
+import { sql } from "../postgres/support.ts";
 import { CLASSES, SECRETS } from "../providers/cluster.ts";
-import { findBinary } from "../support/kube.ts";
-import { CLIENTS_PATH } from "../support/local_jobs.ts";
-import { installPlugin } from "../support/plugin.ts";
 import { inOrder } from "../support/steps.ts";
 import { openPage, textOf, waitForText } from "./browser.ts";
-import { DATABASES, startOperator } from "./operator.ts";
+import { startShop } from "./shop.ts";
 import { browserTest } from "./suite.ts";
 
 browserTest("a database's page lists its restore points, and offers the best", async (browser, t) => {
   await using stack = new AsyncDisposableStack();
-  const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
-  const [old, next] = await Promise.all([use(newServer(15)), use(newServer(18))]);
-  const { path: directory } = await use(tempDirectory());
-  const jobs = stack.use(
-    new LocalJobs({ clock: systemClock, searchPath: CLIENTS_PATH, temporaryFolder: tmpdir() }),
-  );
-  const operator = await use(startOperator(jobs));
-  const env = shellEnv(await installPlugin(directory), dirname(await findBinary("kubectl")));
-  const reader = new Reader({ directory, env: { ...env, KUBECONFIG: operator.kubeconfig } });
-  const create = (path: string, kind: string, name: string, spec: object) =>
-    operator.kube("POST", path, { apiVersion: "crd.my.domain/v1", kind, metadata: { name }, spec });
-  await operator.kube("POST", SECRETS, {
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: { name: "servers" },
-    data: { servers: btoa([old, next].map((server) => server.urlOf(OPERATOR)).join("\n")) },
-  });
-  await create(CLASSES, "ExternalDatabaseClass", "postgres", {
-    provider: "postgres",
-    credentialsSecretRef: { name: "servers" },
-  });
-  const spec = { className: "postgres", engine: "postgres", version: "15", sizeGb: 1 };
-  await create(DATABASES, "ExternalDatabase", "shop", spec);
-  await reader.ready("shop");
+  const { operator, reader, jobs, old, next, directory } = await startShop(stack);
   await reader.query("CREATE TABLE orders AS SELECT 1", "shop");
   await reader.run("kubectl edb copy shop saved");
 
@@ -54,8 +21,31 @@ browserTest("a database's page lists its restore points, and offers the best", a
   const textsOf = (selector: string) =>
     page.$$eval(selector, (all) => all.map((each) => each.textContent ?? ""));
 
+  await step("a move shows its servers, its progress and its state, and then its result", async () => {
+    // The Job seems to run until the page has been checked.
+    const get = jobs.get.bind(jobs);
+    jobs.get = async (...request) => {
+      const job = await get(...request);
+      return job?.phase === "Succeeded" ? { phase: "Running" } : job;
+    };
+    const checkPage = async () => {
+      await page.waitForSelector('.transfer progress[value^="0."]', { timeout: 240_000 });
+      assertEquals(await textsOf(".transfer h2, .track [aria-current]"), ["Move", "filling"]);
+      assertMatch((await textsOf(".transfer .end")).join(), new RegExp(`:${old.port}.*:${next.port}`));
+      assertEquals(await textsOf(".track li:not(.passed):has(.no-return) span"), ["committing"]);
+      await page.locator(".transfer a").click();
+      await page.waitForSelector('.active[data-state="transfer.filling"]');
+    };
+    await Promise.all([
+      reader.run("kubectl edb move shop --version=18 --yes"),
+      checkPage().finally(() => jobs.get = get),
+    ]);
+    await page.waitForSelector(".transfer.success .passed .no-return");
+    await waitForText(page, `Moved the database to 127.0.0.1:${next.port}`, ".timeline");
+    assertNotMatch((await textsOf(".timeline summary")).join(), /[{}]/);
+  });
+
   await step("after a move, it lists the old database and still lists the copy", async () => {
-    await reader.run("kubectl edb move shop --version=18 --yes");
     await waitForText(page, "db_moved__", ".restore-points");
     assertMatch((await textsOf(".restore-points li > :first-child")).join(" "), /^db_moved__\w+ saved$/);
     assertEquals(await textsOf('.restore-points a[href="/databases/default/saved"]'), ["saved"]);

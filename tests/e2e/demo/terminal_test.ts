@@ -1,5 +1,6 @@
 /** The README's commands, as a new user runs them. `.ci/run` runs the test command to its end. */
-import { assertEquals } from "@std/assert";
+import { assertArrayIncludes, assertEquals } from "@std/assert";
+import type { HistoryAnswer } from "../../../src/actor/history/types.ts";
 import { read } from "../../docs/support.ts";
 import { inOrder } from "../support/steps.ts";
 import { folderOf, remainsOf } from "./support.ts";
@@ -25,8 +26,13 @@ Deno.test("the README's commands work in a terminal with empty caches", async (t
   const step = inOrder(t);
   await using terminal = await Terminal.open();
 
-  await step("the tour runs to its end", async () => {
+  await step("the tour keeps the history of its crash until Enter is pressed", async () => {
     await terminal.enter(await commandOf("tour"));
+    const [, page] = await terminal.shows(/(http:\S+\/databases\/\S+).*Press Enter to exit/s);
+    const response = await fetch(`${page!.replace("/databases/", "/api/databases/")}/history`);
+    const { entries }: HistoryAnswer = await response.json();
+    assertArrayIncludes(entries.map(({ event, drift }) => drift ?? event), ["actor.crashed", "repaired"]);
+    await terminal.enter("");
     assertEquals(await terminal.exitCode(), 0, terminal.screen);
   });
 

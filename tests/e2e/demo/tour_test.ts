@@ -4,7 +4,7 @@ import { codeBlocks, read, ROOT } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 
 Deno.test("the tour passes its checks, serves its statechart and prints what the README shows", async () => {
-  // The tour waits after its first scene while the gate exists. A later scene restarts the dashboard.
+  // The tour waits after its first scene while the gate exists.
   const gate = await Deno.makeTempFile();
   const keyboard = `echo; while [ -e ${gate} ]; do sleep 0.1; done`;
   await using tour = startShell(`{ ${keyboard}; } | deno task -q tour --step; echo "exit $?"`, {
@@ -13,7 +13,7 @@ Deno.test("the tour passes its checks, serves its statechart and prints what the
   });
   try {
     await eventually("the first scene ends", () => tour.output().includes("✓"), 120_000, 100);
-    const page = /http:\S+\/my-db/.exec(tour.output())![0];
+    const page = /http:\S+\/unlucky-db/.exec(tour.output())![0];
     for (const url of [page, page.replace("/databases/", "/api/databases/")]) {
       const response = await fetch(url);
       assertEquals(response.status, 200, `${url}: ${await response.text()}\n${tour.output()}`);

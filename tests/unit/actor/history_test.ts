@@ -7,8 +7,10 @@ import { timelineOf } from "../../../src/dashboard/ui/database/timeline.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertArrayIncludes, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { messageOf } from "../../../src/util/text.ts";
+import { resourceChanges } from "../../../src/actor/history/changes.ts";
+import { buildResource } from "../../support/builders.ts";
 import { logFirstError } from "../../../src/actor/history/failure.ts";
 import { History, MAX_GONE, MAX_STEPS } from "../../../src/actor/history/history.ts";
 import type { HistoryEntry } from "../../../src/actor/history/types.ts";
@@ -115,7 +117,7 @@ Deno.test("history records each step of a move, and merges the polls of its Job"
       "transfer.settled: Available.transferring.cleaningUp",
       "transfer.none, database.inSync: Available.inSync",
     ]);
-    assertEquals(entries[0]!.cause, "move requested");
+    assertEquals(entries[0]!.cause, "Someone requested a move.");
     assert(entries.length < MAX_STEPS / 2, `The move took ${entries.length} entries`);
     assertEquals(history.flow().map(({ total }) => total), flow);
   }));
@@ -154,24 +156,62 @@ Deno.test("history and the transition counts continue across hibernation", () =>
     const after = of("orders");
     const woken = after[before.length];
     assertEquals([after[0]?.n, woken?.from, woken?.to], [1, "Available.inSync", "Drifted.spec.updating"]);
-    assertMatch(woken?.cause ?? "", /^spec\.sizeGb 20 → 40$/);
+    assertMatch(woken?.cause ?? "", /^spec\.sizeGb changed from 20 to 40\.$/);
     assertEquals(
       history.flow().map(({ from, to, total }) => `${from}>${to} ${total}`),
       ["Pending>Creating 1", "Creating>Available 1", "Available>Drifted 1", "Drifted>Available 1"],
     );
   }));
 
-Deno.test("history truncates very long annotation values", () =>
-  inWorld({}, async (world) => {
-    const { history } = withHistory(world);
+Deno.test("history describes any value of any annotation in a short sentence", () => {
+  const before = buildResource();
+  const common = { uid: before.metadata.uid, providerId: "a/b", time: "2026-01-01T00:00:00Z" };
+  const hostile = "\u202e\npostgres://u:hunter2@h/d";
+  const requests = [
+    { kind: "Backup" },
+    { kind: "Move", version: "18" },
+    { kind: "Move", uid: "other" },
+    { kind: "Undo", replaced: hostile },
+    { kind: "Restore", leftBehind: hostile, generation: 1 },
+    { kind: "Recovery", copy: { name: "a".repeat(253), uid: hostile } },
+    { kind: "constructor" },
+  ].map((request) => JSON.stringify({ ...common, ...request }));
+  for (const name of Object.values(ANNOTATION)) {
+    for (const value of ["", "null", '{"kind":', "[".repeat(200_000), hostile, common.uid, ...requests]) {
+      const after = { ...before, metadata: { ...before.metadata, annotations: { [name]: value } } };
+      for (const changes of [resourceChanges(before, after), resourceChanges(after, before)]) {
+        assertMatch(changes.join(), /^[A-Z].{10,200}\.$/);
+        assertNotMatch(changes.join(), /[{}\u202e]|hunter2/);
+      }
+    }
+  }
+});
+
+Deno.test("frequent steps do not push a crash, drift or a move out of the history", () =>
+  inWorld({ recovery: true }, async (world) => {
+    const { transfers, deps } = twoServers(world);
+    const { of, history } = withHistory(world, deps, { maxTotalSteps: 16 });
     await provision(world);
-    for (const letter of ["a", "b", "c"]) {
-      world.cluster.annotate("default", "orders", { "db.my.domain/reconcile": letter.repeat(200_000) });
+    history.crashed(world.get("orders")!.metadata.uid, new Error("planted"));
+    world.cloud.edit(world.cloud.databases()[0]!.id, { sizeGb: 10 });
+    await world.run(2 * POLL_INTERVAL);
+    transfers.jobs.fate = () => ["succeeds", MINUTE];
+    requestTransfer(transfers, "orders", { kind: "Move" });
+    await world.run(POLL_INTERVAL);
+    for (let sizeGb = 21; sizeGb < 40; sizeGb++) {
+      world.cluster.edit("default", "orders", { sizeGb });
       await world.run(MINUTE);
     }
-    const kept = JSON.stringify(history.of(world.get("orders")!.metadata.uid)?.steps);
-    assertMatch(kept, /"a{50,}….*"b{50,}….*"c{50,}…/);
-    assert(kept.length < 30_000, `${kept.length} characters`);
+    const titles = titlesOf(of("orders"));
+    assertArrayIncludes(titles, [
+      "Created",
+      "Actor crashed",
+      "Drift found",
+      "Drift repaired",
+      "Move started",
+      "Moved",
+    ]);
+    assertEquals(titles.slice(-2), ["Update requested", "Available"]);
   }));
 
 Deno.test("history keeps only the most recently deleted resources", () =>

@@ -10,6 +10,7 @@
 import type { RestorePoint } from "../../../api/restore_points.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
 import type { ClassStatus } from "../../../api/class_schema.ts";
+import type { TransferKind, TransferResult } from "../../../api/transfer.ts";
 import type { BackupTimes } from "../../../resource/queries/backup_times.ts";
 import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
 import type { Health } from "../health.ts";
@@ -173,12 +174,42 @@ export interface RestorePointView extends Omit<RestorePoint, "intent"> {
   readonly isAdvised?: boolean;
 }
 
+/** The source or the target of a transfer. */
+export interface TransferEnd {
+  /** A resource, as `namespace/name`, or a restore point. */
+  readonly name: string;
+  /** Its server, or the bucket. */
+  readonly place: string;
+}
+
+/** A transfer that was accepted. */
+export interface TransferView {
+  readonly kind: TransferKind;
+  readonly source: TransferEnd;
+  readonly target: TransferEnd;
+  /** The states of the transfer machine that it passes, in order. For an aborted attempt, they begin with `aborting`. */
+  readonly states: readonly string[];
+  /** The current one of `states`, and when it was entered. */
+  readonly state: string;
+  readonly since: string;
+  /** Set once it has ended. */
+  readonly result?: TransferResult | undefined;
+  /** How many attempts have failed. */
+  readonly failures: number;
+  /** The estimated share of the data that the target has, from 0 to 1. Unset if the Job's progress is unknown. */
+  readonly progress?: number | undefined;
+  /** How far the Job has come, what the transfer waits for, or its result. */
+  readonly message?: string | undefined;
+}
+
 /** Response of `/api/databases/{namespace}/{name}`. */
 export interface DatabaseDetail {
   readonly row: FleetRow;
   /** The innermost active state of the statechart, as a dotted path such as `Available.inSync`. */
   readonly activeState: string;
   readonly actor: ActorActivity;
+  /** The open transfer or else the last one, and the scheduled backup or trial that is running. */
+  readonly transfers?: readonly TransferView[];
   /** The data that the operator can put back, newest first. */
   readonly restorePoints?: Excerpt<RestorePointView>;
   /** Set if the database should get backups. */

@@ -27,6 +27,7 @@ import {
   toRow,
   wallTime,
 } from "./rows.ts";
+import { transferViews } from "./transfers.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { deletionEffect } from "../../../api/deletion_effect.ts";
 import {
@@ -73,6 +74,7 @@ export function detailOf(
     observedGeneration: object.status?.observedGeneration || undefined,
     deletionRequestedAt: object.metadata.deletionTimestamp,
     deletion: deletionEffect(object, points, clock.now()),
+    transfers: transferViews(stores.context()),
     restorePoints: excerptOf(pointViews(runner, points)),
     backups: backupTimes(stores.context()),
     policies: effectivePolicies(runner),

@@ -44,18 +44,19 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
     <section class="panel history" aria-labelledby="history-heading" ref={list}>
       <div class="heading">
         <h2 id="history-heading">History</h2>
-        {dropped > 0 && <span class="muted">{plural(dropped, "older step")} discarded</span>}
+        {dropped > 0 && <span class="muted">{plural(dropped, "step")} discarded</span>}
         <CopyButton text={() => historyText(history)} label="Copy history" />
       </div>
       {entries.length === 0 && <p class="muted">No activity since the operator started.</p>}
       <div class="timeline" tabIndex={0} role="region" aria-label="Timeline, newest first">
-        {timelineOf(entries).map(({ title, notes, warning, entries }) => (
+        {timelineOf(entries).map(({ title, notes, warning, times, entries }) => (
           <details
             key={entries[0]!.n}
             open={entries.some(({ n }) => n === at)}
           >
             <summary>
               <b class={warning ? "warning" : undefined}>{displayText(title)}</b>
+              {times > 1 && <span class="muted">{` ×${count(times)}`}</span>}
               <RelativeTime at={entries.at(-1)!.lastAt ?? entries.at(-1)!.at} />
               {notes.map((note) => <small key={note}>{displayText(note)}</small>)}
             </summary>

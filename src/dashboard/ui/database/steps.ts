@@ -21,8 +21,7 @@ export interface Frame {
 }
 
 /** Returns the chart highlight for the current state. */
-export function presentFrame(detail: DatabaseDetail, gone: boolean): Frame {
-  if (gone) return { active: "Finalized", via: [] };
+export function presentFrame(detail: DatabaseDetail): Frame {
   return { active: detail.activeState, via: [], down: isDown(detail.row) };
 }
 
@@ -83,7 +82,7 @@ function entryLines(entry: HistoryEntry): string[] {
 export function historyText(history: HistoryAnswer): string {
   const { namespace, name, uid, dropped, entries } = history;
   const lines = [`History of ${namespace}/${name} (uid ${uid}), oldest first`];
-  if (dropped > 0) lines.push(`(${dropped} older steps discarded)`);
+  if (dropped > 0) lines.push(`(${dropped} steps discarded)`);
   let generation: number | undefined;
   for (const entry of entries) {
     if (entry.generation !== generation) lines.push("", `generation ${entry.generation}`);

@@ -4,13 +4,17 @@
  * @module
  */
 import type { HistoryEntry, OperationRecord } from "../../../actor/history/types.ts";
+import { invokingPath } from "../../../statechart/path.ts";
+import { equal } from "../../../util/equal.ts";
 
 /** Something that happened to a resource. */
 export interface Milestone {
   readonly title: string;
-  /** The changes that caused it, and the text of its warnings. */
+  /** The changes that caused it, and the texts of its Events. */
   readonly notes: readonly string[];
   readonly warning: boolean;
+  /** How often it happened in a row. */
+  readonly times: number;
   /** The steps that led to it, oldest first. Never empty. */
   readonly entries: readonly HistoryEntry[];
 }
@@ -30,22 +34,36 @@ export function timelineOf(entries: readonly HistoryEntry[]): Milestone[] {
   let steps: HistoryEntry[] = [];
   for (const entry of entries) {
     steps.push(entry);
-    const events = eventsOf(entry);
-    if (events.length === 0 && entry !== entries.at(-1)) continue;
-    const titles = new Set(events.map(({ reason }) => TITLES.get(reason) ?? inWords(reason)));
-    const idle = entry.synced === "Available"
-      ? "Matches the spec"
-      : `Waiting: ${inWords(entry.synced).toLowerCase()}`;
-    const warnings = events.flatMap(({ warning }) => warning ?? []);
-    milestones.unshift({
-      title: [...titles].join(" · ") || idle,
-      notes: [...new Set([...steps.map(({ cause }) => cause), ...warnings])].filter(Boolean),
-      warning: warnings.length > 0,
-      entries: steps,
-    });
+    if (eventsOf(entry).length === 0 && entry !== entries.at(-1)) continue;
+    const milestone = milestoneOf(steps, entry);
+    const [last] = milestones;
+    // A backup that fails every hour would otherwise bury everything else.
+    if (last?.title === milestone.title && equal(last.notes, milestone.notes)) {
+      milestones[0] = { ...last, times: last.times + milestone.times, entries: [...last.entries, ...steps] };
+    } else milestones.unshift(milestone);
     steps = [];
   }
   return milestones;
+}
+
+function milestoneOf(entries: readonly HistoryEntry[], last: HistoryEntry): Milestone {
+  const events = eventsOf(last);
+  // The reason `Recovered` has another meaning in a transfer, whose Events have a note.
+  const titles = events.map(({ reason, note }) => (note ? undefined : TITLES.get(reason)) ?? inWords(reason));
+  const texts = events.map(({ warning, note }) => warning ?? note ?? "");
+  return {
+    title: [...new Set(titles)].join(" · ") || titleWithoutEvent(last),
+    notes: [...new Set([...entries.map(({ cause }) => cause), ...texts])].filter(Boolean),
+    warning: events.some(({ warning }) => warning !== undefined),
+    times: events.length > 0 ? 1 + (last.repeated ?? 0) : 1,
+    entries,
+  };
+}
+
+function titleWithoutEvent({ to, synced }: HistoryEntry): string {
+  if (to === "Finalized") return "Finalized";
+  if (invokingPath(to) !== to) return inWords(synced);
+  return synced === "Available" ? "Matches the spec" : `Waiting: ${inWords(synced).toLowerCase()}`;
 }
 
 /** Returns a step's Kubernetes Events, and in the same form what only the history records. */

@@ -104,7 +104,8 @@ async function loadView(): Promise<void> {
     if (route !== model.route.value) return; // The user has opened another view in the meantime.
     model.recoverable.value = recoverable;
     model.database.value = detail;
-    model.finalHistory.value = finalHistory;
+    // The resource can have been created between the two requests.
+    model.finalHistory.value = finalHistory?.goneAt ? finalHistory : null;
   }
 }
 

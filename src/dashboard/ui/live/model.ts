@@ -26,7 +26,7 @@ export const overview = signal<FleetOverview | undefined>(undefined);
 export const summary = signal<FleetSummary | undefined>(undefined);
 /** The selected resource. Undefined while loading, and null if it does not exist. */
 export const database = signal<DatabaseDetail | null | undefined>(undefined);
-/** The history of the selected resource, if it was deleted. It has the steps that followed the last poll. */
+/** The history of the selected resource, if it was deleted. */
 export const finalHistory = signal<HistoryAnswer | null>(null);
 /** The locked databases of the selected resource, if it was deleted. */
 export const recoverable = signal<readonly KeptRow[]>([]);

@@ -32,7 +32,7 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
     { event: "read.due", to: "Available.inSync", repeated: 9 },
     {
       event: "database.drifted",
-      cause: "spec.sizeGb 10 → 20",
+      cause: "spec.sizeGb changed from 10 to 20.",
       via: ["Drifted.checking"],
       to: "Drifted.spec.updating",
       results: ran("modify", "throttled", "Rate exceeded"),
@@ -43,7 +43,11 @@ export function sampleHistory(now = NOW): HistoryEntry[] {
       results: ran("modify", "ok", "sizeGb 20", "Updating"),
     },
     { event: "database.modifying", to: "Drifted.spec.awaitingUpdate" },
-    { event: "database.inSync", cause: "database.sizeGb 10 → 20", to: "Available.inSync" },
+    {
+      event: "database.inSync",
+      cause: "The database's sizeGb changed from 10 to 20.",
+      to: "Available.inSync",
+    },
   ];
   return steps.map((step, i) => ({
     n: i + 1,
@@ -95,6 +99,17 @@ export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDe
         unwritten: true,
       },
     ],
+    transfers: [{
+      kind: "Restore",
+      source: { name: "shop/saved", place: "db1.example.com:5432, version 17" },
+      target: { name: `shop/${row.name}`, place: "db2.example.com:5432, version 17" },
+      states: ["queued", "preparing", "starting", "filling", "committing", "finishing", "cleaningUp", "done"],
+      state: "filling",
+      since: at(-30, now),
+      failures: 1,
+      progress: 0.4,
+      message: "The target has 2Gi of about 5Gi.",
+    }],
     restorePoints: {
       total: 3,
       items: [

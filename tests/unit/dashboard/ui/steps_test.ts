@@ -77,3 +77,9 @@ Deno.test("provider messages cannot inject lines or control characters into the 
   assert(!text.includes("\u202e") && !text.includes("\u0007"));
   assertStringIncludes(text, "(3 ");
 });
+
+Deno.test("the timeline counts equal milestones in a row", () => {
+  const crash = { ...sampleHistory()[0]!, event: "actor.crashed", cause: "one" };
+  const entries = [crash, { ...crash, repeated: 2 }, { ...crash, cause: "another" }];
+  assertEquals(timelineOf(entries).map(({ times }) => times), [1, 4]);
+});

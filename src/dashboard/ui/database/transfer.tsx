@@ -1,0 +1,90 @@
+/** The panel that shows a transfer's ends, its progress and its place in the transfer machine. @module */
+import type { JSX } from "preact";
+import type { TransferKind } from "../../../api/transfer.ts";
+import { TRANSFER } from "../../../statechart/path.ts";
+import type { POINT_OF_NO_RETURN } from "../../../statechart/transfer/machine.ts";
+import type { TransferEnd, TransferView } from "../../server/api/types.ts";
+import { Link } from "../link.tsx";
+import { plural } from "../text/format.ts";
+import { displayText } from "../text/safe.ts";
+import { Age, RelativeTime } from "../timestamps.tsx";
+
+const TITLES: Record<TransferKind, string> = {
+  Copy: "Copy",
+  Restore: "Restore",
+  Undo: "Restore of replaced data",
+  Move: "Move",
+  Recovery: "Recovery",
+  Backup: "Backup",
+  ScheduledBackup: "Scheduled backup",
+  Trial: "Trial restore",
+};
+
+/** Importing the value would put the whole machine in the page's script. */
+const COMMITTING: typeof POINT_OF_NO_RETURN = "committing";
+
+/** Renders one transfer. */
+export function Transfer({ transfer }: { readonly transfer: TransferView }): JSX.Element {
+  const { kind, source, target, state, since, result, failures, progress, message } = transfer;
+  const { label, tone } = standingOf(transfer);
+  return (
+    <section class={`panel transfer ${tone}`} aria-label={TITLES[kind]}>
+      <div class="heading">
+        <h2>{TITLES[kind]}</h2>
+        <span class="badge big">{displayText(label)}</span>
+        <span class="muted">
+          {result ? <RelativeTime at={since} /> : (
+            <>
+              {displayText(state)} for <Age at={since} />
+            </>
+          )}
+          {failures > 0 && ` · ${plural(failures, "failed attempt")}`}
+        </span>
+        <Link href={`?state=${TRANSFER}`}>Show the transfer machine</Link>
+      </div>
+      <div class="ends">
+        <End label="From" {...source} />
+        <div class="usage">
+          <progress key={progress === undefined} aria-label="Data in the target" value={progress} />
+          <p>{displayText(message)}</p>
+        </div>
+        <End label="To" {...target} />
+      </div>
+      <Track {...transfer} />
+    </section>
+  );
+}
+
+function standingOf({ result, states }: TransferView): { label: string; tone: string } {
+  if (result !== undefined) return { label: result, tone: result === "Complete" ? "success" : "warning" };
+  return states.includes(COMMITTING)
+    ? { label: "In progress", tone: "running" }
+    : { label: "Aborting", tone: "warning" };
+}
+
+function End({ label, name, place }: TransferEnd & { readonly label: string }): JSX.Element {
+  return (
+    <p class="end">
+      <small class="muted">{label}</small>
+      <b>{displayText(name)}</b>
+      <span class="muted">{displayText(place)}</span>
+    </p>
+  );
+}
+
+function Track({ states, state }: TransferView): JSX.Element {
+  return (
+    <ol class="track" aria-label="States of the transfer">
+      {states.map((each, index) => (
+        <li
+          key={each}
+          class={index < states.indexOf(state) ? "passed" : undefined}
+          aria-current={each === state ? "step" : undefined}
+        >
+          <span>{displayText(each)}</span>
+          {each === COMMITTING && <small class="no-return">Point of no return</small>}
+        </li>
+      ))}
+    </ol>
+  );
+}
