@@ -18,7 +18,7 @@ async function tour({ step }: { readonly step?: boolean }): Promise<void> {
   heading("A tour of the ExternalDatabase operator");
   say("The operator is real. Its Kubernetes API and its cloud are mocks in this process.");
   say("Each → is a state that an actor has just entered, and each ✓ is a fact that the tour has checked.");
-  say(`Everything that goes wrong happens to ${UNLUCKY_DB}, which is paused until scene 2.`);
+  say(`The crash, the drift and the outage happen to ${UNLUCKY_DB}, which is paused until scene 3.`);
   say(`Watch its live statechart at ${stage.pageOf(UNLUCKY_DB)}`);
 
   for (const [index, { title, play }] of SCENES.entries()) {

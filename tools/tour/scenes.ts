@@ -9,7 +9,7 @@ import { check, say } from "./narrator.ts";
 import { POLL_SECONDS, type Stage } from "./stage.ts";
 
 const MY_DB = "my-db";
-/** The resource to which every fault happens, so that one page shows them all. */
+/** The resource whose page the tour links to. */
 export const UNLUCKY_DB = "unlucky-db";
 const SPEC = { engine: "postgres", version: "14.2", sizeGb: 20 };
 const RECONCILES = 100;
@@ -17,8 +17,9 @@ const RECONCILES = 100;
 /** The scenes in order. Each continues where the previous one ended. */
 export const SCENES = [
   { title: "A resource becomes a database", play: create },
-  { title: "A crash creates no duplicate", play: crash },
+  // This restarts the operator, which erases the dashboard's history, so it comes before the crash.
   { title: "A lost ID is found again", play: loseId },
+  { title: "A crash creates no duplicate", play: crash },
   { title: "The cache spares the cloud", play: reconcileFromCache },
   { title: "Drift is repaired", play: drift },
   { title: "An outage leaks nothing", play: deleteDuringOutage },
@@ -46,6 +47,23 @@ async function create(stage: Stage): Promise<void> {
   check("status.providerId", (await stage.statusOf(MY_DB)).providerId, databases[0]?.id);
 }
 
+async function loseId(stage: Stage): Promise<void> {
+  const { providerId } = await stage.statusOf(MY_DB);
+  say(`We stop the operator and erase status.providerId of ${MY_DB}. Nothing remembers ${providerId} now.`);
+  await stage.stopOperator();
+  await stage.eraseStatus(MY_DB, "providerId");
+
+  say("We start the operator again. It recognizes the database by its tags, which name the resource.");
+  const creates = stage.countCalls(({ verb }) => verb === "create");
+  stage.follow(MY_DB);
+  await stage.startOperator();
+  await stage.passThrough("Creating.recordingId", "Available.inSync");
+  await stage.untilAvailable(MY_DB);
+
+  check("status.providerId", (await stage.statusOf(MY_DB)).providerId, providerId);
+  check("Create requests", creates(), 0);
+}
+
 async function crash(stage: Stage): Promise<void> {
   say(
     `We resume ${UNLUCKY_DB}. The cloud accepts the create, and we crash the actor before it saves the ID.`,
@@ -60,20 +78,6 @@ async function crash(stage: Stage): Promise<void> {
   check("Crashes", stage.crashes, 1);
   check("Create requests", creates(), 1);
   check(`Databases for ${UNLUCKY_DB}`, stage.databasesOf(UNLUCKY_DB).length, 1);
-}
-
-async function loseId(stage: Stage): Promise<void> {
-  const { providerId } = await stage.statusOf(UNLUCKY_DB);
-  say(`We erase status.providerId of ${UNLUCKY_DB}. The cluster no longer knows of ${providerId}.`);
-  say("A new actor starts, and recognizes the database by its tags, which name the resource.");
-  const creates = stage.countCalls(({ verb }) => verb === "create");
-  stage.follow(UNLUCKY_DB);
-  await stage.eraseStatus(UNLUCKY_DB, "providerId");
-  await stage.passThrough("Creating.recordingId", "Available.inSync");
-  await stage.untilAvailable(UNLUCKY_DB);
-
-  check("status.providerId", (await stage.statusOf(UNLUCKY_DB)).providerId, providerId);
-  check("Create requests", creates(), 0);
 }
 
 async function reconcileFromCache(stage: Stage): Promise<void> {

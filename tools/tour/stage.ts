@@ -65,7 +65,7 @@ export class Stage implements AsyncDisposable {
     const stage = new Stage(await serveEmbeddedApi({ secretPath: crypto.randomUUID() }));
     await installCrds(stage.#api);
     await createClasses(stage.#api, { simulated: stage.cloud });
-    await stage.#startOperator();
+    await stage.startOperator();
     await stage.until("the operator has reached the cloud", async () => {
       const { status } = await stage.#api.request<ExternalDatabaseClass>("GET", CLASS);
       return status?.conditions?.find(({ type }) => type === "Ready")?.status === "True";
@@ -73,8 +73,8 @@ export class Stage implements AsyncDisposable {
     return stage;
   }
 
-  /** One operator runs for the whole tour, because a restart would erase the dashboard's history. */
-  async #startOperator(): Promise<void> {
+  /** Starts an operator that remembers nothing. Its dashboard keeps the address of the previous one. */
+  async startOperator(): Promise<void> {
     const stop = new AbortController();
     const listening = Promise.withResolvers<ListenAddress>();
     const running = hostOperator({
@@ -91,9 +91,13 @@ export class Stage implements AsyncDisposable {
     this.#operator = { stop, running };
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async stopOperator(): Promise<void> {
     this.#operator?.stop.abort();
     await this.#operator?.running;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stopOperator();
     await this.server.close();
   }
 

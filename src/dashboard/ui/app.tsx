@@ -7,7 +7,7 @@ import { DatabaseView } from "./database/view.tsx";
 import { FleetView } from "./fleet/view.tsx";
 import { Icon } from "./icons.tsx";
 import { Link } from "./link.tsx";
-import { announcement, connection, database, now, route, summary } from "./live/model.ts";
+import { announcement, connection, database, finalHistory, now, route, summary } from "./live/model.ts";
 import { ReasonsView } from "./reasons/view.tsx";
 import type { Route } from "./route.ts";
 import { roundedDuration } from "./text/format.ts";
@@ -63,7 +63,7 @@ const WITHOUT_DATA = {
 function View({ current }: { readonly current: Route }): JSX.Element {
   const phase = summary.value?.phase ?? "leading";
   // A loaded history stays readable after its operator has ended.
-  const isKept = phase === "stopping" && database.value !== undefined;
+  const isKept = phase === "stopping" && Boolean(database.value ?? finalHistory.value);
   if (phase !== "leading" && !isKept && current.view !== "reasons" && current.view !== "notFound") {
     return (
       <section class="empty">

@@ -228,6 +228,7 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
   await step("an open database shows the last steps of its deletion", async () => {
     await page.goto(`${operator.url}/databases/default/analytics`);
     await page.waitForSelector(".history [data-step]");
+    await operator.crash("analytics");
     operator.cloud.settings.deleteMs = 100;
     await operator.kube("DELETE", `${DATABASES}/analytics`);
     await waitForText(page, "deleted", ".status-line");
@@ -242,8 +243,9 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
       await waitForText(page, "Created", ".timeline");
       await page.setOfflineMode(true);
       await page.waitForSelector(".connection.lost");
-      await page.$eval('[data-step="1"] button', (button) => button.click());
-      await page.waitForSelector('.active[data-state="Pending"]');
+      await page.click(".last-crash");
+      await waitForText(page, "actor.crashed", ".step.selected");
+      await page.waitForSelector('.active[data-state="Available"]');
     },
   );
 

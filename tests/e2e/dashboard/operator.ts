@@ -15,6 +15,7 @@ import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import type { DatabaseDetail } from "../../../src/dashboard/server/api/types.ts";
 import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
+import { eventually } from "../../support/eventually.ts";
 import { TestCluster } from "../providers/cluster.ts";
 
 /** Timeout for waits, in milliseconds. */
@@ -76,6 +77,12 @@ export async function startOperator(jobs?: Jobs, specs: Record<string, object> =
     kube: cluster.request.bind(cluster),
     /** Stops a resource's actor without waiting for the idle period. Returns false if it is busy. */
     hibernate: (uid: string) => supervisor.runner(uid)?.hibernate(0) ?? false,
+    /** Crashes the actor of a resource in the `default` namespace, as soon as it is not busy. */
+    async crash(name: string): Promise<void> {
+      const { row } = await get(`/api/databases/default/${name}`);
+      const crash = () => supervisor.runner(row.uid)!.crash(new Error("This crash was planted."));
+      await eventually("the actor crashes", crash, TIMEOUT_MS, 50);
+    },
     /** Fetches the first page of `/api/databases`. */
     rows: async (): Promise<readonly FleetRow[]> => (await get("/api/databases")).items,
     detail: (name: string): Promise<DatabaseDetail> => get(`/api/databases/default/${name}`),

@@ -1,26 +1,25 @@
 /**
- * Regenerates docs/images/dashboard.png from a real run: a database drifts, and then moves to PostgreSQL 18.
+ * Regenerates docs/images/dashboard.png from a real run: an actor crashes, and then moves its database to PostgreSQL 18.
  * Run `deno task tool --lock=tests/e2e/deno.lock tests/e2e/dashboard/screenshot.ts`.
  *
  * @module
  */
 import { fileURLToPath } from "node:url";
 import { buildDashboard } from "../../../tools/build_dashboard.ts";
-import { sql } from "../postgres/support.ts";
 import { openBrowser, openPage, waitForText } from "./browser.ts";
 import { startShop } from "./shop.ts";
 
 await buildDashboard();
 await using stack = new AsyncDisposableStack();
-const { operator, reader, old } = await startShop(stack);
+const { operator, reader } = await startShop(stack);
 const { page } = await openPage(stack.use(await openBrowser()), { width: 1_280, height: 1_090 });
 await page.emulateMediaFeatures([{ name: "prefers-reduced-motion", value: "reduce" }]);
 await page.goto(`${operator.url}/databases/default/shop`);
 
-await sql(old, `ALTER DATABASE ${await reader.secret("shop-connection", "database")} CONNECTION LIMIT 5`);
-await waitForText(page, "Drift repaired", ".timeline");
+await operator.crash("shop");
+await waitForText(page, "Actor restarted", ".timeline");
 // Enough data for the move to take several seconds.
-await reader.query("CREATE TABLE orders AS SELECT generate_series(1, 8000000) AS id");
+await reader.query("CREATE TABLE orders AS SELECT generate_series(1, 5000000) AS id");
 const moved = reader.run("kubectl edb move shop --version=18 --yes");
 await page.waitForFunction(
   () => (document.querySelector<HTMLProgressElement>(".transfer progress")?.value ?? 0) > 0.3,

@@ -1,5 +1,5 @@
 /** The README's commands, as a new user runs them. `.ci/run` runs the test command to its end. */
-import { assertArrayIncludes, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import type { HistoryAnswer } from "../../../src/actor/history/types.ts";
 import { read } from "../../docs/support.ts";
 import { inOrder } from "../support/steps.ts";
@@ -31,7 +31,7 @@ Deno.test("the README's commands work in a terminal with empty caches", async (t
     const [, page] = await terminal.shows(/(http:\S+\/databases\/\S+).*Press Enter to exit/s);
     const response = await fetch(`${page!.replace("/databases/", "/api/databases/")}/history`);
     const { entries }: HistoryAnswer = await response.json();
-    assertArrayIncludes(entries.map(({ event, drift }) => drift ?? event), ["actor.crashed", "repaired"]);
+    assertEquals(entries.filter(({ event }) => event === "actor.crashed").length, 1);
     await terminal.enter("");
     assertEquals(await terminal.exitCode(), 0, terminal.screen);
   });

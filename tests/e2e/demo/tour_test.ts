@@ -4,7 +4,7 @@ import { codeBlocks, read, ROOT } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 
 Deno.test("the tour passes its checks, serves its statechart and prints what the README shows", async () => {
-  // The tour waits after its first scene while the gate exists.
+  // The tour waits after its first scene while the gate exists. A later scene restarts the dashboard.
   const gate = await Deno.makeTempFile();
   const keyboard = `echo; while [ -e ${gate} ]; do sleep 0.1; done`;
   await using tour = startShell(`{ ${keyboard}; } | deno task -q tour --step; echo "exit $?"`, {

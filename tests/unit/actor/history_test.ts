@@ -7,7 +7,7 @@ import { timelineOf } from "../../../src/dashboard/ui/database/timeline.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
-import { assert, assertArrayIncludes, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { messageOf } from "../../../src/util/text.ts";
 import { resourceChanges } from "../../../src/actor/history/changes.ts";
 import { buildResource } from "../../support/builders.ts";
@@ -203,14 +203,8 @@ Deno.test("frequent steps do not push a crash, drift or a move out of the histor
       await world.run(MINUTE);
     }
     const titles = titlesOf(of("orders"));
-    assertArrayIncludes(titles, [
-      "Created",
-      "Actor crashed",
-      "Drift found",
-      "Drift repaired",
-      "Move started",
-      "Moved",
-    ]);
+    const kept = ["Created", "Actor crashed", "Drift found", "Drift repaired", "Move started", "Moved"];
+    assertEquals(titles.filter((title) => kept.includes(title)), kept);
     assertEquals(titles.slice(-2), ["Update requested", "Available"]);
   }));
 

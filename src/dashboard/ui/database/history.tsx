@@ -26,6 +26,7 @@ export interface HistoryProps {
 /** Lists the milestones, newest first. Each unfolds to its steps. */
 export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
   const { entries, dropped } = history;
+  const crash = entries.findLast(({ event }) => event === "actor.crashed");
   const list = useRef<HTMLElement>(null);
   useEffect(() => {
     const step = at === undefined
@@ -47,6 +48,14 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
         {dropped > 0 && <span class="muted">{plural(dropped, "step")} discarded</span>}
         <CopyButton text={() => historyText(history)} label="Copy history" />
       </div>
+      {crash && (
+        <button type="button" class="last-crash warning" onClick={() => onSelect(crash.n)}>
+          <span>
+            Last crash: <RelativeTime at={crash.lastAt ?? crash.at} />
+          </span>
+          <b>Show</b>
+        </button>
+      )}
       {entries.length === 0 && <p class="muted">No activity since the operator started.</p>}
       <div class="timeline" tabIndex={0} role="region" aria-label="Timeline, newest first">
         {timelineOf(entries).map(({ title, notes, warning, times, entries }) => (

@@ -73,6 +73,7 @@ function syncRoute(): void {
   model.search.value = location.search;
   if (JSON.stringify(route) !== JSON.stringify(model.route.value)) {
     model.database.value = undefined;
+    model.finalHistory.value = null;
     model.route.value = route;
   }
   poller.refresh();
