@@ -1,5 +1,5 @@
 /**
- * Combines what a provider reports about its SQL servers with what the polls and the resources show.
+ * Combines what a provider reports about its servers with what the polls and the resources show.
  *
  * @module
  */
@@ -29,7 +29,7 @@ export interface ServerTrackerOptions extends Pick<Services, "clock" | "log"> {
   readonly listener: ServerListener;
 }
 
-/** Holds all that is known about the SQL servers of one account. */
+/** Holds all that is known about the servers of one account. */
 export class ServerTracker {
   /** The listed servers, even while all are down. Undefined if the provider has none, or has not reported them. */
   servers: readonly ServerView[] | undefined;
@@ -39,7 +39,7 @@ export class ServerTracker {
   #reported: readonly ServerStatus[] | undefined;
   #reviewed: readonly ServerStatus[] | undefined;
   /** For each listed server that a poll has read, by identity, the managed databases on it and their number. */
-  readonly #databaseCounts = new Map<string | undefined, { databases: number; held: HeldDatabase[] }>();
+  readonly #databaseCounts = new Map<string | undefined, { databases: number; held?: HeldDatabase[] }>();
   /** The identities of the servers that the last poll read. */
   #lastRead: ReadonlySet<string | undefined> | undefined;
 
@@ -107,8 +107,10 @@ export class ServerTracker {
 
   #withCounts(servers: readonly ServerStatus[]): ServerView[] {
     const counts = this.#databaseCounts;
-    for (const known of counts.keys()) {
+    for (const [known, count] of counts) {
       if (!servers.some(({ identity }) => identity === known)) counts.delete(known);
+      // A list from before a cordon can lack databases, and the server's removal relies on it.
+      if (!servers.some(({ identity, cordoned }) => identity === known && cordoned)) delete count.held;
     }
     return servers.map((server) => ({
       ...server,

@@ -7,13 +7,18 @@
  */
 import { systemClock } from "../util/clock.ts";
 import { escapeUnsafe, messageOf } from "../util/text.ts";
+import { addServer } from "./admin/add.ts";
+import { setCordon } from "./admin/cordon.ts";
+import { importDatabase } from "./admin/import.ts";
+import { listServers } from "./admin/list.ts";
+import { removeServer } from "./admin/remove.ts";
 import { parseCommand, USAGE } from "./arguments.ts";
 import { backup } from "./backup.ts";
 import { cancel } from "./cancel.ts";
 import { connect } from "./connect.ts";
 import { copy } from "./copy.ts";
 import { drain } from "./drain.ts";
-import { Kubectl, KubectlFailed } from "./kubectl.ts";
+import { Kubectl, KubectlFailed, type RunKubectl } from "./kubectl.ts";
 import { move } from "./move.ts";
 import { PartingNote } from "./parting_note.ts";
 import { recover } from "./recover.ts";
@@ -21,12 +26,30 @@ import { reconcile, rotate } from "./requests.ts";
 import { restore } from "./restore.ts";
 import { status } from "./status.ts";
 
-const COMMANDS = { status, connect, rotate, reconcile, backup, copy, restore, move, drain, recover, cancel };
+const COMMANDS = {
+  status,
+  connect,
+  rotate,
+  reconcile,
+  backup,
+  copy,
+  restore,
+  move,
+  drain,
+  recover,
+  cancel,
+  "server list": listServers,
+  "server add": addServer,
+  "server cordon": setCordon,
+  "server uncordon": setCordon,
+  "server remove": removeServer,
+  import: importDatabase,
+};
 /** The longest time for one run of kubectl, in milliseconds. */
 const REQUEST_MS = 120_000;
 
 /** Returns the exit code: 1 after any error, as in kubectl, or that of the database client. */
-async function main(args: readonly string[]): Promise<number> {
+export async function main(args: readonly string[], runKubectl?: RunKubectl): Promise<number> {
   // Tenants control much of the text, which must not control the reader's terminal.
   const print = (line: string) => console.log(escapeUnsafe(line));
   const note = new PartingNote();
@@ -37,7 +60,12 @@ async function main(args: readonly string[]): Promise<number> {
       console.log(USAGE);
       return 0;
     }
-    const kubectl = new Kubectl(command.kubectlFlags, Math.min(command.timeoutMs, REQUEST_MS), systemClock);
+    const kubectl = new Kubectl(
+      command.kubectlFlags,
+      Math.min(command.timeoutMs, REQUEST_MS),
+      systemClock,
+      runKubectl,
+    );
     return await COMMANDS[command.verb]({ ...command, kubectl, clock: systemClock, print, ifStopped }) ?? 0;
   } catch (error) {
     if (error instanceof KubectlFailed) {

@@ -2,7 +2,8 @@
  * Runs the commands in a guide.
  *
  * All `sh` blocks run in one shell. A `text` block after an `sh` block lists lines that the commands must print,
- * where `…` matches any text. Other blocks, including `shell` blocks, are ignored.
+ * where `…` matches any text. A `console` block is a whole output of `kubectl edb status`, whose outline must match.
+ * Other blocks, including `shell` blocks, are ignored.
  *
  * @module
  */
@@ -38,14 +39,26 @@ export async function runDocument(name: string, markdown: string, options: Shell
   const outputs = shell.output().split(SEPARATOR);
   for (const [index, { line, next }] of steps.entries()) {
     assert(index < outputs.length - 1, `${name}:${line} failed or timed out:\n${outputs[index]}`);
-    if (next?.language !== "text") continue;
-    for (const expected of next.text.trim().split("\n")) {
+    for (const expected of next === undefined ? [] : expectedLines(next)) {
       assertMatch(outputs[index]!, linePattern(expected), `${name}:${line} printed unexpected output`);
     }
   }
 }
 
-function linePattern(line: string): RegExp {
+function expectedLines({ language, text }: { language: string; text: string }): string[] {
+  const lines = text.trim().split("\n");
+  if (language === "text") return lines;
+  if (language !== "console") return [];
+  // Names, times and sizes differ in each run, and the usage and Events can arrive late.
+  return lines.flatMap((line) => {
+    if (/^(Ready|BackedUp):/.test(line)) return line;
+    const [outline] = /^(?!Usage)\w+:|^(?!LAST SEEN)[A-Z ]+$/.exec(line) ?? [];
+    return outline === undefined ? [] : `${outline}…`;
+  });
+}
+
+/** Returns the pattern for one line of a `text` block. */
+export function linePattern(line: string): RegExp {
   const words = line.trim().split(/ +/).map((word) => word.split("…").map(RegExp.escape).join(".*"));
   return new RegExp(`^ *${words.join(" +")} *$`, "m");
 }
@@ -85,10 +98,10 @@ export function startShell(script: string, { directory, env, prelude = "" }: She
   };
 }
 
-/** Starts the demo with the simulated cloud, and waits until its samples are ready. */
-export async function startDemo(options: ShellOptions, cloud = "simulated"): Promise<AsyncDisposable> {
+/** Starts the demo on PostgreSQL, and waits until its samples are ready. */
+export async function startDemo(options: ShellOptions): Promise<AsyncDisposable> {
   const demo = startShell(
-    `deno task -q demo --cloud ${cloud} --provisioning 1s --listen 127.0.0.1:0`,
+    "deno task -q demo --cloud postgres --provisioning 1s --listen 127.0.0.1:0",
     options,
   );
   try {

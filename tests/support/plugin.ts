@@ -11,13 +11,13 @@ import { patched } from "../../src/providers/provider.ts";
 import { HOUR } from "./fleet.ts";
 import type { World } from "./world.ts";
 
-/** Runs `command` with the arguments after its verb, while virtual time passes. Returns what it printed. */
+/** Runs `command` with the arguments after its verb, while virtual time passes. Returns the `lines` that it printed. */
 export async function runPlugin(
   world: World,
   command: (invocation: Invocation) => Promise<void>,
   args: string,
+  lines: string[] = [],
 ): Promise<string> {
-  const lines: string[] = [];
   let hasEnded = false;
   const running = command({
     ...parseCommand([command.name, ...args.split(" ")])!,
@@ -44,8 +44,13 @@ function accessTo(world: World): ClusterAccess {
     find: (name) => Promise.resolve(world.get(name)),
     list: () => Promise.resolve([...cluster.all()]),
     listAll: () => Promise.resolve([...cluster.all()]),
-    inNamespace: () => fail("The test world has no SQL servers to drain"),
-    databaseClass: () => fail("The test world has no SQL servers to drain"),
+    inNamespace: () => fail("The test world has no servers to drain"),
+    databaseClass: () => fail("The test world has no servers to drain"),
+    classes: () => fail("The test world has no servers to manage"),
+    patchClass: () => fail("The test world has no servers to manage"),
+    namespace: () => fail("The test world has no servers to manage"),
+    storedSecret: () => fail("The test world has no servers to manage"),
+    patchSecret: () => fail("The test world has no servers to manage"),
     create(manifest) {
       const { metadata, spec }: ExternalDatabase = JSON.parse(JSON.stringify(manifest));
       return Promise.resolve(cluster.create("default", metadata.name, spec, metadata));

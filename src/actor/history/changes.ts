@@ -32,6 +32,10 @@ const MEANINGS: Record<Annotation, (value: string, uid: string) => string> = {
     value === uid
       ? "Someone asked to abandon the database when the resource is deleted."
       : "A request to abandon the database is ignored, because it does not name this resource's UID.",
+  [ANNOTATION.eraseReplaced]: (value, uid) =>
+    value === uid
+      ? "Someone asked to erase the data that restores have replaced."
+      : "A request to erase replaced data is ignored, because it does not name this resource's UID.",
   [ANNOTATION.copyRequest]: (value, uid) =>
     value.endsWith(`/${uid}`)
       ? "The request for a copy was marked as used."

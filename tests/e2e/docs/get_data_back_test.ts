@@ -11,6 +11,7 @@ import { applyAll } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
 import { CLASSES, classManifest, classReaches, Namespace, request, until } from "../support/namespace.ts";
 import { manifest, messageOf } from "../support/operator.ts";
+import { installPlugin } from "../support/plugin.ts";
 import { concurrently } from "../support/steps.ts";
 import {
   type Credentials,
@@ -20,7 +21,8 @@ import {
 } from "../workload/servers.ts";
 import { assertRefused } from "../support/refusals.ts";
 
-const SECTIONS = (await read("docs/tasks/developer/get-data-back.md")).split(/^## /m);
+const PAGES = ["docs/tasks/developer/get-data-back.md", "docs/tasks/administrator/reclaim-databases.md"];
+const SECTIONS = (await Promise.all(PAGES.map(read))).flatMap((page) => page.split(/^## /m));
 const MIGRATION = await readSection("docs/tasks/administrator/migrate.md", "Migrate to another cluster");
 
 /** Each server has a class that is named after its engine. */
@@ -72,12 +74,17 @@ class App {
   }
 
   run(markdown: string, env: object): Promise<void> {
-    const { kubeconfig, kubectlBin } = this.ns.kube;
-    return runDocument(this.ns.name, markdown.replaceAll("edbclass postgres", `edbclass ${this.className}`), {
-      directory: this.dir,
-      env: { ...shellEnv(dirname(kubectlBin)), KUBECONFIG: kubeconfig, ...env },
-      prelude: `kubectl() { command kubectl -n ${this.ns.name} "$@"; }`,
-    });
+    const { kubeconfig, kubectlBin, dir } = this.ns.kube;
+    return runDocument(
+      this.ns.name,
+      markdown.replaceAll(/(edbclass|import) postgres/g, `$1 ${this.className}`),
+      {
+        directory: this.dir,
+        env: { ...shellEnv(`${dir}/bin`, dirname(kubectlBin)), KUBECONFIG: kubeconfig, ...env },
+        prelude:
+          `kubectl() { if [ $1 = edb ]; then command kubectl "$@"; else command kubectl -n ${this.ns.name} "$@"; fi; }`,
+      },
+    );
   }
 
   /** Follows the migration guide, with this resource's names. */
@@ -146,6 +153,7 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
     stack.use(startOperator(kube.kubeconfig, ["--poll-interval=10s", "--call-timeout=10s"]));
   const operators = await Promise.all([old, next].map(async (kube) => {
     await installCrd(kube);
+    await installPlugin(kube.dir);
     await applyAll(
       kube,
       servers.flatMap((server) => [
