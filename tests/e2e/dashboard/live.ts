@@ -228,11 +228,26 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
   await step("an open database shows the last steps of its deletion", async () => {
     await page.goto(`${operator.url}/databases/default/analytics`);
     await page.waitForSelector(".history [data-step]");
+    await operator.crash("analytics");
     operator.cloud.settings.deleteMs = 100;
     await operator.kube("DELETE", `${DATABASES}/analytics`);
     await waitForText(page, "deleted", ".status-line");
     await waitForText(page, "Finalized", ".history");
   });
+
+  await step(
+    "a deleted database's page has its history, which stays usable without the operator",
+    async () => {
+      await page.reload();
+      await page.waitForSelector('.active[data-state="Finalized"]');
+      await waitForText(page, "Created", ".timeline");
+      await page.setOfflineMode(true);
+      await page.waitForSelector(".connection.lost");
+      await page.click(".last-crash");
+      await waitForText(page, "actor.crashed", ".step.selected");
+      await page.waitForSelector('.active[data-state="Available"]');
+    },
+  );
 
   assertEquals(errors, []);
   assert(requests.length > 10 && requests.every((url) => url.startsWith(operator.url)), requests.join("\n"));

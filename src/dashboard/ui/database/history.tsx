@@ -26,6 +26,7 @@ export interface HistoryProps {
 /** Lists the milestones, newest first. Each unfolds to its steps. */
 export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
   const { entries, dropped } = history;
+  const crash = entries.findLast(({ event }) => event === "actor.crashed");
   const list = useRef<HTMLElement>(null);
   useEffect(() => {
     const step = at === undefined
@@ -44,18 +45,27 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
     <section class="panel history" aria-labelledby="history-heading" ref={list}>
       <div class="heading">
         <h2 id="history-heading">History</h2>
-        {dropped > 0 && <span class="muted">{plural(dropped, "older step")} discarded</span>}
+        {dropped > 0 && <span class="muted">{plural(dropped, "step")} discarded</span>}
         <CopyButton text={() => historyText(history)} label="Copy history" />
       </div>
+      {crash && (
+        <button type="button" class="last-crash warning" onClick={() => onSelect(crash.n)}>
+          <span>
+            Last crash: <RelativeTime at={crash.lastAt ?? crash.at} />
+          </span>
+          <b>Show</b>
+        </button>
+      )}
       {entries.length === 0 && <p class="muted">No activity since the operator started.</p>}
       <div class="timeline" tabIndex={0} role="region" aria-label="Timeline, newest first">
-        {timelineOf(entries).map(({ title, notes, warning, entries }) => (
+        {timelineOf(entries).map(({ title, notes, warning, times, entries }) => (
           <details
             key={entries[0]!.n}
             open={entries.some(({ n }) => n === at)}
           >
             <summary>
               <b class={warning ? "warning" : undefined}>{displayText(title)}</b>
+              {times > 1 && <span class="muted">{` ×${count(times)}`}</span>}
               <RelativeTime at={entries.at(-1)!.lastAt ?? entries.at(-1)!.at} />
               {notes.map((note) => <small key={note}>{displayText(note)}</small>)}
             </summary>
