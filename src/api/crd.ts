@@ -159,7 +159,9 @@ export function customResourceDefinition(): Json {
     scope: "Namespaced",
     columns: [
       column("Engine", ".spec.engine"),
-      column("Version", ".spec.version"),
+      column("Version", ".status.observed.version", "string", {
+        description: "Version that the database runs",
+      }),
       column("Size", ".spec.sizeGb", "integer", { description: "Requested storage size in GiB" }),
       column("Used", ".status.observed.used", "string", { description: "Used storage, on SQL servers" }),
       column("State", ".status.state"),

@@ -34,6 +34,8 @@ const database = z.object({
   usedBytes: z.int().min(0),
   /** See `TransferRecord.generation`. */
   generation: z.int().min(0),
+  /** Whether someone had dropped the database and created it again, and no restore had followed. */
+  isRecreated: z.boolean().optional(),
 });
 
 /** Schema of a description. The provider validates its `details`. */

@@ -19,15 +19,21 @@ export interface ChosenBackup {
 /** Resolves `backup/ID` or `backup/latest`, and prints what speaks against that backup. Throws if `from` is neither. */
 export function chooseBackup(invocation: Invocation, database: ExternalDatabase, from: string): ChosenBackup {
   const { name, print } = invocation;
-  const point = restorePointsOf(database, []).find((each) =>
-    from === `${BACKUP_PREFIX}latest` ? each.kind === "Backup" : each.name === from
-  );
+  const points = restorePointsOf(database, []);
+  const isLatest = from === `${BACKUP_PREFIX}latest`;
+  const point = points.find((each) => isLatest ? each.kind === "Backup" : each.name === from);
   if (point?.backup !== undefined) {
     const { id, trialFailedAt } = point.backup;
     if (trialFailedAt !== undefined) {
       print(`Warning: A trial could not load ${point.name} at ${trialFailedAt}.`);
     }
     if (point.isOfEarlierDatabase) print(`Warning: ${point.name} is from an earlier database named ${name}.`);
+    const earlier = points.find((each) => each.isOfEarlierDatabase);
+    if (isLatest && earlier !== undefined && earlier !== point) {
+      print(
+        `Warning: ${point.name} is from after ${name} got a new database. For the earlier data, use --from=${earlier.name}.`,
+      );
+    }
     return { id, description: `${point.name}, which was taken at ${point.dataTime}` };
   }
   // The status lists only the latest backups, so the operator may have this one all the same.

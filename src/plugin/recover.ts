@@ -5,20 +5,27 @@
  *
  * @module
  */
+import { serverOf } from "../api/provider_id.ts";
 import { restorePointsOf } from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { alignColumns } from "../util/columns.ts";
 import { formatDuration } from "../util/format_duration.ts";
 import { messageOf } from "../util/text.ts";
+import { sleep } from "../util/wait.ts";
 import type { Invocation } from "./arguments.ts";
 import { forResource } from "./batch.ts";
 import { chosenData } from "./chosen_data.ts";
 import { confirm } from "./programs.ts";
-import { followRecovery, recoverOne, runningPoint } from "./recovery.ts";
-import { isLost, nameOf, problemOf } from "./resource.ts";
+import { followRecovery, previewRecovery, recoverOne, runningPoint } from "./recovery.ts";
+import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "./resource.ts";
 import { outageOf } from "./transfer_status.ts";
 
 const STOPPED = "No further recovery starts. To continue, repeat the command.";
+const UNLISTED =
+  "The class does not list its server, and its status does not show that yet. Repeat the command.";
+
+/** How long the operator has to tell which resources are lost, in milliseconds. */
+const DECISION_TIMEOUT_MS = 60_000;
 
 /** How many recoveries are requested at once for each server. The operator runs three, and the others keep its queue filled. */
 const REQUESTS_PER_SERVER = 5;
@@ -30,43 +37,78 @@ export async function recover(invocation: Invocation): Promise<number> {
   if (spec.provider !== "postgres") {
     throw new Error(`The provider ${spec.provider} cannot recover databases.`);
   }
-  const list = async () =>
-    (await kubectl.listAll()).filter((each) => (each.status?.className ?? each.spec.className) === className);
-  const lost = (await list()).filter(isLost);
+  const lost = (await listOnceDecided(invocation)).filter(isLost);
   const planned = lost.filter((each) => chosenPoint(each) !== undefined);
+  const width = REQUESTS_PER_SERVER * Math.max(1, servers.length);
   if (lost.length > 0) printPlan(invocation, lost);
-  if (planned.length > 0 && !yes && !await confirm("Recover?")) {
-    throw new Error("Nothing was changed. In a script, add --yes.");
+  if (planned.length > 0 && !yes) {
+    const refusals = await forEachLost(
+      invocation,
+      planned,
+      width,
+      async (each, resource) => previewRecovery(each, resource, await chosenData(each, resource)),
+    );
+    for (const [name, message] of refusals) print(`${name}: ${message}`);
+    invocation.ifStopped(STOPPED);
+    if (!await confirm("Recover?")) throw new Error("Nothing was changed. In a script, add --yes.");
   }
 
   invocation.ifStopped(STOPPED);
-  const failures = new Map<string, string>();
-  const queue = planned.values();
-  await Promise.all(Array.from({ length: REQUESTS_PER_SERVER * Math.max(1, servers.length) }, async () => {
-    for (const resource of queue) {
-      await recoverPlanned(invocation, resource).catch((error: unknown) =>
-        failures.set(nameOf(resource), messageOf(error))
-      );
-    }
-  }));
+  const failures = await forEachLost(invocation, planned, width, async (each, resource) => {
+    if (runningPoint(resource) !== undefined) return await followRecovery(each, resource);
+    await recoverOne(each, resource, await chosenData(each, resource));
+  });
 
   // A resource that waits for an unreachable server or for the bucket may turn out to be lost too.
-  const remaining = (await list()).filter((each) =>
+  const { resources, undecided } = await list(invocation);
+  const remaining = resources.filter((each) =>
     failures.has(nameOf(each)) || isLost(each) || outageOf(each) !== undefined ||
-    each.status?.providerId === undefined
+    each.status?.providerId === undefined || undecided.includes(each)
   );
   print(
     remaining.length === 0
       ? `No resource of the class ${className} awaits a recovery.`
       : "These resources remain:",
   );
-  for (const each of remaining) print(`  ${nameOf(each)}: ${failures.get(nameOf(each)) ?? problemOf(each)}`);
+  for (const each of remaining) {
+    print(`  ${nameOf(each)}: ${failures.get(nameOf(each)) ?? problemOf(each) ?? UNLISTED}`);
+  }
   for (const { address } of servers.filter(({ reachable }) => !reachable)) {
     print(
       `${address} is unreachable. If it is lost, remove it from the class's Secret, and repeat the command.`,
     );
   }
   return remaining.length === 0 ? 0 : 1;
+}
+
+/** Returns the class's resources, and those of them for which the operator has not yet said whether they are lost. */
+async function list({ kubectl, name }: Invocation) {
+  const { servers = [] } = (await kubectl.databaseClass(name)).status ?? {};
+  const resources = (await kubectl.listAll()).filter((each) => {
+    const className = each.status?.className ?? each.spec.className;
+    return className === undefined ? isPending(each) : className === name;
+  });
+  const isOutdated = (resource: ExternalDatabase) =>
+    unreadiness(resource) === undefined &&
+    !servers.some(({ identity }) => identity === serverOf(resource.status?.providerId ?? ""));
+  return { resources, undecided: resources.filter((each) => isPending(each) || isOutdated(each)) };
+}
+
+function isPending(resource: ExternalDatabase): boolean {
+  return (currentCondition(resource, "Ready")?.reason ?? "Pending") === "Pending";
+}
+
+/** An operator that has just started must first read the servers and the bucket. */
+async function listOnceDecided(invocation: Invocation): Promise<ExternalDatabase[]> {
+  const { clock, timeoutMs, print } = invocation;
+  const deadline = clock.monotonic() + Math.min(timeoutMs, DECISION_TIMEOUT_MS);
+  let listed = await list(invocation);
+  if (listed.undecided.length > 0) print("Waiting for the operator to check the class's resources.");
+  while (listed.undecided.length > 0 && clock.monotonic() < deadline) {
+    await sleep(clock, 1_000);
+    listed = await list(invocation);
+  }
+  return listed.resources;
 }
 
 function chosenPoint(resource: ExternalDatabase): string | undefined {
@@ -84,17 +126,31 @@ function printPlan({ clock, print }: Invocation, lost: readonly ExternalDatabase
   print("Each database loses the writes since its restore point. Make sure that the lost server stays off.");
 }
 
-/** Uses the point that the user has seen, even if the operator would now choose another. */
-async function recoverPlanned(batch: Invocation, planned: ExternalDatabase): Promise<void> {
-  const invocation = {
-    ...forResource(batch, planned, STOPPED),
-    from: chosenPoint(planned),
-    yes: true,
-    print: (line: string) => batch.print(`${nameOf(planned)}: ${line}`),
+/** Runs `work` for the resources that are still lost, `width` at a time. Returns the failures by `namespace/name`. */
+async function forEachLost(
+  batch: Invocation,
+  plan: readonly ExternalDatabase[],
+  width: number,
+  work: (invocation: Invocation, resource: ExternalDatabase) => Promise<void>,
+): Promise<Map<string, string>> {
+  const run = async (planned: ExternalDatabase) => {
+    const invocation = {
+      ...forResource(batch, planned, STOPPED),
+      // The user has seen this point, even if the operator would now choose another.
+      from: chosenPoint(planned),
+      yes: true,
+      print: (line: string) => batch.print(`${nameOf(planned)}: ${line}`),
+    };
+    // Earlier recoveries can take hours.
+    const resource = await invocation.kubectl.find(invocation.name);
+    if (resource?.metadata.uid === planned.metadata.uid && isLost(resource)) await work(invocation, resource);
   };
-  // Earlier recoveries can take hours.
-  const resource = await invocation.kubectl.find(invocation.name);
-  if (resource?.metadata.uid !== planned.metadata.uid || !isLost(resource)) return;
-  if (runningPoint(resource) !== undefined) return await followRecovery(invocation, resource);
-  await recoverOne(invocation, resource, await chosenData(invocation, resource));
+  const failures = new Map<string, string>();
+  const queue = plan.values();
+  await Promise.all(Array.from({ length: width }, async () => {
+    for (const planned of queue) {
+      await run(planned).catch((error: unknown) => failures.set(nameOf(planned), messageOf(error)));
+    }
+  }));
+  return failures;
 }

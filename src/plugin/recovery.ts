@@ -44,6 +44,18 @@ export async function recoverOne(
   await finishMove(invocation, { requested, applications });
 }
 
+/** Has the operator check the recovery, and prints its warnings. Throws if it cannot work. */
+export async function previewRecovery(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  { intent: point }: Incoming,
+): Promise<void> {
+  if (point.kind !== "Restore" || isBusy(database)) return;
+  const { version, print } = invocation;
+  const { notices = [] } = await check(invocation, database, { ...point, kind: "Recovery", version });
+  for (const notice of notices) print(`Warning: ${notice}`);
+}
+
 /** Returns the name of the point that an open recovery reads, if there is one. */
 export function runningPoint(database: ExternalDatabase): string | undefined {
   const intent = isBusy(database) ? acceptedIntent(database) : undefined;

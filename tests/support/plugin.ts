@@ -9,19 +9,21 @@ import { type Invocation, parseCommand } from "../../src/plugin/arguments.ts";
 import type { ClusterAccess } from "../../src/plugin/kubectl.ts";
 import { patched } from "../../src/providers/provider.ts";
 import { HOUR } from "./fleet.ts";
+import type { FakeClasses } from "./kube/classes.ts";
 import type { World } from "./world.ts";
 
 /** Runs `command` with the arguments after its verb, while virtual time passes. Returns what it printed. */
 export async function runPlugin(
   world: World,
-  command: (invocation: Invocation) => Promise<void>,
+  command: (invocation: Invocation) => Promise<unknown>,
   args: string,
+  classes?: FakeClasses,
 ): Promise<string> {
   const lines: string[] = [];
   let hasEnded = false;
   const running = command({
     ...parseCommand([command.name, ...args.split(" ")])!,
-    kubectl: accessTo(world),
+    kubectl: accessTo(world, classes),
     clock: world.clock,
     print: (line) => lines.push(line),
     ifStopped() {},
@@ -32,7 +34,7 @@ export async function runPlugin(
   return lines.join("\n");
 }
 
-function accessTo(world: World): ClusterAccess {
+function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
   const { cluster, secrets } = world;
   const database = (name: string) => {
     const found = world.get(name);
@@ -44,8 +46,8 @@ function accessTo(world: World): ClusterAccess {
     find: (name) => Promise.resolve(world.get(name)),
     list: () => Promise.resolve([...cluster.all()]),
     listAll: () => Promise.resolve([...cluster.all()]),
-    inNamespace: () => fail("The test world has no SQL servers to drain"),
-    databaseClass: () => fail("The test world has no SQL servers to drain"),
+    inNamespace: () => accessTo(world, classes),
+    databaseClass: (name) => Promise.resolve(classes?.get(name) ?? fail(`There is no class ${name}`)),
     create(manifest) {
       const { metadata, spec }: ExternalDatabase = JSON.parse(JSON.stringify(manifest));
       return Promise.resolve(cluster.create("default", metadata.name, spec, metadata));

@@ -17,7 +17,7 @@ export interface FleetRow {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** The engine, version and size from the spec. */
+  /** The engine and size from the spec, and the running version if that is known. */
   readonly engine: string;
   readonly version: string;
   readonly sizeGb: number;

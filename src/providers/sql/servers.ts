@@ -401,7 +401,7 @@ export class ServerSet<S extends SqlServer> {
       if (unfit !== undefined) throw new ProviderError("rejected", unfit, { code: "InvalidParameter" });
       // An unusable server may come back with any version.
       if (!releases.some((each) => fits(each, spec)) && standIns(listed, spec).length === 0) {
-        throw outage ?? noServer(`Class ${className}`, releases, spec);
+        throw outage ?? closedStandIn(listed, spec) ?? noServer(`Class ${className}`, releases, spec);
       }
     };
     const loads = listed.filter(({ problem }) => problem === undefined).flatMap(({ load }) => load ?? []);
@@ -542,7 +542,7 @@ export class ServerSet<S extends SqlServer> {
     failure ??= orNewer && problemOf(servers.filter(({ spare }) => !spare));
     if (failure !== undefined) throw during(call, failure);
     const releases = servers.flatMap(({ info }) => info?.release ?? []);
-    throw noServer("The class", releases, wanted);
+    throw closedStandIn(servers, wanted) ?? noServer("The class", releases, wanted);
   }
 
   async close(): Promise<void> {
@@ -614,6 +614,15 @@ function standIns<S extends SqlServer>(servers: readonly S[], wanted: WantedRele
   const releaseOf = ({ info }: S) => info!.release;
   const newer = open.filter((server) => mayStandIn(releaseOf(server), wanted));
   return newer.filter((a) => newer.every((b) => compareMajor(releaseOf(a), releaseOf(b).version) <= 0));
+}
+
+/** Returns the setup problem that keeps a server from standing in, if any. Another `spec.version` would not help. */
+function closedStandIn(servers: readonly SqlServer[], wanted: WantedRelease): ProviderError | undefined {
+  const [closed] = servers.filter(({ info, address }) =>
+    info && !address.cordoned && mayStandIn(info.release, wanted)
+  )
+    .flatMap(({ status }) => status.closed ?? []);
+  return closed === undefined ? undefined : closedError(closed);
 }
 
 /**

@@ -77,7 +77,11 @@ function lastOf(sorted: readonly Backup[], { database, settings }: Retention): (
   const later = sorted.filter((each) => !predatesRecovery(each, database));
   const isProven = later.some((each) => isVerified(each) || !getsTrial(each.database.usedBytes, settings));
   const earlier = isProven ? [] : sorted.filter((each) => !later.includes(each));
-  return [later, earlier].flatMap((each) => [each[0], each.find(isVerified)]);
+  // A database that was created again by hand may be empty, so its backups must not displace those of the dropped one.
+  const original = sorted.filter((each) => !each.database.isRecreated);
+  return [later, earlier, sorted[0]?.database.isRecreated ? original : []].flatMap((
+    each,
+  ) => [each[0], each.find(isVerified)]);
 }
 
 /** Returns whether a backup is from the lost database whose place this one has taken. */

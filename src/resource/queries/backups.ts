@@ -23,6 +23,11 @@ import {
 import { isObserveOnly } from "../model/spec.ts";
 import { presentDatabase } from "./observation.ts";
 
+/** Returns whether the class's bucket has neither been listed nor failed yet. Its first response wakes the actor. */
+export function isBucketPending({ view: { backups } }: Context): boolean {
+  return backups !== undefined && backups.series === undefined && backups.problem === undefined;
+}
+
 /** Returns the cause and the fix if the class or the resource's policies rule out backups. */
 export function whyNoBackups({ object, view }: Pick<Context, "object" | "view">): string | undefined {
   if (view.backups === undefined) {

@@ -13,7 +13,7 @@ import { hasSkipped } from "../model/predecessors.ts";
 import { incarnationOf, isTerminating } from "../model/resource.ts";
 import { isObserveOnly, requestedId } from "../model/spec.ts";
 import type { View } from "../view.ts";
-import { backupsOf } from "./backups.ts";
+import { backupsOf, isBucketPending } from "./backups.ts";
 import { mayBeUndo } from "./discovery.ts";
 import { recoveryTarget } from "./recovery.ts";
 
@@ -45,7 +45,7 @@ export function awaitsBucket(ctx: Context): boolean {
  * that the resource would take back. A failing bucket does not keep a resource from data that exists.
  */
 export function mayBeOutdated(ctx: Context): boolean {
-  return awaitsBucket(ctx) && ctx.view.backups?.problem === undefined &&
+  return mayExpectBackups(ctx) && isBucketPending(ctx) &&
     requestedId(ctx.object) === undefined && recoveryTarget(ctx) !== undefined;
 }
 

@@ -6,6 +6,7 @@
 import { changesServer, type OpenTransfer } from "../../api/transfer.ts";
 import type { IntentOf } from "../../api/transfer_request.ts";
 import { type Database, idOnServer, serverOf } from "../../providers/provider.ts";
+import { sentence } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { hasVersionPrefix } from "../model/class.ts";
 import { specOf } from "../model/spec.ts";
@@ -56,14 +57,11 @@ export function destinationsOf(ctx: Context, database: Placed, request: MoveRequ
     .sort((a, b) => a.databases! - b.databases!);
 }
 
-/** Returns whether a move has no destination yet, but the first poll of a server may give it one. A recovery also awaits the bucket. */
+/** Returns whether a move has no destination yet, but the first poll of a server may give it one. */
 export function awaitsDestination(ctx: Context): boolean {
   const request = requestOf(ctx.object);
   const isUnread = ({ problem, databases }: ServerView) => problem === undefined && databases === undefined;
   if (request?.kind === "Recovery") {
-    // Otherwise, a restart would cost each queued recovery an attempt.
-    const { backups } = ctx.view;
-    if (backups !== undefined && backups.series === undefined && backups.problem === undefined) return true;
     // Any server or class may turn out to have the database.
     return ctx.view.servers?.some(isUnread) === true || ctx.view.awaitedClass !== undefined;
   }
@@ -82,6 +80,11 @@ export function noDestination(ctx: Context, database: Placed, request: MoveReque
   if (Number(version) < running) {
     return `The database runs PostgreSQL ${running}, and cannot move to an older version.`;
   }
+  const [closed] = (ctx.view.servers ?? []).filter((server) =>
+    server.identity !== serverOf(database.id) && !server.takesRecoveries &&
+    Number.parseInt(server.version ?? "") === Number(version ?? running)
+  ).flatMap((server) => server.closed ?? []);
+  if (closed !== undefined) return sentence(closed);
   const majors = new Set(
     otherOpenServers(ctx, database, request).map((server) => Number.parseInt(server.version!)),
   );

@@ -34,6 +34,7 @@ import {
   RETRY_MS,
   stopsWriters,
 } from "../../resource/model/transfer.ts";
+import { isBucketPending } from "../../resource/queries/backups.ts";
 import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../../resource/queries/deadlines.ts";
 import { awaitsDestination } from "../../resource/queries/move.ts";
 import { nextScheduled } from "../../resource/queries/schedule.ts";
@@ -139,7 +140,7 @@ export const transferMachine = chart.createMachine({
     }),
     checking: forwardStep("checkTransfer", {
       description: "Tries an empty target, and reports what would differ. The plugin then asks the user.",
-      dueAt: serversKnownAt,
+      dueAt: endsKnownAt,
       synced: (ctx) => progress(ctx, "Checking whether the request can work."),
       // The kubectl plugin stops waiting for the check when it sees the reason `ProviderUnavailable`.
       failureReason: (ctx, { errorClass }) =>
@@ -151,7 +152,7 @@ export const transferMachine = chart.createMachine({
     accepting: forwardStep("acceptTransfer", {
       description:
         "Fixes the source and the target. Records a request on the server, so that it works at most once.",
-      dueAt: serversKnownAt,
+      dueAt: endsKnownAt,
       synced: (ctx) => progress(ctx, "Starting the transfer."),
       on: followedBy("transfer.queued", "transfer.due"),
     }),
@@ -172,7 +173,7 @@ export const transferMachine = chart.createMachine({
           formatDuration(RETRY_MS)
         } after the first, and three ` +
         "times as long after each further one.",
-      dueAt: (ctx) => Math.max(nextAttemptAt(ctx), updateSettlesAt(ctx), serversKnownAt(ctx)),
+      dueAt: (ctx) => Math.max(nextAttemptAt(ctx), updateSettlesAt(ctx), endsKnownAt(ctx)),
       synced: preparing,
       on: followedBy("job.created", "target.filled", "transfer.interrupted"),
     }),
@@ -248,9 +249,7 @@ function nextEvent(ctx: Context, cause: string): TransferEventType {
 
 /** Returns when to raise `backup.due`, in monotonic milliseconds: when the next step of scheduled work would run. */
 export function scheduledStepAt(ctx: Context): number {
-  const { series, problem } = ctx.view.backups ?? {};
-  // Steps fail until the bucket has first responded. That response wakes the actor, so no timer is needed.
-  if (!isOnSchedule(ctx) || (series === undefined && problem === undefined)) return NEVER;
+  if (!isOnSchedule(ctx) || ctx.view.backups === undefined || isBucketPending(ctx)) return NEVER;
   const event = classifyTransfer(ctx);
   if (event === "transfer.none") return nextScheduled(ctx)?.at ?? NEVER;
   const { dueAt, operation } = transferMachine.states[STATE_OF[event]]?.meta as StateMeta;
@@ -260,8 +259,13 @@ export function scheduledStepAt(ctx: Context): number {
   );
 }
 
-function serversKnownAt(ctx: Context): number {
-  return changesServer(kindOf(ctx)) && awaitsDestination(ctx) ? ctx.view.now + QUEUE_CHECK_MS : NOW;
+/** Without this wait, a restart would cost each queued transfer an attempt. */
+function endsKnownAt(ctx: Context): number {
+  const kind = kindOf(ctx);
+  const needsBucket = kind === "Recovery" || kind === "Backup" ||
+    openTransfer(ctx.object)?.source.backup !== undefined;
+  const mustWait = (needsBucket && isBucketPending(ctx)) || (changesServer(kind) && awaitsDestination(ctx));
+  return mustWait ? ctx.view.now + QUEUE_CHECK_MS : NOW;
 }
 
 function nextJobCheckAt(ctx: Context): number {

@@ -43,7 +43,7 @@ Deno.test("kubectl get shows the status, and -o wide adds the class, endpoint, I
   ]);
 });
 
-Deno.test("kubectl get shows usage and the first problem within 120 columns", async () => {
+Deno.test("kubectl get shows the running version, usage and the first problem within 120 columns", async () => {
   const name = "a-name-that-has-30-characters0";
   await succeeds(applyResource(kube, ns.name, name));
   const cases = [
@@ -58,11 +58,11 @@ Deno.test("kubectl get shows usage and the first problem within 120 columns", as
       return { ...condition, type: CONDITION_TYPES[n], status, reason };
     });
     await ns.patch(`${name}/status`, {
-      status: { state: "Available", observed: { used: "1024Mi" }, conditions },
+      status: { state: "Available", observed: { version: "18.1", used: "1024Mi" }, conditions },
     });
     assertEquals(await table(`get edb ${name}`), [
       HEADER,
-      `${name} postgres 14.2 20 1024Mi Available ${shown}`,
+      `${name} postgres 18.1 20 1024Mi Available ${shown}`,
     ]);
     assertEquals((await ns.kubectl(`get edb ${name}`)).split("\n").filter((row) => row.length > 120), []);
   }

@@ -307,3 +307,18 @@ withLive("a user whose large objects stop the backups can cure that", async (db,
   await db.restoreBackup(await db.backUp());
   assertEquals(await db.sql("SELECT encode(lo_get(77), 'escape') AS data"), [{ data: "kept" }]);
 });
+
+withLive(
+  "a database that was created again by hand says so until a restore",
+  async (db, server, provider) => {
+    const isRecreated = async () => (await provider.get(db.id, CALL)).transfers?.recreatedAt !== undefined;
+    const backup = await db.backUp();
+    await sql(server, `DROP DATABASE ${db.login.database} WITH (FORCE)`);
+    await sql(server, `CREATE DATABASE ${db.login.database} OWNER ${db.login.user}`);
+    assert(await isRecreated());
+    await provider.restrictAccess(db.id, CALL);
+    assert(await isRecreated());
+    await db.restoreBackup(backup);
+    assertEquals([await isRecreated(), await db.rows()], [false, [1]]);
+  },
+);

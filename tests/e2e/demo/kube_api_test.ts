@@ -52,7 +52,7 @@ async function checkKubectl(kubeconfig: string): Promise<void> {
   await kubectl("edit tdb db", /edited/);
   await kubectl("label tdb db team=a", /labeled/);
   await kubectl("annotate tdb db note=b", /annotated/);
-  await kubectl("get tdb -A -l team=a -o wide", /^everyday +db +postgres +16 +41 /m);
+  await kubectl("get tdb -A -l team=a -o wide", /^everyday +db +postgres +41 /m);
   await kubectl("get tdb db -w --request-timeout=2s", /^db +postgres/m);
   await kubectl("get tdb missing", /NotFound/, {}, 1);
   await kubectl(

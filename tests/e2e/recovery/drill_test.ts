@@ -120,7 +120,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
   const credentials = () => Promise.all(["username", "password"].map((key) => inSecrets(key, surviving)));
   let databases: unknown[];
 
-  /** Kills the operator, and waits until the next has listed the bucket. Until then, `recover` skips new resources. */
+  /** Kills the operator, and waits until the next has listed the bucket. */
   async function restart(meanwhile?: () => Promise<void>): Promise<void> {
     const waiting = (await ns.list()).filter(({ status }) => !status?.transfer).map(({ metadata }) =>
       metadata.name

@@ -106,6 +106,9 @@ Deno.test("a recovery", async (t) => {
     for (const name of ["shop", "legacy", "moved"]) await site.awaitsRecovery(name);
     assertStringIncludes(await site.refused("restore shop --from=backup/latest --yes"), "--version=18");
     await sql(next, "CREATE DATABASE shop");
+    const unconfirmed = await site.refused("recover shared --version=18 </dev/null");
+    assertStringIncludes(unconfirmed, "did not create them: legacy.");
+    assertEquals((await statusOf("legacy")).transferHistory, undefined);
     const output = await site.refused("recover shared --version=18 --yes");
     assertStringIncludes(output, "name shop is taken");
     assertStringIncludes(output, "did not create them: legacy.");
@@ -121,6 +124,7 @@ Deno.test("a recovery", async (t) => {
     await site.edb("restore moved --from=spare --version=18 --yes");
     await site.edb("recover shared --version=18 --yes");
     await assertRows(site, users, next);
+    assertStringIncludes(await ns.kubectl("get edb shop"), " 18.");
     assertEquals(await credentials(site, users), before);
     for (const secret of revoked) {
       await assertRejects(() => site.query({ ...secret, port: `${next.port}` }, "SELECT"));

@@ -9,7 +9,7 @@ import { status } from "../../../src/plugin/status.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
-import { type BackupRig, backupTest, SWEEP } from "./backup_rig.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 const LATEST = "--from=backup/latest";
 const results = (rig: BackupRig) =>
@@ -80,3 +80,18 @@ backupTest("backup replaces no restore, whether that is accepted yet or not", {}
   }
   assertEquals(results(rig), ["Restore Complete"]);
 });
+
+backupTest(
+  "after onMissing: Recreate, backup/latest points to the lost data, which stays",
+  {},
+  async (rig) => {
+    const { world } = rig;
+    const lost = await rig.backedUp("orders", { onMissing: "Recreate" });
+    world.cloud.remove(rig.status().providerId!);
+    await world.waitFor(() => rig.listed().length === 2, 3 * SWEEP, 1_000);
+    await rig.skip(15 * DAY);
+    const advice = `--from=backup/${lost}`;
+    assertStringIncludes(await runPlugin(world, restore, `orders --yes ${LATEST}`), advice);
+    await runPlugin(world, restore, `orders --yes ${advice}`);
+  },
+);

@@ -264,3 +264,17 @@ backupTest(
     await world.reaches("orders", "BackedUp", "True/BackedUp", SWEEP, 1_000);
   },
 );
+
+backupTest(
+  "a database that was created again by hand keeps its last earlier backup until a restore",
+  {},
+  async (rig) => {
+    const backup = await rig.backedUp();
+    rig.transfers.recreate(rig.status().providerId!);
+    await rig.skip(15 * DAY);
+    assertEquals([rig.stored().length, rig.stored()[0]], [2, backup]);
+    assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+    await rig.skip(8 * DAY);
+    assertEquals(rig.stored().includes(backup), false);
+  },
+);

@@ -4,6 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
+import { requestTransfer } from "../../support/transfers/requests.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 backupTest("a backup is restored in place and copied, and a restore makes a backup due", {}, async (rig) => {
@@ -89,3 +90,24 @@ backupTest(
     assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
   },
 );
+
+for (const kind of ["Restore", "Backup"] as const) {
+  backupTest(`a queued ${kind} loses no attempt at a restart`, {}, async (rig) => {
+    const { world, status, jobs } = rig;
+    const backup = await rig.backedUp();
+    jobs.fate = () => ["succeeds", 60_000];
+    for (const name of ["a", "b"]) rig.create(name, { restoreFrom: { database: { name: "orders" } } });
+    await world.waitFor(() => ["a", "b"].every((name) => status(name).transfer?.phase === "Filling"));
+    requestTransfer(rig.transfers, "orders", kind === "Restore" ? { kind, backup } : { kind });
+    await world.waitFor(() => status().transfer?.phase === "Queued");
+    rig.process.crash();
+    await world.run(60_000);
+    rig.bucket.latencyMs = 8_000;
+    rig.start();
+    await world.waitFor(() => status().transferHistory !== undefined, SWEEP, 1_000);
+    assertEquals(status().transferHistory!.map(({ phase, failures }) => [phase, failures]), [[
+      "Complete",
+      0,
+    ]]);
+  });
+}

@@ -4,6 +4,8 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
+import { recover } from "../../../src/plugin/recover.ts";
+import { runPlugin } from "../../support/plugin.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { type LossRig, lossTest } from "./loss_rig.ts";
 
@@ -172,4 +174,11 @@ lossTest("a namesake recovers a database that was dropped by hand", async (rig) 
   rig.create();
   await rig.waits();
   await rig.recover();
+});
+
+lossTest("recover waits for a resource that the new operator has not checked yet", async (rig) => {
+  rig.bucket.latencyMs = 2_000;
+  rig.loseAll();
+  await runPlugin(rig.world, recover, "gold --yes", rig.classes);
+  assertEquals(rig.status().transfer?.phase, "Complete");
 });

@@ -107,7 +107,8 @@ export class SimulatedTransfers implements Backend {
   recreate(id: string): void {
     const stored = this.storage.read(id);
     stored.data = { ...emptyData(id), bytes: SOURCE_BYTES };
-    if (stored.ledger) stored.ledger.recreatedAt = new Date(this.world.clock.now()).toISOString();
+    stored.ledger ??= { generation: 0, last: { request: "", outcome: "aborted", attempt: 0 } };
+    stored.ledger.recreatedAt = new Date(this.world.clock.now()).toISOString();
     this.oracle.setBack(stored);
   }
 

@@ -141,7 +141,7 @@ Deno.test("The demo", async (t) => {
       await eventually("the table is printed", () => output.includes("catalog"));
       output = "";
       await kubectl('patch edb inventory --type=merge -p {"spec":{"sizeGb":40}}');
-      await eventually("the change is printed", () => /^inventory +postgres +16 +40 /m.test(output));
+      await eventually("the change is printed", () => /^inventory +postgres +16\S* +40 /m.test(output));
       assertNotMatch(output, /NAME|catalog/);
     } finally {
       stop.abort();

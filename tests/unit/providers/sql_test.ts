@@ -27,7 +27,7 @@ function stubServers(versions: Record<string, string>, identities: Record<string
         identity: identities[host] ?? host,
         versionName: versions[host]!,
         release: { engine: "postgres", version: versions[host]! },
-        setupProblem: undefined,
+        setupProblem: host === "unready" ? "The template is missing" : undefined,
       });
     }
     close = () => Promise.resolve();
@@ -137,6 +137,14 @@ Deno.test("a create takes no newer major version while an unreachable server mig
   down.clear();
   down.add("c");
   assertEquals(await place("15"), "b");
+});
+
+Deno.test("a newer server's setup problem does not pass for a wrong version", async () => {
+  const { set, choose } = stubServers({ unready: "18.1" });
+  const request = createRequest({ version: "15", orNewer: {} });
+  const { validate } = await set.perform("info", CALL, (call) => set.account(call, "sql"));
+  assertEquals((await failure(choose(request, true))).code, "ServerClosed");
+  assertEquals((await failure(Promise.try(() => validate!(request, "gold")))).code, "ServerClosed");
 });
 
 Deno.test("a version is invalid only if every server has answered with another", async () => {

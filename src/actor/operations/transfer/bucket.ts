@@ -73,7 +73,7 @@ export function beginBackup(
   if (database?.id !== transfer.target || database.tags[TAG.uid] !== run.ctx.object.metadata.uid) {
     throw new OperationError("rejected", "The database is missing. See the resource's conditions.");
   }
-  const { id, engine, version, tags, transfers: { generation = 0 } = {} } = database;
+  const { id, engine, version, tags, transfers: { generation = 0, recreatedAt } = {} } = database;
   // The resource would never find such a backup, and so would take one after another.
   const namespaceUid = tags[TAG.namespaceUid];
   if (namespaceUid !== (run.stores.resource.namespaceUid ?? namespaceUid)) {
@@ -83,7 +83,7 @@ export function beginBackup(
     );
   }
   const description: BackupDescription = {
-    database: { id, engine, version, tags, usedBytes, generation },
+    database: { id, engine, version, tags, usedBytes, generation, ...(recreatedAt && { isRecreated: true }) },
     details,
   };
   const folder = folderOf(run, transfer);

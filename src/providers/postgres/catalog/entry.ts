@@ -14,7 +14,7 @@ import { immutableSettings } from "../../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "../record.ts";
 import { formatVersion, versionOf } from "./versions.ts";
 import { identifier, SIBLINGS, STORES, SYSTEM_NAME } from "../statements.ts";
-import { type CatalogRow, idOfRow, isCreated, usernameOf } from "./rows.ts";
+import { type CatalogRow, idOfRow, isCreated, isRecreated, usernameOf } from "./rows.ts";
 import { transferRecordOf } from "./siblings.ts";
 import { conflictOf, expectedOwner, type Standing, standingOf } from "./standing.ts";
 import { stateOf } from "./state.ts";
@@ -134,7 +134,8 @@ function fromRecord(record: DatabaseRecord, { standing, row }: Facts, { endpoint
           }),
       },
     }),
-    ...((record.transfers || row.siblings) && { transfers: transferRecordOf({ row, record }) }),
+    ...((record.transfers || row.siblings || isRecreated(row, record)) &&
+      { transfers: transferRecordOf({ row, record }) }),
     // Report the endpoint as soon as creation has finished, even if the database fails later. The operator
     // assumes that a failed database without an endpoint never held data, and may replace it.
     ...(record.ready && !record.unchecked && !copy && { endpoint }),

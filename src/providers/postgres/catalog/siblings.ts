@@ -77,10 +77,10 @@ export function leftDataOf({ row, record }: Family): LeftData | undefined {
 
 /** Returns the ledger with the time at which someone was found to have created the database again, if anyone has. */
 export function withRecreation({ row, record }: Family): DatabaseRecord["transfers"] {
-  const transfers = record?.transfers;
-  return transfers && isRecreated(row, record)
-    ? { ...transfers, recreatedAt: row.now.toISOString() }
-    : transfers;
+  if (!isRecreated(row, record)) return record?.transfers;
+  // A database without any request can still have backups to protect.
+  const last = { request: "", outcome: "aborted", attempt: 0 } as const;
+  return { generation: 0, last, ...record?.transfers, recreatedAt: row.now.toISOString() };
 }
 
 /** Describes a database's transfers. */

@@ -23,7 +23,7 @@ const NOTICES = [
 
 /** Returns the target that reopens a database. Until its commit, that stays a closed restore point. */
 export function reopeningTarget({ read, change }: Steps, transfer: TransferRef): Target<undefined> {
-  const { target: id, request, attempt } = transfer;
+  const { target: id } = transfer;
   return {
     check: (_, options) =>
       read(id, options, async (step) => {

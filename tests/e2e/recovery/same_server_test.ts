@@ -1,0 +1,103 @@
+/** A backup returns to a server that still has the database's roles. Each step starts where the last one ended. */
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { leftovers, newServer, sql } from "../postgres/support.ts";
+import { GATE } from "../support/local_jobs.ts";
+import { until } from "../support/namespace.ts";
+import { inOrder } from "../support/steps.ts";
+import { FIRST_CLUSTER, startSite } from "./rig.ts";
+
+const APP = { name: "app", access: "ReadWrite", username: "db_app" };
+const SHOP = {
+  className: "shared",
+  version: "18",
+  databaseName: "shop",
+  username: "db_shop",
+  users: [APP, { name: "late", access: "ReadOnly" }],
+};
+const LOGINS = ["shop", "shop/app", "shop/late"];
+
+/** No extension that comes with PostgreSQL has a configuration table. */
+const EXTENSION =
+  `CREATE EXTENSION pg_buffercache; CREATE TABLE units (name text); GRANT SELECT ON units TO PUBLIC;
+  ALTER EXTENSION pg_buffercache ADD TABLE units;
+  UPDATE pg_extension SET extconfig = ARRAY['units'::regclass::oid], extcondition = '{""}' WHERE extname = 'pg_buffercache'`;
+
+Deno.test("a backup", async (t) => {
+  await using stack = new AsyncDisposableStack();
+  const site = await startSite(stack);
+  const { ns, rig: { to: home } } = site;
+  const status = async () => (await ns.get("shop"))!.status!;
+  const assertRows = async (rows: number[]) => {
+    for (const login of LOGINS) {
+      assertEquals((await site.query(login, "TABLE orders")).map(({ n }) => n), rows, login);
+    }
+  };
+  const step = inOrder(t);
+
+  await step("is recovered beside what a move left behind, which it keeps", async () => {
+    await ns.provision("shop", { ...SHOP, users: [APP] });
+    await site.query("shop", `CREATE TABLE orders AS SELECT 1 AS n; ${GATE}`);
+    await using twin = await newServer(18);
+    await site.rig.configure(undefined, {}, [home, twin]);
+    await site.edb("move shop --yes");
+    await ns.provision("shop", SHOP);
+    await site.query("shop/app", "UPDATE orders SET n = 2");
+    await site.list([home, twin]);
+    await ns.reaches("shop", "BackedUp", "True");
+    const secret = { ...await site.secret("shop/app"), port: `${home.port}` };
+    await site.list([home]);
+    await site.awaitsRecovery("shop");
+
+    const databases = async () => (await leftovers(home)).filter((each) => each.startsWith("database"));
+    const before = await databases();
+    await sql(home, "CREATE ROLE hold");
+    await site.request("shop", { kind: "Recovery", backup: (await status()).backups![0]!.id, generation: 0 });
+    await ns.waitFor("shop", ({ status }) => status?.transfer?.phase === "Filling");
+    await assertRejects(() => site.query(secret, "SELECT"));
+    await site.edb("cancel shop");
+    await sql(home, "DROP ROLE hold");
+    assertEquals(await databases(), before);
+
+    await site.edb("recover shared --yes");
+    await site.query(secret, "INSERT INTO orders VALUES (3)");
+    await assertRows([2, 3]);
+    await site.edb("restore shop --undo --yes");
+    await assertRows([1]);
+  });
+
+  await step("brings back a database that was dropped by hand", async () => {
+    await site.edb("backup shop");
+    await sql(home, "DROP DATABASE shop WITH (FORCE)");
+    await ns.reaches("shop", "Ready", "False/ExternalMissing");
+    await site.edb("restore shop --from=backup/latest --yes");
+    await ns.ready("shop");
+    await assertRows([1]);
+  });
+
+  await step("does so for a new resource too", async () => {
+    await site.loseCluster(() => sql(home, "DROP DATABASE shop WITH (FORCE)"));
+    await site.list([home], { recovery: { previousClusters: [FIRST_CLUSTER] } });
+    await ns.apply("shop", SHOP);
+    await site.followAdvice("shop");
+    await assertRows([1]);
+  });
+
+  await step("is recovered without an extension's rows, once the new server has the template", async () => {
+    await sql(home, `${EXTENSION}; INSERT INTO units VALUES ('furlong')`, { database: "shop" });
+    await site.edb("backup shop");
+    const next = stack.use(await newServer(18));
+    await site.list([next], { parameters: { template: "seeded" } });
+    await ns.waitFor("shop", ({ status }) => status?.recoveryPoint !== undefined);
+    assertStringIncludes(await site.refused("recover shared --yes"), "seeded");
+    await sql(next, "CREATE DATABASE draft IS_TEMPLATE true");
+    await sql(next, `${EXTENSION}; REVOKE CONNECT ON DATABASE draft FROM PUBLIC`, { database: "draft" });
+    await sql(next, "ALTER DATABASE draft RENAME TO seeded");
+    await until(
+      "the server is open",
+      async () => !(await ns.kubectl("get edbclass shared -o json")).includes("takes no new"),
+    );
+    assertMatch(await site.edb("recover shared --yes"), /Warning.*pg_buffercache/);
+    await assertRows([1]);
+    assertEquals(await site.query("shop", "TABLE units"), []);
+  });
+});
