@@ -74,10 +74,14 @@ Deno.test("a backup", async (t) => {
     await assertRows([1]);
   });
 
-  await step("does so for a new resource too", async () => {
+  await step("does so for a new resource too, once its roles own no other data", async () => {
+    const { replaced } = await status();
     await site.loseCluster(() => sql(home, "DROP DATABASE shop WITH (FORCE)"));
     await site.list([home], { recovery: { previousClusters: [FIRST_CLUSTER] } });
     await ns.apply("shop", SHOP);
+    await ns.waitFor("shop", ({ status }) => status?.recoveryPoint !== undefined);
+    await site.refused("restore shop --from=backup/latest --yes");
+    await sql(home, `DROP DATABASE ${replaced![0]!.name}`);
     await site.followAdvice("shop");
     await assertRows([1]);
   });

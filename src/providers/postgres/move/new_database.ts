@@ -17,6 +17,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { isCreated, keyOf, NAME_IN_USE, usernameOf } from "../catalog/rows.ts";
 import { allSiblings } from "../catalog/siblings.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";
+import { DROPPED } from "../catalog/state.ts";
 import { dropLogin } from "../dump/access.ts";
 import { copyProgram } from "../dump/program.ts";
 import { setSettings } from "../dump/settings.ts";
@@ -141,6 +142,7 @@ async function clearNames(step: Step, transfer: TransferRef, source: Blueprint):
   if (earlier !== undefined && (isCreated(earlier.key) || firstIdOf(earlier.database) === firstId)) {
     if (isLeftBehind(earlier.database)) await clearLeftBehind(step, transfer, earlier);
     else if (isUnopened(earlier)) await clearUnopened(step, transfer, earlier, source);
+    else if (transfer.recovery) await clearDropped(step, earlier);
   }
   const taken = (what: string) =>
     cannotMove(`The ${what} is taken on the server. Ask an administrator to add another server.`);
@@ -170,6 +172,13 @@ async function clearLeftBehind(step: Step, { recovery }: TransferRef, earlier: C
   }
   // A database that someone else has put in its place keeps the name.
   if (!earlier.exists) await remove(step, earlier);
+}
+
+/** A database that was dropped by hand leaves its record and its roles. A role that owns another may have its data. */
+async function clearDropped(step: Step, earlier: CatalogEntry): Promise<void> {
+  if (earlier.database.providerState !== DROPPED || !isCreated(earlier.key)) return;
+  const roles = await ownRoles(step.session, earlier.key);
+  if (roles.every(({ owns }) => owns.length === 0)) await remove(step, earlier);
 }
 
 async function clearUnopened(
