@@ -163,7 +163,9 @@ export function customResourceDefinition(): Json {
         description: "Version that the database runs",
       }),
       column("Size", ".spec.sizeGb", "integer", { description: "Requested storage size in GiB" }),
-      column("Used", ".status.observed.used", "string", { description: "Used storage, on SQL servers" }),
+      column("Used", ".status.observed.used", "string", {
+        description: "Used storage, on PostgreSQL and MySQL servers",
+      }),
       column("State", ".status.state"),
       column("Ready", condition("Ready", "status")),
       REASON,

@@ -6,8 +6,10 @@
 import { parseArgs } from "node:util";
 import { parseDuration } from "../api/duration.ts";
 import type { Clock } from "../util/clock.ts";
-import { quote } from "../util/text.ts";
+import { messageOf, quote } from "../util/text.ts";
 import type { ClusterAccess } from "./kubectl.ts";
+import { corrections, type Layout } from "./likely_command.ts";
+import { pluginCommand } from "./shell.ts";
 
 /** The output of `kubectl edb --help`. */
 export const USAGE = `Work with an ExternalDatabase.
@@ -26,6 +28,14 @@ Usage:
   kubectl edb recover CLASS               Rebuild all databases whose server is gone. For one, use restore
   kubectl edb cancel NAME                 Cancel its restore, move, recovery or requested backup, and wait for the result
 
+For administrators:
+  kubectl edb server list CLASS               Show its PostgreSQL or MySQL servers
+  kubectl edb server add CLASS                Add the server whose URL is on the standard input, and check it
+  kubectl edb server cordon CLASS SERVER      Give the server no new databases
+  kubectl edb server uncordon CLASS SERVER    Give it new databases again
+  kubectl edb server remove CLASS SERVER      Remove a server on which the operator keeps no data
+  kubectl edb import CLASS DATABASE [SERVER]  Grant an existing database to the namespace, and print its SQL and manifest
+
 Options:
   --db-user=USER   Connect as this entry of spec.users instead of the main user
   --class=CLASS    Put the copy in this class, such as one on another server
@@ -33,6 +43,8 @@ Options:
   --version=MAJOR  Move or recover to this major version instead of the running one
   --restart        After a restore, a move or a recovery, restart the workloads that use its Secrets
   --yes            Restore, move or recover without asking
+  --replace        In server add, change the login or the options of a listed server
+  --lost           Remove a server even if it has data, or cannot be read
   --timeout=2m     How long to wait for the operator. For a backup, a copy, a restore and each move, the default is 12h
 
 The options of kubectl that select a cluster, a user or a namespace also apply, such as -n and --context.`;
@@ -49,7 +61,26 @@ const VERBS = [
   "drain",
   "recover",
   "cancel",
+  "server list",
+  "server add",
+  "server cordon",
+  "server uncordon",
+  "server remove",
+  "import",
 ] as const;
+
+/** The operands of the commands that take more than the name of a resource. Brackets mark an optional one. */
+const OPERANDS: Partial<Record<Command["verb"], readonly string[]>> = {
+  "copy": ["NAME", "[COPY]"],
+  "drain": ["CLASS", "SERVER"],
+  "recover": ["CLASS"],
+  "server list": ["CLASS"],
+  "server add": ["CLASS"],
+  "server cordon": ["CLASS", "SERVER"],
+  "server uncordon": ["CLASS", "SERVER"],
+  "server remove": ["CLASS", "SERVER"],
+  "import": ["CLASS", "DATABASE", "[SERVER]"],
+};
 
 /** The flags that belong to certain commands. */
 const VERBS_OF = new Map(Object.entries({
@@ -60,6 +91,8 @@ const VERBS_OF = new Map(Object.entries({
   "version": ["restore", "move", "drain", "recover"],
   "yes": ["restore", "move", "drain", "recover"],
   "restart": ["restore", "move", "drain", "recover"],
+  "replace": ["server add"],
+  "lost": ["server remove"],
 }));
 
 /** The flags of `kubectl options` that take a value, apart from those for logging and profiling. */
@@ -80,6 +113,8 @@ const OPTIONS = {
   "undo": { type: "boolean" },
   "yes": { type: "boolean" },
   "restart": { type: "boolean" },
+  "replace": { type: "boolean" },
+  "lost": { type: "boolean" },
   "timeout": { type: "string" },
   "help": { type: "boolean", short: "h" },
 } as const;
@@ -87,9 +122,11 @@ const OPTIONS = {
 /** A parsed command line. */
 export interface Command {
   readonly verb: typeof VERBS[number];
-  /** The name of the resource or, for drain and recover, of the class. */
+  /** The name of the resource or, for an administrator's command, of the class. */
   readonly name: string;
-  /** The server to drain. */
+  /** The name or ID of the database to import. */
+  readonly database: string | undefined;
+  /** The address, host name or identity of a server. */
   readonly server: string | undefined;
   /** The major version to move to. */
   readonly version: string | undefined;
@@ -104,6 +141,10 @@ export interface Command {
   readonly yes: boolean;
   /** Whether to restart the workloads that use the Secrets. */
   readonly restart: boolean;
+  /** Whether an added server replaces the listed one with its address. */
+  readonly replace: boolean;
+  /** Whether to remove a server that may have data. */
+  readonly lost: boolean;
   readonly timeoutMs: number;
   readonly kubectlFlags: readonly string[];
   /** The arguments after `--`. */
@@ -122,26 +163,63 @@ export interface Invocation extends Command {
 
 /** Returns `undefined` if the arguments ask for help, and throws if they are invalid. */
 export function parseCommand(args: readonly string[]): Command | undefined {
+  try {
+    return parse(args);
+  } catch (cause) {
+    const likely = corrections(args, layoutOf(args)).find(isCommand);
+    if (likely === undefined) throw cause;
+    throw new Error(`${messageOf(cause)} Did you mean: ${pluginCommand(likely)}`, { cause });
+  }
+}
+
+function isCommand(args: readonly string[]): boolean {
+  try {
+    return parse(args) !== undefined;
+  } catch {
+    return false; // The user sees the error of the command that they typed.
+  }
+}
+
+function layoutOf(args: readonly string[]): Layout {
+  const { tokens } = tokenize(args);
+  const flags = tokens.filter((token) => token.kind === "option");
+  // A group such as `-Atc` has several tokens with one index.
+  const unknown = flags.filter(({ name }) => !Object.hasOwn(OPTIONS, name)).map(({ index }) => index);
+  return {
+    positionals: tokens.filter(({ kind }) => kind === "positional").map(({ index }) => index),
+    knownFlags: flags.filter(({ index }) => !unknown.includes(index))
+      .flatMap(({ index, inlineValue }) => inlineValue === false ? [index, index + 1] : [index]),
+  };
+}
+
+function tokenize(args: readonly string[]) {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
-  const { values, positionals, tokens } = parseArgs({
+  const parsed = parseArgs({
     args: args.slice(0, end).map((arg) => arg.replace(/^(-[ns])=/, "$1")),
     options: OPTIONS,
     allowPositionals: true,
     strict: false, // Its errors would advise moving an unknown flag after `--`.
     tokens: true,
   });
-  const [word = "help", name, ...extra] = positionals;
+  return { ...parsed, end };
+}
+
+function parse(args: readonly string[]): Command | undefined {
+  const { values, positionals, tokens, end } = tokenize(args);
+  const [word, operands] = splitVerb(positionals);
   if (values.help || word === "help") return undefined;
 
   const kubectlFlags = tokens.flatMap((token) => {
     if (token.kind !== "option") return [];
-    if (!Object.hasOwn(OPTIONS, token.name)) throw usageError(`Unknown flag ${token.rawName}`);
+    if (!Object.hasOwn(OPTIONS, token.name)) throw unknownFlag(word, token.rawName);
     const owners = VERBS_OF.get(token.name);
     if (owners?.includes(word) === false) {
       throw usageError(`Only ${owners.join(" or ")} takes ${token.rawName}`);
     }
     const value = token.value ??
-      (["insecure-skip-tls-verify", "undo", "yes", "restart"].includes(token.name) ? "true" : undefined);
+      (["insecure-skip-tls-verify", "undo", "yes", "restart", "replace", "lost"].includes(token.name)
+        ? "true"
+        : undefined);
     if (value === undefined) throw usageError(`The flag ${token.rawName} needs a value`);
     return owners || token.name === "timeout" ? [] : `--${token.name}=${value}`;
   });
@@ -151,31 +229,53 @@ export function parseCommand(args: readonly string[]): Command | undefined {
     string,
     string | undefined
   >;
-  const copy = verb === "copy" ? extra.shift() : undefined;
-  const server = verb === "drain" ? onlyServer(extra.splice(0)) : undefined;
-  if (!name || extra.length > 0) throw needsName(verb);
+  const { name, copy, server, database } = nameOperands(verb, operands);
   const clientArgs = args.slice(end + 1);
   if (verb !== "connect" && clientArgs.length > 0) throw usageError("Only connect takes arguments after --");
   if (verb === "restore") checkRestoreSource(name, from, String(values.undo) === "true");
   return {
     verb,
     name: bare(name),
+    database,
     server,
     version: parseMajor(version),
     user,
     className,
-    copy: copy && bare(copy),
+    copy: copy && copyName(copy),
     from: from && bare(from),
     yes: String(values.yes) === "true",
     restart: String(values.restart) === "true",
+    replace: String(values.replace) === "true",
+    lost: String(values.lost) === "true",
     timeoutMs: parseDuration(timeout ?? defaultTimeout(verb)),
     kubectlFlags,
     clientArgs,
   };
 }
 
-function needsName(verb: Command["verb"]): Error {
-  return usageError(`${verb} takes the name of one ${verb === "recover" ? "class" : "ExternalDatabase"}`);
+function unknownFlag(verb: string, flag: string): Error {
+  const advice = verb === "connect" ? ". Put the options of psql or mysql last, after --" : "";
+  return usageError(`Unknown flag ${flag}${advice}`);
+}
+
+function splitVerb(words: readonly string[]): [verb: string, operands: string[]] {
+  // Later errors, and those of kubectl, would repeat the password.
+  if (words.some((word) => /:\/\/|:.*@/.test(word))) {
+    throw usageError("Other users can see a URL in an argument. server add reads it from the standard input");
+  }
+  const length = words[0] === "server" ? 2 : 1;
+  return [words.slice(0, length).join(" ") || "help", words.slice(length)];
+}
+
+function nameOperands(verb: Command["verb"], given: readonly string[]) {
+  const expected = OPERANDS[verb] ?? ["NAME"];
+  if (given.length > expected.length || expected.some((each, n) => !given[n] && !each.startsWith("["))) {
+    throw usageError(
+      `${verb} takes ${expected[0] === "NAME" ? "the name of one ExternalDatabase" : expected.join(" ")}`,
+    );
+  }
+  const named = (operand: string) => given[expected.findIndex((each) => each.includes(operand))];
+  return { name: given[0]!, copy: named("COPY"), server: named("SERVER"), database: named("DATABASE") };
 }
 
 function checkRestoreSource(name: string, from: string | undefined, undo: boolean): void {
@@ -183,11 +283,9 @@ function checkRestoreSource(name: string, from: string | undefined, undo: boolea
   if (!isValid) throw usageError("restore needs either --from with the name of a restore point, or --undo");
 }
 
-function onlyServer([server, another]: readonly string[]): string {
-  if (!server || another !== undefined) {
-    throw usageError("drain takes the name of a class and the address of one server");
-  }
-  return server;
+function copyName(text: string): string {
+  if (bare(text).includes("/")) throw usageError("The name of a copy cannot contain a slash");
+  return bare(text);
 }
 
 function parseMajor(text: string | undefined): string | undefined {

@@ -7,7 +7,7 @@
 import type { ExternalDatabaseClass } from "../api/class_schema.ts";
 import { CLASS_CRD_NAME, CRD_NAME } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { secretTexts } from "../kube/secrets_port.ts";
+import { secretTexts, type StoredSecret } from "../kube/secrets_port.ts";
 import type { Clock } from "../util/clock.ts";
 import { withDeadline } from "../util/wait.ts";
 import { spawn } from "./programs.ts";
@@ -23,9 +23,21 @@ export class KubectlFailed extends Error {
   }
 }
 
+/** Runs one kubectl command, which prints its own errors. Returns its exit code and its output. */
+export type RunKubectl = (
+  args: readonly string[],
+  input: string | undefined,
+  signal: AbortSignal,
+) => Promise<{ code: number; text: string }>;
+
 /** Runs kubectl with the user's flags. `timeoutMs` limits each run. */
 export class Kubectl {
-  constructor(readonly flags: readonly string[], readonly timeoutMs: number, readonly clock: Clock) {}
+  constructor(
+    readonly flags: readonly string[],
+    readonly timeoutMs: number,
+    readonly clock: Clock,
+    private readonly runKubectl: RunKubectl = runInstalled,
+  ) {}
 
   /** Reads a resource that must exist. */
   async database(name: string): Promise<ExternalDatabase> {
@@ -53,9 +65,32 @@ export class Kubectl {
     return JSON.parse(await this.#run("get", ["--", CLASS_CRD_NAME, name]));
   }
 
+  /** Lists the classes. */
+  async classes(): Promise<ExternalDatabaseClass[]> {
+    return JSON.parse(await this.#run("get", [CLASS_CRD_NAME])).items;
+  }
+
+  /** Applies a JSON patch to a class. */
+  async patchClass(name: string, operations: readonly object[]): Promise<void> {
+    const patch = `--patch=${JSON.stringify(operations)}`;
+    await this.#run("patch", [FIELD_MANAGER, "--type=json", patch, "--", CLASS_CRD_NAME, name]);
+  }
+
+  /** Returns the namespace that the flags or the context select. */
+  async namespace(): Promise<string> {
+    const manifest = JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "unused" } });
+    const flags = ["--dry-run=client", "--validate=false", "--filename=-"];
+    return JSON.parse(await this.#run("create", flags, manifest)).metadata.namespace;
+  }
+
   /** Returns the same access to another namespace. */
   inNamespace(namespace: string): ClusterAccess {
-    return new Kubectl([...this.flags, `--namespace=${namespace}`], this.timeoutMs, this.clock);
+    return new Kubectl(
+      [...this.flags, `--namespace=${namespace}`],
+      this.timeoutMs,
+      this.clock,
+      this.runKubectl,
+    );
   }
 
   /** Creates a resource whose name must be free. */
@@ -79,7 +114,23 @@ export class Kubectl {
 
   /** Returns the decoded data of a Secret. */
   async secret(name: string): Promise<Record<string, string>> {
-    return secretTexts(JSON.parse(await this.#run("get", ["--", "secrets", name])).data);
+    return secretTexts((await this.storedSecret(name)).data);
+  }
+
+  /** Reads a Secret that must exist. */
+  async storedSecret(name: string): Promise<StoredSecret> {
+    return JSON.parse(await this.#run("get", ["--", "secrets", name]));
+  }
+
+  /** Sets or removes keys of a Secret, unless it has changed since it was read. The data is in no argument. */
+  async patchSecret(
+    { metadata: { name, resourceVersion } }: StoredSecret,
+    data: Record<string, string | null>,
+  ): Promise<StoredSecret> {
+    const args = [FIELD_MANAGER, "--type=merge", "--patch-file=/dev/stdin", "--", "secrets", name];
+    return JSON.parse(
+      await this.#run("patch", args, JSON.stringify({ metadata: { resourceVersion }, data })),
+    );
   }
 
   /** Lists Events by field selectors on `involvedObject`, such as `uid=…`. */
@@ -119,21 +170,23 @@ export class Kubectl {
 
   #exec(verb: string, args: readonly string[], input?: string): Promise<{ code: number; text: string }> {
     const deadline = { clock: this.clock, ms: this.timeoutMs, action: `kubectl ${verb}` };
-    return withDeadline(deadline, async (signal) => {
-      const child = spawn("kubectl", {
-        args: [verb, ...args],
-        // A credential helper can prompt on the terminal. Piped input is for the database client.
-        stdin: input !== undefined ? "piped" : terminalInput(),
-        stdout: "piped",
-        signal,
-      });
-      if (child === undefined) throw new Error("kubectl is not on the PATH. Install it, and try again.");
-      if (input !== undefined) await new Blob([input]).stream().pipeTo(child.stdin);
-      const { code, stdout } = await child.output();
-      return { code, text: new TextDecoder().decode(stdout) };
-    });
+    return withDeadline(deadline, (signal) => this.runKubectl([verb, ...args], input, signal));
   }
 }
+
+const runInstalled: RunKubectl = async (args, input, signal) => {
+  const child = spawn("kubectl", {
+    args: [...args],
+    // A credential helper can prompt on the terminal. Piped input is for the database client.
+    stdin: input !== undefined ? "piped" : terminalInput(),
+    stdout: "piped",
+    signal,
+  });
+  if (child === undefined) throw new Error("kubectl is not on the PATH. Install it, and try again.");
+  if (input !== undefined) await new Blob([input]).stream().pipeTo(child.stdin);
+  const { code, stdout } = await child.output();
+  return { code, text: new TextDecoder().decode(stdout) };
+};
 
 /** The requests that commands can make. */
 export type ClusterAccess = Omit<Kubectl, "flags" | "timeoutMs" | "clock">;

@@ -12,14 +12,14 @@ import { HOUR } from "./fleet.ts";
 import type { FakeClasses } from "./kube/classes.ts";
 import type { World } from "./world.ts";
 
-/** Runs `command` with the arguments after its verb, while virtual time passes. Returns what it printed. */
+/** Runs `command` with the arguments after its verb, while virtual time passes. Returns the `lines` that it printed. */
 export async function runPlugin(
   world: World,
   command: (invocation: Invocation) => Promise<unknown>,
   args: string,
+  lines: string[] = [],
   classes?: FakeClasses,
 ): Promise<string> {
-  const lines: string[] = [];
   let hasEnded = false;
   const running = command({
     ...parseCommand([command.name, ...args.split(" ")])!,
@@ -48,6 +48,11 @@ function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
     listAll: () => Promise.resolve([...cluster.all()]),
     inNamespace: () => accessTo(world, classes),
     databaseClass: (name) => Promise.resolve(classes?.get(name) ?? fail(`There is no class ${name}`)),
+    classes: () => fail("The test world has no servers to manage"),
+    patchClass: () => fail("The test world has no servers to manage"),
+    namespace: () => fail("The test world has no servers to manage"),
+    storedSecret: () => fail("The test world has no servers to manage"),
+    patchSecret: () => fail("The test world has no servers to manage"),
     create(manifest) {
       const { metadata, spec }: ExternalDatabase = JSON.parse(JSON.stringify(manifest));
       return Promise.resolve(cluster.create("default", metadata.name, spec, metadata));

@@ -1,6 +1,7 @@
-/** The README's commands, as a new user runs them. `.ci/run` runs the test command to its end. */
-import { assertEquals } from "@std/assert";
-import { read } from "../../docs/support.ts";
+/** The commands of the README and the tutorial, as a new user runs them. `.ci/run` runs the test command to its end. */
+import { assertEquals, assertMatch } from "@std/assert";
+import { linePattern } from "../../docs/run.ts";
+import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { inOrder } from "../support/steps.ts";
 import { folderOf, remainsOf } from "./support.ts";
 import { Terminal } from "./terminal.ts";
@@ -12,10 +13,64 @@ async function commandOf(task: string): Promise<string> {
   return new RegExp(`^npx .* task ${task}\\b`, "m").exec(await read("README.md"))![0];
 }
 
-async function runDemo(terminal: Terminal): Promise<void> {
+/** Replaces the PATH with a folder that has every program but kubectl. */
+const HIDE_KUBECTL = 'mkdir ~/bin; for each in ${PATH//:/ }; do ln -s "$each"/* ~/bin 2> /dev/null; done; ' +
+  "rm -f ~/bin/kubectl*; PATH=~/bin; ! type kubectl";
+
+/** Types one line, answers its question with yes, and returns the output. */
+async function succeeds(terminal: Terminal, line: string): Promise<string> {
+  await terminal.enter(line);
+  const [, question] = await terminal.shows(/(\[y\/N\] )|\[exit \d+\] /);
+  const before = question ? terminal.screen : "";
+  if (question) await terminal.enter("y");
+  assertEquals(await terminal.exitCode(), 0, before + terminal.screen);
+  return before + terminal.screen;
+}
+
+/** Types the `sh` blocks. The outputs are from a real run, so any word with a digit can differ, such as a time or a port. */
+async function follow(terminal: Terminal, markdown: string): Promise<void> {
+  let output = "";
+  for (const { language, text } of codeBlocks(markdown)) {
+    const lines = text.trim().split("\n");
+    if (language === "sh") {
+      output = "";
+      for (const line of lines) output += `${await succeeds(terminal, line)}\n`;
+    } else if (language === "text") {
+      // The values in a status depend on how far the scheduled backups are, so only its labels are compared.
+      const expected = text.startsWith("Name:")
+        ? text.match(/^[A-Z]\w+/gm)!.map((label) => `${label}…`)
+        : lines;
+      for (const line of expected) assertMatch(output, linePattern(line.replace(/\S*\d\S*/g, "…")));
+    }
+  }
+}
+
+/** Also follows the README's restore, and makes a copy. */
+async function followTutorial(first: Terminal): Promise<void> {
+  await using terminal = await first.openSecond();
+  await succeeds(terminal, HIDE_KUBECTL);
+  const [start, ...rest] = (await read("docs/tutorials/first-database.md")).split("\n## ").slice(1);
+  await follow(terminal, start!);
+  // Samples can be on the lost server too. A person types slowly enough for their first backups.
+  for (const name of ["inventory", "analytics"]) {
+    await succeeds(terminal, `kubectl wait --for=condition=BackedUp edb/${name} --timeout=240s`);
+  }
+  await follow(terminal, rest.join("\n"));
+
+  await succeeds(terminal, "kubectl wait --for=condition=Ready edb/my-database --timeout=120s");
+  await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);
+  await follow(terminal, (await readSection("README.md", "Try it")).split("Now **drop the table")[1]!);
+  assertMatch(
+    await succeeds(terminal, "demo edb copy my-database twin && demo psql twin 'TABLE notes'"),
+    /still here/,
+  );
+}
+
+async function runDemo(terminal: Terminal, meanwhile?: typeof followTutorial): Promise<void> {
   await terminal.enter(`${await commandOf("demo")} --listen 127.0.0.1:0`);
   await terminal.shows(/All 3 are Ready/);
   const [, endpoint] = await terminal.shows(/inventory +postgres .*(127\.0\.0\.1:\d+)\s/);
+  await meanwhile?.(terminal);
   const folder = await folderOf(endpoint!);
   await terminal.interrupt();
   assertEquals(await remainsOf(endpoint!, folder), []);
@@ -36,7 +91,10 @@ Deno.test("the README's commands work in a terminal with empty caches", async (t
     await terminal.interrupt();
   });
 
-  await step("the demo starts, and Ctrl-C ends it", () => runDemo(terminal));
+  await step(
+    "the tutorial works without kubectl, and Ctrl-C ends the demo",
+    () => runDemo(terminal, followTutorial),
+  );
 
   await step("Ctrl-C ends the tests", async () => {
     await terminal.enter(await commandOf("test"));

@@ -3,10 +3,10 @@ import { dirname } from "node:path";
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
-import { checkOut, runDocument, shellEnv, startDemo } from "../../docs/run.ts";
-import { read, readSection, ROOT } from "../../docs/support.ts";
+import { checkOut, runDocument, shellEnv } from "../../docs/run.ts";
+import { readSection } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
-import { denoArgs, tempDirectory } from "../../unit/cli/support.ts";
+import { demoIn } from "../demo/support.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { applyAll, installManifest } from "../support/helm.ts";
@@ -36,23 +36,11 @@ async function workspace(stack: AsyncDisposableStack) {
   return { directory, env: { ...env, KUBECONFIG: `${directory}/.demo/kubeconfig` } };
 }
 
-Deno.test("the tutorial works in the demo, without kubectl", async () => {
-  await using directory = await tempDirectory();
-  await Deno.symlink(`${ROOT}examples`, `${directory.path}/examples`);
-  // Each `deno task -q` in the tutorial would build the dashboard and contact the JSR registry. To save that
-  // time, a shell function named `deno` runs main.ts directly.
-  const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
-  const prelude = `deno() { shift 2; command deno ${main} "$@"; }`;
-  const shell = { directory: directory.path, env: shellEnv(), prelude };
-  await using _demo = await startDemo(shell);
-  await runDocument("tutorial.md", await read("docs/tutorials/first-database.md"), shell);
-});
-
 Deno.test("the guides for application developers work in the demo", async (t) => {
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();
   const shell = await workspace(stack);
-  stack.use(await startDemo(shell, "postgres"));
+  await stack.use(demoIn(shell.directory, ["--samples=1"])).line((line) => line.includes("are Ready"));
   const reader = new Reader(shell);
 
   await step("create and connect", () => createAndConnect(reader));

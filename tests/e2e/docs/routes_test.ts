@@ -1,6 +1,6 @@
 /**
- * Follows the administrator's route and then the developer's, in the order of the index, on one cluster. The chart
- * is installed on a real API server, and the operator and its Jobs run as local processes.
+ * Follows the administrator's route in the order of the index, and then the developer's guides in reverse, with only the
+ * role `edit`. The chart is installed on a real API server. The operator and its Jobs are local processes.
  *
  * @module
  */
@@ -18,14 +18,24 @@ import { Namespace, until } from "../support/namespace.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { startPostgres } from "../support/postgres.ts";
 import { inOrder } from "../support/steps.ts";
-import { createAndConnect, deleteAndUndo, manageUsers, Reader, startEmpty, troubleshoot } from "./reader.ts";
+import { addTenants } from "../support/tenants.ts";
+import {
+  createAndConnect,
+  deleteAndUndo,
+  erase,
+  manageUsers,
+  Reader,
+  startEmpty,
+  troubleshoot,
+} from "./reader.ts";
 
 const SETUP = "docs/tasks/administrator/set-up-server.md";
 const IMPORT = "docs/tasks/administrator/import.md";
 const PRODUCTION = "docs/tasks/administrator/prepare-for-production.md";
 const MOVE = "docs/tasks/administrator/move-databases.md";
+const RECLAIM = "docs/tasks/administrator/reclaim-databases.md";
+const SHARE = "docs/tasks/administrator/share-between-namespaces.md";
 const COPY = "docs/tasks/developer/copy-and-restore.md";
-const DELETE = "docs/tasks/developer/delete.md";
 const GET_BACK = "docs/tasks/developer/get-data-back.md";
 const GITOPS = "docs/tasks/developer/gitops.md";
 const PASSWORD = "operator-0123456789";
@@ -35,10 +45,16 @@ async function blockWith(page: string, words: string): Promise<string> {
   return codeBlocks(await read(page)).find(({ text }) => text.includes(words))!.text;
 }
 
-/** Returns the pages of a numbered list in the index. */
+/** Returns the pages of a list in the index. */
 async function route(heading: string): Promise<string[]> {
   const list = await readSection("docs/README.md", heading);
-  return [...list.matchAll(/^\d+\. \[.*?\]\((.*?)\)/gm)].map(([, link]) => `docs/${link}`);
+  return [...list.matchAll(/^(?:\d+\.|-) \[.*?\]\((.*?)\)/gm)].map(([, link]) => `docs/${link}`);
+}
+
+/** Returns the variable that selects the newest restore point of a kind. */
+async function newest(reader: Reader, kind: string): Promise<{ POINT: string }> {
+  const [, point] = (await reader.run("kubectl edb status orders")).match(`\n(\\S+) +${kind} +\\d`)!;
+  return { POINT: point! };
 }
 
 Deno.test("the administrator's and the developer's guides work one after another", async (t) => {
@@ -60,6 +76,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     PORT: `${server.port}`,
     BACKUP_PASSWORD: "backup",
     POOLER_PASSWORD: "pooler",
+    DUMP_FILE: `${kube.dir}/server.sql`,
     TOKEN: PASSWORD,
   };
   // Only versions, addresses and passwords are filled in. Every name stays as printed.
@@ -69,26 +86,22 @@ Deno.test("the administrator's and the developer's guides work one after another
       .replace("=HOST", `=127.0.0.1 --from-literal=port=${server.port}`)
       .replace(/(?<=[=:])PASSWORD/g, PASSWORD)
       .replaceAll("db1.example.com:5432", `127.0.0.1:${server.port}`)
-      .replace("db2.example.com:5432", `127.0.0.1:${newer.port}`));
+      .replace(
+        /^kubectl edb server add/m,
+        `echo postgres://edb_operator:${PASSWORD}@db2.example.com:5432 | $&`,
+      )
+      .replaceAll("db2.example.com:5432", `127.0.0.1:${newer.port}`));
   const createLogin = (await blockWith(SETUP, "CREATE ROLE")).replace("…", PASSWORD);
 
-  /** Creates a database by hand, and runs the SQL of the import guide for it. */
+  /** Creates a database by hand, and follows the import guide up to the creation of its resource. */
   async function handmake(name: string) {
     await sql(server, `CREATE ROLE ${name}_owner`);
     await sql(server, `CREATE DATABASE ${name} OWNER ${name}_owner`);
     await sql(server, `SET ROLE ${name}_owner; CREATE TABLE t AS SELECT '${name}' AS name`, {
       database: name,
     });
-    for (const words of ["ADMIN OPTION", "REVOKE"]) {
-      await sql(server, (await blockWith(IMPORT, words)).replaceAll("legacy", name));
-    }
-  }
-  const grant = async (name: string) =>
-    await reader.run((await blockWith(IMPORT, "ENTRY=")).replaceAll("legacy", name));
-  /** Restores the newest point of a kind, with the guide's command. */
-  async function restoreNewest(kind: string) {
-    const [, point] = (await reader.run("kubectl edb status orders")).match(`\n(db_\\w+) +${kind} `)!;
-    await reader.follow(COPY, "Go back further", { POINT: point! });
+    await sql(server, await reader.run(`kubectl edb import postgres ${name} 2>&1 > /dev/null`));
+    await sql(server, (await blockWith(IMPORT, "REVOKE")).replaceAll("legacy", name));
   }
 
   await step("set up a server", async () => {
@@ -104,14 +117,12 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(IMPORT, "Close the database to other tenants");
     assertEquals(await reader.query("TABLE t", "legacy"), "legacy");
 
-    await grant("billing");
     await reader.follow(IMPORT, "Observe a database without changing it");
     assertEquals(await ns.secret("billing-connection"), undefined);
     await ns.patch("billing", { spec: { managementPolicy: null } });
     await ns.ready("billing");
     assertEquals(await reader.query("TABLE t", "billing"), "billing");
 
-    await grant("restored");
     await reader.follow(IMPORT, "Point a resource at another database");
     assertEquals(await reader.query("TABLE t", "legacy"), "restored");
     await reader.run("kubectl patch edbclass postgres --type=merge -p 'spec: {adoption: []}'");
@@ -124,7 +135,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     const closed = "SELECT 1 FROM pg_database WHERE NOT has_database_privilege('backup', oid, 'CONNECT')";
     await until("the backup role can connect", async () => (await sql(server, closed)).length === 0);
     await reader.follow(PRODUCTION, "Back up the server");
-    assertStringIncludes(await Deno.readTextFile(`${directory}/server.sql`), "CREATE DATABASE billing");
+    assertStringIncludes(await Deno.readTextFile(env.DUMP_FILE), "CREATE DATABASE billing");
     await reader.follow(PRODUCTION, "Log in with a short-lived token");
 
     await sql(newer, createLogin);
@@ -140,86 +151,99 @@ Deno.test("the administrator's and the developer's guides work one after another
     );
   });
 
-  await step("create and connect", () => createAndConnect(reader));
-  await step("add a user and rotate passwords", () => manageUsers(reader));
-  await step("copy and restore", async () => {
-    await reader.follow(COPY, "Make a copy");
-    await reader.query("UPDATE orders SET id = 2");
-    await reader.follow(COPY, "Restore");
-    await reader.assertHasRow();
-    await reader.follow(COPY, "Undo a restore");
-    assertEquals(await reader.query("TABLE orders"), "2");
-    await reader.follow(COPY, "See what happened");
-    await restoreNewest("Replaced");
-    await reader.assertHasRow();
-    await reader.follow(COPY, "Copy with a manifest");
-    assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
-  });
-  await step("troubleshoot", () => troubleshoot(reader));
-  await step("delete and undo", async () => {
-    await deleteAndUndo(reader);
-    // The data that the restore replaced is still promised, so the database is only locked.
-    await ns.patch("orders", { spec: { deletionPolicy: "Delete", recoveryWindow: "0s" } });
-    await reader.run("kubectl edb reconcile orders");
-    const [{ purgeAt } = {}] = (await ns.get("orders"))!.status!.replaced!;
-    assertStringIncludes(await reader.run("kubectl edb status orders"), `until ${purgeAt}`);
-    await reader.follow(DELETE, "Erase the data now");
-    await reader.applyAgain();
-    await reader.assertHasRow();
+  assertEquals([...reader.pages], await route("For administrators"));
+
+  const developer = reader.withKubeconfig(await addTenants(kube, "default"));
+  await assertRejects(() => developer.run("kubectl get edbclass"), Error, "Forbidden");
+  await step("create and connect", () => createAndConnect(developer));
+  await step("rename a resource", async () => {
+    await developer.follow(GITOPS, "Add a manifest");
+    await developer.query("CREATE TABLE orders AS SELECT 1", "cart");
+    const uri = await developer.secret("cart-connection");
+    await developer.follow(GITOPS, "Rename a resource");
+    assertEquals(await developer.secret("shop-connection"), uri);
+    await developer.assertHasRow("shop");
   });
   await step("get data back", async () => {
-    await reader.query("DROP TABLE orders");
-    await reader.follow(GET_BACK, "A table was dropped");
-    await reader.assertHasRow();
-    await sql(server, `DROP DATABASE ${await reader.secret("orders-connection", "database")} WITH (FORCE)`);
-    await assertRejects(() => reader.run("kubectl edb reconcile orders"), Error, "was not found");
-    await reader.follow(GET_BACK, "The database is missing");
+    await developer.run("kubectl edb copy orders");
+    const copy = await newest(developer, "Copy");
+    await developer.query("DROP TABLE orders");
+    await developer.follow(GET_BACK, "A table was dropped", copy);
+    await developer.assertHasRow();
+    await sql(
+      server,
+      `DROP DATABASE ${await developer.secret("orders-connection", "database")} WITH (FORCE)`,
+    );
+    await assertRejects(() => developer.run("kubectl edb reconcile orders"), Error, "was not found");
+    await developer.follow(GET_BACK, "The database is missing");
     // The newest point is the data without the table, so choose another, as the guide says.
-    const [advised] = (await reader.run("kubectl edb status orders")).match(/kubectl edb restore [^"]+/)!;
-    await reader.run(`${advised.replace(/db_replaced__\w+/, "orders-before")} --yes`);
-    await reader.assertHasRow();
-    await reader.run("kubectl delete edb orders");
-    await reader.follow(GET_BACK, "A resource was deleted");
-    await reader.ready();
-    await reader.assertHasRow();
-    await startEmpty(reader);
+    const [advised] = (await developer.run("kubectl edb status orders")).match(/kubectl edb restore [^"]+/)!;
+    await developer.run(`${advised.replace(/db_replaced__\w+/, copy.POINT)} --yes`);
+    await developer.assertHasRow();
+    await developer.run("kubectl delete edb orders");
+    await developer.follow(GET_BACK, "A resource was deleted");
+    await developer.ready();
+    await developer.assertHasRow();
+    await startEmpty(developer);
   });
-  await step("rename the resource, and move it to another namespace", async () => {
-    const uri = await reader.secret();
-    await reader.follow(GITOPS, "Rename a resource");
-    assertEquals(await reader.secret("shop-connection"), uri);
-    await reader.assertHasRow("shop");
+  await step("delete and undo", () => deleteAndUndo(developer));
+  await step("troubleshoot", () => troubleshoot(developer));
+  await step("copy and restore", async () => {
+    await developer.follow(COPY, "Make a copy");
+    await developer.query("UPDATE orders SET id = 2");
+    await developer.follow(COPY, "Restore");
+    await developer.assertHasRow();
+    await developer.follow(COPY, "Undo a restore");
+    assertEquals(await developer.query("TABLE orders"), "2");
+    await developer.follow(COPY, "See what happened");
+    await developer.follow(COPY, "Go back further", await newest(developer, "Replaced"));
+    await developer.assertHasRow();
+    await developer.follow(COPY, "Copy with a manifest");
+    assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
+  });
+  await step("add a user and rotate passwords", () => manageUsers(developer));
+  await step("erase the database, its replaced data and its copy", async () => {
+    const names = [
+      await developer.secret("orders-connection", "database"),
+      await developer.secret("orders-before-connection", "database"),
+      (await newest(developer, "Replaced")).POINT,
+    ];
+    const select = `SELECT 1 FROM pg_database WHERE datname = ANY('{${names}}')`;
+    assertEquals((await sql(server, select)).length, 3);
+    await erase(developer);
+    assertEquals(await sql(server, select), []);
+  });
+  const [first, ...others] = await route("For application developers");
+  assertEquals([...developer.pages], [first, ...others.toReversed()]);
+
+  await step("copy and move a resource to another namespace", async () => {
     await reader.run("kubectl create namespace store");
-    await reader.follow(GITOPS, "Move a resource to another namespace");
+    await reader.follow(SHARE);
     await reader.assertHasRow("shop -n store");
   });
   await step("get data back after that namespace is deleted", async () => {
     await reader.run("kubectl patch edbclass postgres --type=merge -p 'spec: {adoption: []}'");
     await reader.run("kubectl delete namespace store; kubectl create namespace store");
-    await reader.follow(GET_BACK, "A namespace was deleted");
+    await reader.follow(RECLAIM, "A namespace was deleted");
     await reader.ready("shop -n store");
     await reader.assertHasRow("shop -n store");
   });
 
-  assertEquals([...reader.pages], [
-    ...await route("For administrators"),
-    ...await route("For application developers"),
-  ]);
-
   await step("move one database, drain the first server, and remove it", async () => {
-    await ns.provision("orders", { version: "15", ifExists: "Create" });
     await reader.query("CREATE TABLE moved AS SELECT 7");
     await reader.follow(MOVE, "Move one database");
     await reader.query("DROP TABLE moved");
     await reader.follow(MOVE, "Go back after a move");
-    await restoreNewest("Moved");
+    await reader.follow(COPY, "Go back further", await newest(reader, "Moved"));
     await reader.follow(MOVE, "Move an imported database");
     await reader.run("kubectl delete edb billing");
     // The guide to renaming has set this field, and the table of refusals says to remove it.
     await reader.run("kubectl patch edb shop -n store --type=merge -p 'spec: {providerId: null}'");
     // The imports that were deleted above remain, so the drain fails after it has moved the rest.
     await assertRejects(() => reader.follow(MOVE, "Drain a server"), Error, "No resource uses");
-    await reader.follow(MOVE, "Remove a server");
+    await assertRejects(() => reader.follow(MOVE, "Remove a server"), Error, "Moved");
+    await reader.run(`${(await blockWith(MOVE, "server remove")).trim()} --lost`);
+    await reader.assertLeftNoSecret(PASSWORD);
     await server.halt();
     assertEquals([await reader.query("TABLE moved"), await reader.query("TABLE t", "legacy-new")], [
       "7",

@@ -179,6 +179,6 @@ lossTest("a namesake recovers a database that was dropped by hand", async (rig) 
 lossTest("recover waits for a resource that the new operator has not checked yet", async (rig) => {
   rig.bucket.latencyMs = 2_000;
   rig.loseAll();
-  await runPlugin(rig.world, recover, "gold --yes", rig.classes);
+  await runPlugin(rig.world, recover, "gold --yes", [], rig.classes);
   assertEquals(rig.status().transfer?.phase, "Complete");
 });

@@ -143,10 +143,12 @@ function targetsFor(
     id: lost.id,
     version: Number.parseInt(running) > Number.parseInt(database.version) ? running : database.version,
   };
+  // A server that a move has left is the last choice, because its roles are those from before the move.
+  const rank = (id: string) => oldDatabases(ctx).some((old) => old.id === id) ? 1 : 0;
   // Replaced data keeps the names of the roles on its own server.
   const [best, ...others] = destinationsOf(ctx, placed, intent).map(({ id }) => id).filter((id) =>
     !isOwnOld || id !== database.id
-  );
+  ).sort((a, b) => rank(a) - rank(b));
   if (best === undefined) throw new OperationError("rejected", noDestination(ctx, placed, intent));
   return [best, ...others];
 }
