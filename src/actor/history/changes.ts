@@ -34,7 +34,7 @@ const MEANINGS: Record<Annotation, (value: string, uid: string) => string> = {
       : "A request to abandon the database is ignored, because it does not name this resource's UID.",
   [ANNOTATION.eraseReplaced]: (value, uid) =>
     value === uid
-      ? "Someone asked to erase the data that restores have replaced."
+      ? "Someone asked to erase the replaced data when the resource is deleted."
       : "A request to erase replaced data is ignored, because it does not name this resource's UID.",
   [ANNOTATION.copyRequest]: (value, uid) =>
     value.endsWith(`/${uid}`)

@@ -85,6 +85,9 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
     await page.waitForFunction(() => document.activeElement?.tagName === "H1");
   });
 
+  // The last step needs this. It comes early, because a deletion waits for some seconds after a crash.
+  await operator.crash("analytics");
+
   await step("shows a database's state, fields, conditions and history", async () => {
     await page.waitForSelector("svg.one .active");
     assertEquals([await activeState(page), await activeChild(page)], ["Available", "inSync"]);
@@ -228,7 +231,6 @@ browserTest("the dashboard follows a running operator", async (browser, t) => {
   await step("an open database shows the last steps of its deletion", async () => {
     await page.goto(`${operator.url}/databases/default/analytics`);
     await page.waitForSelector(".history [data-step]");
-    await operator.crash("analytics");
     operator.cloud.settings.deleteMs = 100;
     await operator.kube("DELETE", `${DATABASES}/analytics`);
     await waitForText(page, "deleted", ".status-line");

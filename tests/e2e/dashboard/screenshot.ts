@@ -19,7 +19,7 @@ await page.goto(`${operator.url}/databases/default/shop`);
 await operator.crash("shop");
 await waitForText(page, "Actor restarted", ".timeline");
 // Enough data for the move to take several seconds.
-await reader.query("CREATE TABLE orders AS SELECT generate_series(1, 5000000) AS id");
+await reader.query("CREATE TABLE orders AS SELECT generate_series(1, 5000000) AS id", "shop");
 const moved = reader.run("kubectl edb move shop --version=18 --yes");
 await page.waitForFunction(
   () => (document.querySelector<HTMLProgressElement>(".transfer progress")?.value ?? 0) > 0.3,

@@ -185,6 +185,7 @@ export interface TransferEnd {
 /** A transfer that was accepted. */
 export interface TransferView {
   readonly kind: TransferKind;
+  readonly isScheduled: boolean;
   readonly source: TransferEnd;
   readonly target: TransferEnd;
   /** The states of the transfer machine that it passes, in order. For an aborted attempt, they begin with `aborting`. */

@@ -6,7 +6,13 @@
  */
 import { BACKUP_PREFIX } from "../../../api/backups.ts";
 import { keyText } from "../../../api/schema.ts";
-import { type EndedTransfer, isBackup, isOpen, type OpenTransfer } from "../../../api/transfer.ts";
+import {
+  type EndedTransfer,
+  isBackup,
+  isOpen,
+  isScheduled,
+  type OpenTransfer,
+} from "../../../api/transfer.ts";
 import { filled } from "../../../resource/conditions/transfer.ts";
 import type { Context } from "../../../resource/context.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";
@@ -44,6 +50,7 @@ export function transferViews(ctx: Context): TransferView[] {
     each,
   ) => ({
     kind: each.kind,
+    isScheduled: isScheduled(each.kind),
     source: sourceOf(ctx, each),
     target: targetOf(ctx, each),
     states: statesOf(each),

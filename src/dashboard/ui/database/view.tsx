@@ -1,7 +1,6 @@
 /** The view of one database: its health, its statechart and history, then the details. @module */
 import { useEffect, useRef } from "preact/hooks";
 import type { JSX } from "preact";
-import { isScheduled } from "../../../api/transfer.ts";
 import type { DatabaseDetail, TransferView } from "../../server/api/types.ts";
 import { rowCondition } from "../../server/fleet.ts";
 import { healthOf, standstillOf } from "../../server/health.ts";
@@ -130,8 +129,8 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
 }
 
 /** Scheduled work stays below the chart, which would otherwise jump at every backup. */
-function leadsPage({ kind, result, since }: TransferView): boolean {
-  return !isScheduled(kind) && (result === undefined || now.peek() - Date.parse(since) < RECENT_MS);
+function leadsPage({ isScheduled, result, since }: TransferView): boolean {
+  return !isScheduled && (result === undefined || now.peek() - Date.parse(since) < RECENT_MS);
 }
 
 function Crumbs({ namespace }: Pick<ResourceName, "namespace">): JSX.Element {

@@ -23,7 +23,7 @@ Deno.test("the build is small, reproducible and has no inline code or external r
       !/^https?:\/\/www\.w3\.org\//.test(each)
     );
     assertEquals(addresses, [], path);
-    assertNotMatch(text, /@import|\beval\(|new Function\(/);
+    assertNotMatch(text, /@import|"node:|\beval\(|new Function\(/);
   }
   const again = await buildDashboard(target);
   assertEquals(

@@ -101,6 +101,7 @@ export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDe
     ],
     transfers: [{
       kind: "Restore",
+      isScheduled: false,
       source: { name: "shop/saved", place: "db1.example.com:5432, version 17" },
       target: { name: `shop/${row.name}`, place: "db2.example.com:5432, version 17" },
       states: ["queued", "preparing", "starting", "filling", "committing", "finishing", "cleaningUp", "done"],
