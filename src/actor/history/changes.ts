@@ -13,7 +13,7 @@ import { equal } from "../../util/equal.ts";
 import { valueText } from "./text.ts";
 
 const DATABASE_FIELDS = [
-  "providerState",
+  "state",
   "engine",
   "version",
   "sizeGb",
@@ -50,9 +50,8 @@ export function resourceChanges(before: ExternalDatabase | undefined, after: Ext
     const value = after.metadata.annotations?.[name];
     if (value === before.metadata.annotations?.[name]) return [];
     if (value !== undefined) return MEANINGS[name](value, after.metadata.uid);
-    return name === ANNOTATION.transfer
-      ? "The request for a transfer was removed."
-      : `The annotation ${name} was removed.`;
+    // The plugin removes every request after its answer. A removal that cancels a transfer causes an Event.
+    return name === ANNOTATION.transfer ? [] : `The annotation ${name} was removed.`;
   });
   if (before.metadata.generation !== after.metadata.generation) {
     const fields = Object.keys({ ...before.spec, ...after.spec }) as (keyof typeof after.spec)[];
@@ -65,7 +64,11 @@ export function resourceChanges(before: ExternalDatabase | undefined, after: Ext
 
 /** Describes the changes between two reads of the same database. */
 export function databaseChanges(before: Database | undefined, after: Database | undefined): string[] {
-  const flat = (database?: Database) => ({ ...database, ...database?.configuration });
+  const flat = (database?: Database) => ({
+    ...database,
+    ...database?.configuration,
+    state: database?.providerState,
+  });
   return before !== after && before?.id === after?.id
     ? diff("The database's ", DATABASE_FIELDS, flat(before), flat(after))
     : [];

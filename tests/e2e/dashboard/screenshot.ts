@@ -1,5 +1,5 @@
 /**
- * Regenerates docs/images/dashboard.png from a real run: an actor crashes, and then moves its database to PostgreSQL 18.
+ * Regenerates docs/images/dashboard.png from a real run: an actor crashes, and then restores its database from a copy.
  * Run `deno task tool --lock=tests/e2e/deno.lock tests/e2e/dashboard/screenshot.ts`.
  *
  * @module
@@ -12,15 +12,16 @@ import { startShop } from "./shop.ts";
 await buildDashboard();
 await using stack = new AsyncDisposableStack();
 const { operator, reader } = await startShop(stack);
-const { page } = await openPage(stack.use(await openBrowser()), { width: 1_280, height: 1_090 });
+const { page } = await openPage(stack.use(await openBrowser()), { width: 1_280, height: 1_245 });
 await page.emulateMediaFeatures([{ name: "prefers-reduced-motion", value: "reduce" }]);
 await page.goto(`${operator.url}/databases/default/shop`);
 
 await operator.crash("shop");
 await waitForText(page, "Actor restarted", ".timeline");
-// Enough data for the move to take several seconds.
+// Enough data for the restore to take several seconds.
 await reader.query("CREATE TABLE orders AS SELECT generate_series(1, 5000000) AS id", "shop");
-const moved = reader.run("kubectl edb move shop --version=18 --yes");
+await reader.run("kubectl edb copy shop before-migration");
+const restored = reader.run("kubectl edb restore shop --from=before-migration --yes");
 await page.waitForFunction(
   () => (document.querySelector<HTMLProgressElement>(".transfer progress")?.value ?? 0) > 0.3,
   { timeout: 120_000 },
@@ -28,4 +29,4 @@ await page.waitForFunction(
 await page.screenshot({
   path: fileURLToPath(new URL("../../../docs/images/dashboard.png", import.meta.url)),
 });
-await moved;
+await restored;

@@ -179,9 +179,9 @@ Deno.test("history describes any value of any annotation in a short sentence", (
   for (const name of Object.values(ANNOTATION)) {
     for (const value of ["", "null", '{"kind":', "[".repeat(200_000), hostile, common.uid, ...requests]) {
       const after = { ...before, metadata: { ...before.metadata, annotations: { [name]: value } } };
-      for (const changes of [resourceChanges(before, after), resourceChanges(after, before)]) {
-        assertMatch(changes.join(), /^[A-Z].{10,200}\.$/);
-        assertNotMatch(changes.join(), /[{}\u202e]|hunter2/);
+      for (const text of [resourceChanges(before, after).join(), ...resourceChanges(after, before)]) {
+        assertMatch(text, /^[A-Z].{10,200}\.$/);
+        assertNotMatch(text, /[{}\u202e]|hunter2/);
       }
     }
   }
