@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { Child } from "../../unit/cli/support.ts";
 
 /** The permissions of `deno task demo`. */
-const PERMISSIONS = [
+export const PERMISSIONS = [
   "--allow-net",
   "--allow-env",
   "--allow-read",

@@ -2,8 +2,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { linePattern } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
+import { denoFlags } from "../../unit/cli/support.ts";
 import { inOrder } from "../support/steps.ts";
-import { folderOf, remainsOf } from "./support.ts";
+import { folderOf, PERMISSIONS, remainsOf } from "./support.ts";
 import { Terminal } from "./terminal.ts";
 
 const NOBODY = 65_534;
@@ -16,6 +17,11 @@ async function commandOf(task: string): Promise<string> {
 /** Replaces the PATH with a folder that has every program but kubectl. */
 const HIDE_KUBECTL = 'mkdir ~/bin; for each in ${PATH//:/ }; do ln -s "$each"/* ~/bin 2> /dev/null; done; ' +
   "rm -f ~/bin/kubectl*; PATH=~/bin; ! type kubectl";
+
+/** Skips the five processes that `npx --yes deno@VERSION task -q` starts before each command. */
+const SKIP_NPX = `npx() { shift 4; '${
+  [Deno.execPath(), ...denoFlags(PERMISSIONS)].join("' '")
+}' main.ts "$@"; }`;
 
 /** Types one line, answers its question with yes, and returns the output. */
 async function succeeds(terminal: Terminal, line: string): Promise<string> {
@@ -48,7 +54,7 @@ async function follow(terminal: Terminal, markdown: string): Promise<void> {
 /** Also follows the README's restore, and makes a copy. */
 async function followTutorial(first: Terminal): Promise<void> {
   await using terminal = await first.openSecond();
-  await succeeds(terminal, HIDE_KUBECTL);
+  await succeeds(terminal, `${SKIP_NPX}; ${HIDE_KUBECTL}`);
   const [start, ...rest] = (await read("docs/tutorials/first-database.md")).split("\n## ").slice(1);
   await follow(terminal, start!);
   // Samples can be on the lost server too. A person types slowly enough for their first backups.
@@ -60,8 +66,9 @@ async function followTutorial(first: Terminal): Promise<void> {
   await succeeds(terminal, "kubectl wait --for=condition=Ready edb/my-database --timeout=120s");
   await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);
   await follow(terminal, (await readSection("README.md", "Try it")).split("Now **drop the table")[1]!);
+  await succeeds(terminal, "demo edb copy my-database twin");
   assertMatch(
-    await succeeds(terminal, "demo edb copy my-database twin && demo psql twin 'TABLE notes'"),
+    await succeeds(terminal, "unset -f npx; demo edb connect twin -- -c 'TABLE notes'"),
     /still here/,
   );
 }
