@@ -110,6 +110,10 @@ export class Stage implements AsyncDisposable {
     await this.#api.request("POST", RESOURCES, { metadata: { name }, spec });
   }
 
+  async resume(name: string): Promise<void> {
+    await this.#api.request("PATCH", `${RESOURCES}/${name}`, { spec: { paused: false } });
+  }
+
   async delete(name: string): Promise<void> {
     await this.#api.request("DELETE", `${RESOURCES}/${name}`);
   }

@@ -73,6 +73,7 @@ function syncRoute(): void {
   model.search.value = location.search;
   if (JSON.stringify(route) !== JSON.stringify(model.route.value)) {
     model.database.value = undefined;
+    model.finalHistory.value = null;
     model.route.value = route;
   }
   poller.refresh();
@@ -104,7 +105,8 @@ async function loadView(): Promise<void> {
     if (route !== model.route.value) return; // The user has opened another view in the meantime.
     model.recoverable.value = recoverable;
     model.database.value = detail;
-    model.finalHistory.value = finalHistory;
+    // The resource can have been created between the two requests.
+    model.finalHistory.value = finalHistory?.goneAt ? finalHistory : null;
   }
 }
 
