@@ -2,9 +2,10 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import type { HistoryAnswer } from "../../../src/actor/history/types.ts";
 import { linePattern } from "../../docs/run.ts";
-import { codeBlocks, read } from "../../docs/support.ts";
+import { codeBlocks, read, readSection } from "../../docs/support.ts";
+import { denoFlags } from "../../unit/cli/support.ts";
 import { inOrder } from "../support/steps.ts";
-import { folderOf, remainsOf } from "./support.ts";
+import { folderOf, PERMISSIONS, remainsOf } from "./support.ts";
 import { Terminal } from "./terminal.ts";
 
 const NOBODY = 65_534;
@@ -18,6 +19,11 @@ async function commandOf(task: string): Promise<string> {
 const HIDE_KUBECTL = 'mkdir ~/bin; for each in ${PATH//:/ }; do ln -s "$each"/* ~/bin 2> /dev/null; done; ' +
   "rm -f ~/bin/kubectl*; PATH=~/bin; ! type kubectl";
 
+/** Skips the five processes that `npx --yes deno@VERSION task -q` starts before each command. */
+const SKIP_NPX = `npx() { shift 4; '${
+  [Deno.execPath(), ...denoFlags(PERMISSIONS)].join("' '")
+}' main.ts "$@"; }`;
+
 /** Types one line, answers its question with yes, and returns the output. */
 async function succeeds(terminal: Terminal, line: string): Promise<string> {
   await terminal.enter(line);
@@ -28,22 +34,44 @@ async function succeeds(terminal: Terminal, line: string): Promise<string> {
   return before + terminal.screen;
 }
 
-async function followTutorial(first: Terminal): Promise<void> {
-  await using terminal = await first.openSecond();
-  await succeeds(terminal, HIDE_KUBECTL);
+/** Types the `sh` blocks. The outputs are from a real run, so any word with a digit can differ, such as a time or a port. */
+async function follow(terminal: Terminal, markdown: string): Promise<void> {
   let output = "";
-  for (const { language, text } of codeBlocks(await read("docs/tutorials/first-database.md"))) {
+  for (const { language, text } of codeBlocks(markdown)) {
     const lines = text.trim().split("\n");
-    if (language === "text") { for (const line of lines) assertMatch(output, samplePattern(line)); }
-    if (language !== "sh") continue;
-    output = "";
-    for (const line of lines) output += `${await succeeds(terminal, line)}\n`;
+    if (language === "sh") {
+      output = "";
+      for (const line of lines) output += `${await succeeds(terminal, line)}\n`;
+    } else if (language === "text") {
+      // The values in a status depend on how far the scheduled backups are, so only its labels are compared.
+      const expected = text.startsWith("Name:")
+        ? text.match(/^[A-Z]\w+/gm)!.map((label) => `${label}…`)
+        : lines;
+      for (const line of expected) assertMatch(output, linePattern(line.replace(/\S*\d\S*/g, "…")));
+    }
   }
 }
 
-/** The tutorial shows a real run, so any word with a digit can differ: a time, a size, a port or a version. */
-function samplePattern(line: string): RegExp {
-  return linePattern(line.replace(/\S*\d\S*/g, "…"));
+/** Also follows the README's restore, and makes a copy. */
+async function followTutorial(first: Terminal): Promise<void> {
+  await using terminal = await first.openSecond();
+  await succeeds(terminal, `${SKIP_NPX}; ${HIDE_KUBECTL}`);
+  const [start, ...rest] = (await read("docs/tutorials/first-database.md")).split("\n## ").slice(1);
+  await follow(terminal, start!);
+  // Samples can be on the lost server too. A person types slowly enough for their first backups.
+  for (const name of ["inventory", "analytics"]) {
+    await succeeds(terminal, `kubectl wait --for=condition=BackedUp edb/${name} --timeout=240s`);
+  }
+  await follow(terminal, rest.join("\n"));
+
+  await succeeds(terminal, "kubectl wait --for=condition=Ready edb/my-database --timeout=120s");
+  await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);
+  await follow(terminal, (await readSection("README.md", "Try it")).split("Now **drop the table")[1]!);
+  await succeeds(terminal, "demo edb copy my-database twin");
+  assertMatch(
+    await succeeds(terminal, "unset -f npx; demo edb connect twin -- -c 'TABLE notes'"),
+    /still here/,
+  );
 }
 
 async function runDemo(terminal: Terminal, meanwhile?: typeof followTutorial): Promise<void> {
