@@ -18,6 +18,7 @@ import { chosenData } from "./chosen_data.ts";
 import { confirm } from "./programs.ts";
 import { followRecovery, previewRecovery, recoverOne, runningPoint } from "./recovery.ts";
 import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "./resource.ts";
+import { SilenceNotice } from "./silence.ts";
 import { outageOf } from "./transfer_status.ts";
 
 const STOPPED = "No further recovery starts. To continue, repeat the command.";
@@ -106,9 +107,11 @@ async function listOnceDecided(invocation: Invocation): Promise<ExternalDatabase
   const deadline = clock.monotonic() + Math.min(timeoutMs, DECISION_TIMEOUT_MS);
   let listed = await list(invocation);
   if (listed.undecided.length > 0) print("Waiting for the operator to check the class's resources.");
+  const silence = new SilenceNotice(invocation, listed.undecided.length);
   while (listed.undecided.length > 0 && clock.monotonic() < deadline) {
     await sleep(clock, 1_000);
     listed = await list(invocation);
+    silence.observe(listed.undecided.length);
   }
   return listed.resources;
 }

@@ -12,6 +12,7 @@ import { applyAll } from "../support/helm.ts";
 import { type Kube, startKube } from "../support/kube.ts";
 import { classManifest, Namespace, until } from "../support/namespace.ts";
 import { manifest, messageOf } from "../support/operator.ts";
+import { installPlugin } from "../support/plugin.ts";
 import { concurrently } from "../support/steps.ts";
 import { type Server, startMariadbServer, startPostgresServer } from "../workload/servers.ts";
 import { assertRefused } from "../support/refusals.ts";
@@ -66,8 +67,8 @@ async function withOrders(kube: Kube, server: Server, namespace: string, fields:
       );
       await runDocument(page, commands, {
         directory,
-        env: { ...shellEnv(dirname(kube.kubectlBin)), KUBECONFIG: kube.kubeconfig },
-        prelude: `kubectl() { command kubectl -n ${ns.name} "$@"; }`,
+        env: { ...shellEnv(`${kube.dir}/bin`, dirname(kube.kubectlBin)), KUBECONFIG: kube.kubeconfig },
+        prelude: `kubectl() { command kubectl "$1" -n ${ns.name} "\${@:2}"; }`,
       });
     },
   };
@@ -81,7 +82,7 @@ Deno.test("following the advice about manifests loses no data", async (t) => {
     use(startPostgresServer()),
     use(startMariadbServer()),
   ]);
-  await installCrd(kube);
+  await Promise.all([installCrd(kube), installPlugin(kube.dir)]);
   await applyAll(
     kube,
     servers.flatMap(({ engine, provider, url }) => {
