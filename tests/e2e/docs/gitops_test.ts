@@ -59,8 +59,8 @@ async function withOrders(kube: Kube, server: Server, namespace: string, fields:
     async follow(page: string, heading: string) {
       const section = (await read(page)).split(/^## /m).find((text) => text.startsWith(heading))!;
       const commands = section.replaceAll("cart", "orders").replaceAll(
-        "edbclass postgres",
-        `edbclass ${engine}`,
+        "import postgres",
+        `import ${engine}`,
       ).replaceAll(
         "store",
         `store-${engine}`,
