@@ -52,7 +52,7 @@ export async function openDemoCloud(
     const clients = await findClients(signal);
     const version = clients?.version ?? USUAL_VERSION;
     await print(`Downloading PostgreSQL ${version} and starting two servers...\n\n`);
-    return { simulated, clients, postgres: await ServerPair.start(version, { clock, signal }) };
+    return { simulated, clients, postgres: await ServerPair.start(version, { clock, random, signal }) };
   } catch (error) {
     if (options.cloud === "postgres" || signal.aborted) throw error;
     return { simulated, fallbackReason: messageOf(error) };

@@ -4,6 +4,7 @@
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
+import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { sleep } from "../../util/wait.ts";
 import { buildOf, installBinaries } from "./binaries.ts";
@@ -19,6 +20,7 @@ export interface PostgresServer {
 /** Dependencies of {@linkcode startPostgres}. */
 export interface ServerEnvironment {
   readonly clock: Clock;
+  readonly random: Random;
   readonly signal: AbortSignal;
 }
 
@@ -27,6 +29,8 @@ const NOBODY = 65_534;
 /** The time limit for the download and the start together. */
 const START_MS = 90_000;
 const POLL_MS = 50;
+/** Below the ephemeral ports, which any outgoing connection could take while a server starts or is replaced. */
+const PORTS = { first: 11_000, count: 9_000, attempts: 100 };
 
 /**
  * Runs the server until standard input closes, then deletes its folder. The input also closes if the demo is
@@ -51,7 +55,7 @@ function setUpStatements(password: string): string[] {
  */
 export async function startPostgres(
   version: string,
-  { clock, signal }: ServerEnvironment,
+  { clock, random, signal }: ServerEnvironment,
   predecessor?: URL,
 ): Promise<PostgresServer> {
   const build = buildOf(version);
@@ -63,7 +67,7 @@ export async function startPostgres(
   const user = Deno.uid() === 0 ? { uid: NOBODY, gid: NOBODY } : undefined;
   const asServer = { ...user, cwd: "/", env: { LC_ALL: "C" } };
   const [adminPassword, password] = [crypto.randomUUID(), predecessor?.password ?? crypto.randomUUID()];
-  const port = predecessor?.port ?? freePort();
+  const port = predecessor?.port ?? freePort(random);
   const urlOf = (login: string) => `postgres://${login}@127.0.0.1:${port}/postgres?sslmode=disable`;
   const limit = AbortSignal.any([signal, AbortSignal.timeout(START_MS)]);
   let stop = () => Deno.remove(folder, { recursive: true });
@@ -134,9 +138,17 @@ async function runOnceReady(
   }
 }
 
-function freePort(): number {
-  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  return listener.addr.port;
+function freePort(random: Random): number {
+  for (let attempt = 0; attempt < PORTS.attempts; attempt++) {
+    const port = PORTS.first + Math.floor(random.next() * PORTS.count);
+    try {
+      Deno.listen({ hostname: "127.0.0.1", port }).close();
+      return port;
+    } catch (error) {
+      if (!(error instanceof Deno.errors.AddrInUse)) throw error;
+    }
+  }
+  throw new Error(`Found no free port for PostgreSQL in ${PORTS.attempts} attempts`);
 }
 
 async function run(command: string, options: Deno.CommandOptions): Promise<void> {
