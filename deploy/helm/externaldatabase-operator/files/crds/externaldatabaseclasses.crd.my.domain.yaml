@@ -403,7 +403,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                         x-kubernetes-list-type: set
-                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore. To import a database on a SQL server, you can give its name, such as legacy. A database that the operator created needs its full ID.
+                        description: IDs of the databases that the namespace may adopt or observe, and names of the snapshots that it may restore. To import a database on a PostgreSQL or MySQL server, you can give its name, such as legacy. A database that the operator created needs its full ID.
                     required:
                       - namespace
                       - providerIds
@@ -600,7 +600,7 @@ spec:
               type: object
               properties:
                 account:
-                  description: ID of the cloud account that the class's credentials belong to. On SQL servers, the provider's name.
+                  description: ID of the cloud account that the class's credentials belong to. On PostgreSQL and MySQL servers, the provider's name.
                   type: string
                   maxLength: 1024
                 servers:
@@ -674,6 +674,20 @@ spec:
                       - address
                       - reachable
                   x-kubernetes-list-type: atomic
+                observedSecret:
+                  description: The Secret of a postgres or mysql class. kubectl edb server uses this to find it, and to wait.
+                  type: object
+                  properties:
+                    namespace:
+                      type: string
+                      maxLength: 63
+                      description: Namespace in which the operator looks for it.
+                    resourceVersion:
+                      description: The version whose servers the operator last checked.
+                      type: string
+                      maxLength: 128
+                  required:
+                    - namespace
                 observedGeneration:
                   description: The metadata.generation that the operator last reconciled.
                   type: integer

@@ -27,7 +27,8 @@ spec:
           jsonPath: .spec.engine
         - name: Version
           type: string
-          jsonPath: .spec.version
+          jsonPath: .status.observed.version
+          description: Version that the database runs
         - name: Size
           type: integer
           jsonPath: .spec.sizeGb
@@ -35,7 +36,7 @@ spec:
         - name: Used
           type: string
           jsonPath: .status.observed.used
-          description: Used storage, on SQL servers
+          description: Used storage, on PostgreSQL and MySQL servers
         - name: State
           type: string
           jsonPath: .status.state
@@ -117,7 +118,7 @@ spec:
                   type: integer
                   minimum: 1
                   maximum: 65536
-                  description: Storage size in GiB. Cloud storage never shrinks. On a SQL server, it is a quota that can be lowered.
+                  description: Storage size in GiB. Cloud storage never shrinks. On a PostgreSQL or MySQL server, it is a quota that can be lowered.
                 databaseName:
                   description: "Name of the database on a PostgreSQL or MySQL server: up to 63 lowercase letters, digits, _ and -. On MySQL, it must start with the prefix in the class's parameters.prefix (db_ by default). A name that is taken is reported as a Conflict. If you change it after the database exists, the operator reports the change but does not apply it. Default: a generated name."
                   type: string
@@ -292,7 +293,7 @@ spec:
                       message: must have only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit, such as my-name
                       optionalOldSelf: true
                 providerId:
-                  description: ID of an existing database to adopt instead of creating one. On SQL servers, it can also be the database's name, and on RDS, the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.
+                  description: ID of an existing database to adopt instead of creating one. On PostgreSQL and MySQL servers, it can also be the database's name, and on RDS, the instance's name or ARN. Changing it switches the resource to the new database and keeps the previous one. If this namespace did not create the database, an administrator must grant access in the class's spec.adoption.
                   type: string
                   minLength: 1
                   maxLength: 253
@@ -1122,7 +1123,7 @@ spec:
                   type: string
                   maxLength: 253
                 account:
-                  description: ID of the cloud account that holds the database. On SQL servers, the provider's name.
+                  description: ID of the cloud account that holds the database. On PostgreSQL and MySQL servers, the provider's name.
                   type: string
                   maxLength: 1024
                 className:
@@ -1368,7 +1369,7 @@ spec:
                       type: string
                       maxLength: 253
                     server:
-                      description: Identity of the SQL server that was sent the create request. Set only until providerId is.
+                      description: Identity of the server that was sent the create request. Set only until providerId is.
                       type: string
                       maxLength: 64
                     wasReady:
