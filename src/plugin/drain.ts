@@ -19,6 +19,7 @@ import { KubectlFailed } from "./kubectl.ts";
 import { finishMove, type StartedMove, startMove } from "./move.ts";
 import { withoutResource } from "./remaining.ts";
 import { nameOf } from "./resource.ts";
+import { kubectlCommand } from "./shell.ts";
 import { SilenceNotice } from "./silence.ts";
 import { isBusy } from "./transfer_status.ts";
 
@@ -30,7 +31,7 @@ const LIST_TIMEOUT_MS = 30_000;
 /** Returns the exit code, which is 0 only if the server holds nothing but what moves have left behind. */
 export async function drain(invocation: Invocation): Promise<number> {
   const { kubectl, name: className, print } = invocation;
-  const readServer = async () => cordonedServer(await kubectl.databaseClass(className), invocation.server!);
+  const readServer = async () => cordonedServer(invocation, await kubectl.databaseClass(className));
   const { address, identity } = await readServer();
   const isOnServer = ({ status }: ExternalDatabase) =>
     status?.providerId?.startsWith(`${identity}/`) === true;
@@ -152,14 +153,16 @@ function sourceOf(resource: ExternalDatabase): string | undefined {
   return copyRequestOf(resource) && resource.spec.restoreFrom?.database?.name;
 }
 
-/** Returns the server with this address, host name or identity. Throws unless it is cordoned. */
-function cordonedServer({ metadata, spec, status }: ExternalDatabaseClass, wanted: string): ClassServer {
+/** Returns the server that the command names. Throws unless it is cordoned. */
+function cordonedServer(
+  invocation: Invocation,
+  { metadata, spec, status }: ExternalDatabaseClass,
+): ClassServer {
   if (spec.provider !== "postgres") throw new Error(`The provider ${spec.provider} cannot move databases.`);
-  const server = namedServer(metadata.name, status?.servers ?? [], wanted);
+  const server = namedServer(metadata.name, status?.servers ?? [], invocation.server!);
   if (!server.cordoned) {
-    throw new Error(
-      `${server.address} is not cordoned, so it would get new databases. Run "kubectl edb server cordon ${metadata.name} ${server.address}".`,
-    );
+    const cordon = kubectlCommand(invocation, `edb server cordon ${metadata.name} ${server.address}`);
+    throw new Error(`${server.address} is not cordoned, so it would get new databases. Run "${cordon}".`);
   }
   if (server.identity === undefined) {
     throw new Error(`${server.address} has never responded. ${server.message ?? ""}`);

@@ -18,6 +18,7 @@ import { chosenData } from "./chosen_data.ts";
 import { confirm } from "./programs.ts";
 import { followRecovery, previewRecovery, recoverOne, runningPoint } from "./recovery.ts";
 import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "./resource.ts";
+import { kubectlCommand } from "./shell.ts";
 import { SilenceNotice } from "./silence.ts";
 import { outageOf } from "./transfer_status.ts";
 
@@ -77,9 +78,8 @@ export async function recover(invocation: Invocation): Promise<number> {
   // A server can have come back during the recoveries.
   const current = (await kubectl.databaseClass(className)).status?.servers ?? [];
   for (const { address } of current.filter(({ reachable }) => !reachable)) {
-    print(
-      `${address} is unreachable. If it is lost, run "kubectl edb server remove ${className} ${address} --lost", and repeat the command.`,
-    );
+    const remove = kubectlCommand(invocation, `edb server remove ${className} ${address} --lost`);
+    print(`${address} is unreachable. If it is lost, run "${remove}", and repeat the command.`);
   }
   return remaining.length === 0 ? 0 : 1;
 }

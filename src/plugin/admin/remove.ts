@@ -10,6 +10,7 @@ import { isOpen } from "../../api/transfer.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import type { Invocation } from "../arguments.ts";
 import { nameOf } from "../resource.ts";
+import { kubectlCommand } from "../shell.ts";
 import { writeCordon } from "./cordon.ts";
 import { namedServer } from "./named_server.ts";
 import {
@@ -38,7 +39,8 @@ export async function removeServer(invocation: Invocation): Promise<void> {
     await writeLines(invocation, stored, secret.lines.toSpliced(server.line - 1, 1)),
   );
   print(`${server.address} is removed from the class ${name}. Nothing on the server was changed.`);
-  if (isLast) print(`The class does nothing until it has a server. Run "kubectl edb server add ${name}".`);
+  const add = kubectlCommand(invocation, `edb server add ${name}`);
+  if (isLast) print(`The class does nothing until it has a server. Run "${add}".`);
 }
 
 /** Cordons the server, so that no database arrives after the operator has listed them. Returns that Secret. */
