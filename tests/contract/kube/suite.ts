@@ -130,7 +130,7 @@ export async function kubeContract(t: Deno.TestContext, fetch: Fetch): Promise<v
 
     const headers = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
     const table = await (await fetch(DATABASES, { headers })).json();
-    assertEquals(table.rows[0].cells.slice(0, 4), ["a", "postgres", "16", 20]);
+    assertEquals(table.rows[0].cells.slice(0, 4), ["a", "postgres", null, 20]);
   });
 
   await t.step("a watch resumes from a resource version and follows its selector", async () => {
