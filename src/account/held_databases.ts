@@ -28,15 +28,17 @@ export function heldBy(server: string, { all, allUnreadable }: ListResult): Held
 function describe(database: Database): HeldDatabase {
   const { id, tags, lock } = database;
   const [namespace, name] = [tags[TAG.namespace], tags[TAG.crName]];
+  const state = stateOf(database);
   return {
     id,
-    state: stateOf(database),
+    state,
     ...(namespace && name && { resource: printable(`${namespace}/${name}`, 317) }),
-    ...(lock && { purgeAt: lock.purgeAt }),
+    ...(lock && state !== "Returned" && { purgeAt: lock.purgeAt }),
   };
 }
 
 function stateOf(database: Database): HeldDatabase["state"] {
+  if (database.transfers?.left?.hasReturned) return "Returned";
   if (isLeftBehind(database)) return "Moved";
   if (database.lock !== undefined) return "Deleted";
   return isRetained(database) ? "Retained" : "Live";

@@ -188,8 +188,8 @@ const classConditionSchema = conditionSchema.extend({
 
 const heldDatabaseSchema = z.object({
   id: z.string().max(253).describe("ID of the database."),
-  state: z.enum(["Live", "Retained", "Deleted", "Moved", "Unreadable"]).describe(
-    "Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Unreadable if its record is invalid.",
+  state: z.enum(["Live", "Retained", "Deleted", "Moved", "Returned", "Unreadable"]).describe(
+    "Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Returned if it was recovered while its server was lost. Unreadable if its record is invalid.",
   ),
   resource: z.string().max(320).optional().describe("Its last resource, as namespace/name."),
   purgeAt: z.string().meta({ format: "date-time" }).optional().describe("When its recovery window ends."),

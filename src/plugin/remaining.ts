@@ -44,12 +44,14 @@ export function withoutResource(
 }
 
 function adviceFor({ state, purgeAt }: HeldDatabase): string {
-  const toMove = "To move it, apply its manifest again, and repeat the drain.";
+  const toMove = "To move it, apply its manifest again, and repeat the drain, unless it was imported.";
   switch (state) {
     case "Moved":
       return `A move left it behind, as a restore point.${
         purgeAt === undefined ? "" : ` It is kept until at least ${purgeAt}.`
       }`;
+    case "Returned":
+      return "It has the writes that its recovery lacked, and does not expire. Its team can copy it from its restore point.";
     case "Retained":
       return `It is retained, so applications may still use it. ${toMove} If nobody needs it, drop it.`;
     case "Deleted":

@@ -6,6 +6,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
+import { withoutResource } from "../../../src/plugin/remaining.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
@@ -103,6 +104,17 @@ lossTest("a returned database is locked, and purged only with its successor", as
   assert(rig.world.database(old));
   await rig.world.run(SWEEP);
   assertEquals(rig.world.cloud.databases(), []);
+});
+
+lossTest("a drain does not call a server empty that has a returned database", async (rig) => {
+  const old = await rig.lose();
+  await rig.recover();
+  rig.server(old).cordoned = true;
+  await rig.bringBack(old);
+  const held = rig.classes.get("gold")!.status!.servers!.flatMap(({ held = [] }) => held);
+  assertEquals(withoutResource(held, [rig.world.get("orders")!]).map(({ mayBeNeeded }) => mayBeNeeded), [
+    true,
+  ]);
 });
 
 lossTest("after a second loss, a returned database is reopened only by name", async (rig, backup) => {

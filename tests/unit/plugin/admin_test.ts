@@ -19,7 +19,7 @@ Deno.test("a server may be removed only if it is known to be empty, or its prima
   assert(mayRemove({}, { providerId: "2/db" }));
   assert(mayRemove({ message: "standby" }, { providerId: "1/db" }, { ...EMPTY, address: "b:1" }));
   assert(!mayRemove({}, { providerId: "1/db" }, { ...EMPTY, address: "b:1", message: "standby" }));
-  for (const state of ["Live", "Retained", "Deleted", "Moved", "Unreadable"] as const) {
+  for (const state of ["Live", "Retained", "Deleted", "Moved", "Returned", "Unreadable"] as const) {
     assert(!mayRemove({ held: [{ id: "1/db", state }] }), state);
   }
   assert(!mayRemove({ held: undefined }));

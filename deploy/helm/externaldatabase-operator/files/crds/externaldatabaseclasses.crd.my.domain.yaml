@@ -651,8 +651,9 @@ spec:
                                 - Retained
                                 - Deleted
                                 - Moved
+                                - Returned
                                 - Unreadable
-                              description: Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Unreadable if its record is invalid.
+                              description: Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Returned if it was recovered while its server was lost. Unreadable if its record is invalid.
                             resource:
                               description: Its last resource, as namespace/name.
                               type: string
