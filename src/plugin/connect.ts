@@ -11,7 +11,7 @@ import { escapeUnsafe, quote } from "../util/text.ts";
 import type { Invocation } from "./arguments.ts";
 import { KubectlFailed } from "./kubectl.ts";
 import { runInForeground, spawn } from "./programs.ts";
-import { missingSecret, usersOf } from "./resource.ts";
+import { isLost, missingSecret, problemOf, usersOf } from "./resource.ts";
 import { pluginCommand } from "./shell.ts";
 
 interface Login {
@@ -43,6 +43,7 @@ export async function connect(invocation: Invocation): Promise<number> {
   const resource = await kubectl.database(name).catch((error) => {
     throw mistakenUser(invocation, error) ?? error;
   });
+  if (isLost(resource)) console.error(escapeUnsafe(`Warning: ${problemOf(resource)}`));
   const selected = usersOf(resource).find(({ name }) => name === user);
   if (selected === undefined) throw new Error(`${name} has no user ${quote(user!)} in spec.users.`);
   if (selected.binding === undefined) throw missingSecret(resource);

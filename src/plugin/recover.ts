@@ -35,14 +35,19 @@ const REQUESTS_PER_SERVER = 5;
 /** Returns the exit code, which is 0 only if every recovery has succeeded and no resource of the class lacks its server. */
 export async function recover(invocation: Invocation): Promise<number> {
   const { kubectl, name: className, yes, print } = invocation;
-  const { spec, status: { servers = [] } = {} } = await kubectl.databaseClass(className);
+  const { spec, status: { servers = [], conditions = [] } = {} } = await kubectl.databaseClass(className);
   if (spec.provider !== "postgres") {
     throw new Error(`The provider ${spec.provider} cannot recover databases.`);
+  }
+  // Without a list of servers, as after the removal of the last one, the resources keep their earlier readiness.
+  const unusable = conditions.find(({ type, reason }) => type === "Ready" && reason === "CredentialsMissing");
+  if (unusable !== undefined) {
+    throw new Error(`The class ${className} has no usable server. ${unusable.message}`);
   }
   const lost = (await listOnceDecided(invocation)).filter(isLost);
   const planned = lost.filter((each) => chosenPoint(each) !== undefined);
   const width = REQUESTS_PER_SERVER * Math.max(1, servers.length);
-  if (lost.length > 0) printPlan(invocation, lost);
+  printPlan(invocation, lost);
   if (planned.length > 0 && !yes) {
     const refusals = await forEachLost(
       invocation,
@@ -121,6 +126,11 @@ function chosenPoint(resource: ExternalDatabase): string | undefined {
 }
 
 function printPlan({ clock, print }: Invocation, lost: readonly ExternalDatabase[]): void {
+  if (lost.length === 0) {
+    return print(
+      'A server that has failed counts as lost only after "kubectl edb server remove" with --lost.',
+    );
+  }
   const rows = lost.map((resource) => {
     const name = chosenPoint(resource);
     const point = restorePointsOf(resource, []).find((each) => each.name === name);

@@ -40,6 +40,7 @@ export async function removeServer(invocation: Invocation): Promise<void> {
   );
   print(`${server.address} is removed from the class ${name}. Nothing on the server was changed.`);
   const add = kubectlCommand(invocation, `edb server add ${name}`);
+  if (lost) print(`Its databases are no longer managed. To undo this, give its URL to "${add}".`);
   if (isLast) print(`The class does nothing until it has a server. Run "${add}".`);
 }
 
@@ -69,7 +70,7 @@ async function requireEmpty(
   if (!server.cordoned) await revert(invocation, secret.stored, cordoned);
   throw new Error(
     `The operator may still keep data on ${address}, so the Secret is as it was before. Move or drop that data, ` +
-      "or wait until it expires. If the server is lost, or you give up its data, add --lost.",
+      "or wait if it has an expiry. If the server is lost, or you give up its data, add --lost.",
   );
 }
 

@@ -124,13 +124,13 @@ export async function writeLines(
   return after;
 }
 
-/** Undoes the change from `before` to `after`. */
+/** Undoes the change from `before` to `after`. It waits for the operator, because the next command may read the status. */
 export async function revert(
   invocation: Invocation,
   before: StoredSecret,
   after: StoredSecret,
 ): Promise<void> {
-  await setList(invocation, after, before.data?.servers ?? null);
+  await awaitCheck(invocation, await setList(invocation, after, before.data?.servers ?? null));
 }
 
 async function setList(

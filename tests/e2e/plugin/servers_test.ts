@@ -101,12 +101,20 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
   await step("a server stays while it has a recoverable database, or cannot be read", async () => {
     await cluster.delete("orders");
     await refused(`server remove production ${one}`, "default/orders");
+    await refused(`drain production ${one}`, "not cordoned");
     await second.halt();
     await refused(`server remove production ${two}`, "unavailable");
     await edb(0, `server remove production ${two} --lost`);
     assertEquals(await secret(), initial);
     await refused(`server remove production ${one}`, "only server");
   });
+  await step("recover fails while the class has no server", async () => {
+    await edb(0, `server remove production ${one} --lost`);
+    await refused("recover production", "no usable server");
+    await refused("server add production", "ca.crt", `${url}?sslmode=verify-ca`);
+    await edb(0, "server add production", first.urlOf(OPERATOR));
+  });
+
   await step("what another tool manages is not changed", async () => {
     const metadata = { labels: { "kustomize.toolkit.fluxcd.io/name": "platform" } };
     for (const path of [`${SECRETS}/account`, `${CLASSES}/production`]) {
