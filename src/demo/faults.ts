@@ -5,7 +5,7 @@
  */
 import type { ActorRunner } from "../actor/runner.ts";
 import type { Operator } from "../controller/manager.ts";
-import { isLost, nameOf } from "../plugin/resource.ts";
+import { currentCondition, isLost, nameOf } from "../plugin/resource.ts";
 import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 import { type DemoCloud, requirePostgres } from "./cloud.ts";
@@ -45,6 +45,14 @@ export async function loseServer(demo: FaultTarget, name: string): Promise<strin
   if (victims.length === 0) {
     throw new Error('No such database is on a PostgreSQL server. Choose one from "demo kubectl get edb".');
   }
+  await until(
+    demo,
+    "its databases have their first backups",
+    () =>
+      victims.every(({ object, finished }) =>
+        finished || isLost(object) || currentCondition(object, "BackedUp")?.status !== "Unknown"
+      ),
+  );
   await postgres.replace(address);
   await until(
     demo,

@@ -5,6 +5,7 @@
  */
 import type { FleetRow } from "../dashboard/server/fleet.ts";
 import type { DemoCloud } from "./cloud.ts";
+import { DEMO_COMMAND } from "./command.ts";
 import { INSTALL_CLIENTS, USUAL_VERSION } from "./postgres/clients.ts";
 import { alignColumns } from "../util/columns.ts";
 
@@ -18,8 +19,6 @@ export interface DemoEndpoints {
 }
 
 const MAX_ROWS = 20;
-/** The demo command shown to users. It uses npx, so it works even if Deno is not installed. */
-const DEMO = `npx --yes deno@${Deno.version.deno} task -q demo`;
 
 /** Returns the welcome text, which lists the endpoints and says how to reach them. */
 export function introduction(endpoints: DemoEndpoints, { postgres, fallbackReason }: DemoCloud): string {
@@ -37,7 +36,7 @@ export function introduction(endpoints: DemoEndpoints, { postgres, fallbackReaso
 Open another terminal in this directory, and define these functions. The second sends that terminal's
 kubectl commands to the demo, including any "kubectl edb" command that a message suggests.
 
-  demo() { ${DEMO} "$@"; }
+  demo() { ${DEMO_COMMAND} "$@"; }
   kubectl() { demo kubectl "$@"; }
 
 To use your own kubectl instead, run: export KUBECONFIG=$PWD/${kubeconfig}

@@ -7,6 +7,7 @@
  */
 import { Command } from "commander";
 import { describeFailure } from "../../src/cli/failure.ts";
+import { DEMO_COMMAND } from "../../src/demo/command.ts";
 import { heading, pauseForReading, say, waitForEnter } from "./narrator.ts";
 import { SCENES, setUp, UNLUCKY_DB } from "./scenes.ts";
 import { Stage } from "./stage.ts";
@@ -28,7 +29,7 @@ async function tour({ step }: { readonly step?: boolean }): Promise<void> {
   }
 
   heading("Every check passed");
-  say("To try it yourself with a real PostgreSQL server, run `deno task demo`.");
+  say(`To try it yourself with real PostgreSQL servers, run: ${DEMO_COMMAND}`);
   say("To see how it works, read docs/concepts/architecture.md.");
   if (step || (Deno.stdin.isTerminal() && Deno.stdout.isTerminal())) {
     say(`The tour is over. Until you exit, you can step through the crash at ${stage.pageOf(UNLUCKY_DB)}`);

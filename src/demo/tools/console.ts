@@ -10,7 +10,7 @@ import { alignColumns } from "../../util/columns.ts";
 import { readDemoFile, type ToolEnvironment } from "./tool.ts";
 
 const USAGE =
-  "Usage: deno task demo console show | snapshots | create NAME FIELD=VALUE... | edit NAME FIELD=VALUE... | delete NAME";
+  "Usage: demo console show | snapshots | create NAME FIELD=VALUE... | edit NAME FIELD=VALUE... | delete NAME";
 
 /** Runs `demo console` with the given arguments. */
 export async function runTool(args: readonly string[], { directory, print }: ToolEnvironment): Promise<void> {

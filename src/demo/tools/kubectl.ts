@@ -29,7 +29,7 @@ const COMMANDS = [
   "delete",
   "wait",
 ] as const;
-const USAGE = `Usage: deno task demo kubectl ${COMMANDS.join("|")} ... For anything else, install kubectl.`;
+const USAGE = `Usage: demo kubectl ${COMMANDS.join("|")} ... For anything else, install kubectl.`;
 const POLL_MS = 200;
 
 const FLAGS = {

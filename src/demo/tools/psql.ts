@@ -13,7 +13,11 @@ import { DemoClient, type ToolEnvironment } from "./tool.ts";
 /** Runs `demo psql` with the given arguments. */
 export async function runTool(args: readonly string[], { directory, print }: ToolEnvironment): Promise<void> {
   const [name, sql = "SELECT version()"] = args;
-  if (name === undefined) throw new Error('Usage: deno task demo psql NAME ["SQL"]');
+  if (name === undefined || sql.startsWith("\\")) {
+    throw new Error(
+      `Usage: demo psql NAME ["SQL"]. For the real psql, run: demo edb connect ${name ?? "NAME"}`,
+    );
+  }
   const api = await DemoClient.connect(directory);
   const path = `/apis/${API_VERSION}/namespaces/default/${PLURAL}/${name}`;
   const { status } = await api.request<ExternalDatabase>("GET", path);

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { DEMO_COMMAND } from "../command.ts";
 import { ApiError } from "../kube_api/errors.ts";
 
 /** Dependencies of a subcommand. */
@@ -25,7 +26,7 @@ export async function readDemoFile(directory: string, name: string): Promise<str
   } catch (error) {
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   }
-  throw new Error('The demo is not running. Start it in another terminal with "deno task demo".');
+  throw new Error(`The demo is not running. Start it in another terminal with "${DEMO_COMMAND}".`);
 }
 
 /** Sends a request to the server of `../control.ts`, and returns its answer. */

@@ -209,7 +209,7 @@ Deno.test("The demo", async (t) => {
   await t.step("removes its files on SIGINT", async () => {
     demo.kill("SIGINT");
     assertEquals([await demo.code(), demo.err, filesIn(cwd.path)], [0, "", ["input.yaml"]]);
-    await assertRejects(() => kubectl("get edb"), Error, "deno task demo");
+    await assertRejects(() => kubectl("get edb"), Error, "not running");
   });
 });
 
