@@ -190,7 +190,11 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
 
   await step("swapping the lines and restarting change nothing", async () => {
     await classIs("True");
-    const objects = async () => [await classOf(), await cluster.get("on-a")];
+    const objects = async () => {
+      // Only the Secret's version may change.
+      const { observedSecret: _, ...status } = (await classOf()).status!;
+      return [status, await cluster.get("on-a")];
+    };
     const before = await objects();
     await list(a.url, b.url);
     await rotates("on-b");
