@@ -33,7 +33,7 @@ interface Refillable extends Recorded {
   readonly left: LeftData;
 }
 
-/** Reads what a move has left. A returned database does not count, because its last writes must not expire. */
+/** Reads the database that a move left behind. Skips one whose lost server came back: its last writes must not expire. */
 export async function readRefillable({ readAny }: Step): Promise<Refillable | undefined> {
   const found = await readAny();
   if (!hasRecord(found) || found.record.deleting || found.record.transfers?.move?.hasReturned) {
@@ -94,7 +94,7 @@ export async function commitRefill(
   const found = { ...old, exists: false };
   const roles = await ownRoles(session, key);
   const extensions = await grantInside(session, found, incoming.name, roles);
-  // The name tells the time of the data, but the window starts now.
+  // A window counts from the time in the name, which is that of the move. Adding the time since then starts it now.
   const leftAt = Date.parse(left.time);
   const kept = {
     name: siblingPrefix(key, "replaced") + leftAt,
