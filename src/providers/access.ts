@@ -7,8 +7,6 @@ import { uriSchemeOf } from "../api/engines.ts";
 import type { SslMode } from "../api/server_list.ts";
 import type { Access } from "../api/users.ts";
 
-export { SSL_MODES, type SslMode } from "../api/server_list.ts";
-
 /**
  * Identifies a login (a role or account on a database server) of one database. Each user has two, and with
  * `spec.rotation.overlap` each rotation switches to the other, so that the old credentials keep working.

@@ -4,6 +4,7 @@
  * @module
  */
 import { LRUCache } from "lru-cache";
+import type { ServerAddress } from "../../api/server_list.ts";
 import { type Clock, NOW } from "../../util/clock.ts";
 import { printable } from "../classify.ts";
 import { type Database, ProviderError, type SessionCount, type UnreadableDatabase } from "../provider.ts";
@@ -15,7 +16,6 @@ import type { LostRecords } from "../sql/lost_records.ts";
 import { type DatabaseId, DEFAULT_PREFIX } from "../sql/names.ts";
 import { cannotRead, parseRecord, unreadableRecord } from "../sql/record.ts";
 import { askToRun, SqlServer, type SqlServerInfo } from "../sql/servers.ts";
-import type { ServerAddress } from "../sql/server_list.ts";
 import { requiresTls } from "../sql/tls.ts";
 import type { UsernameParameters } from "../sql/usernames.ts";
 import { checkServer, parseVersion } from "./checks.ts";

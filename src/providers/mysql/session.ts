@@ -9,11 +9,11 @@
 import { connect, type Socket } from "node:net";
 import { abortable } from "@std/async";
 import type { createPool, Pool, PoolConnection, SslOptions } from "mysql2/promise";
+import type { ServerAddress } from "../../api/server_list.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { type LoginCredentials, ProviderError } from "../provider.ts";
 import { type Call, IDLE_SECONDS, POOL_IDLE_MS, POOL_SIZE, statementMs } from "../sql/call.ts";
 import type { KeptConnection } from "../sql/kept_connection.ts";
-import type { ServerAddress } from "../sql/server_list.ts";
 import { tlsOptions } from "../sql/tls.ts";
 import { type ERRORS, isError, isStatementError } from "./errors.ts";
 

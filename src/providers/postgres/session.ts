@@ -11,6 +11,7 @@ import type { Client, ClientConfig, Pool, PoolClient } from "pg";
 import { hash } from "node:crypto";
 import { LRUCache } from "lru-cache";
 import { abortable } from "@std/async";
+import type { ServerAddress } from "../../api/server_list.ts";
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { withDeadline } from "../../util/wait.ts";
@@ -18,7 +19,6 @@ import { type LoginCredentials, ProviderError } from "../provider.ts";
 import { type Call, IDLE_SECONDS, POOL_IDLE_MS, POOL_SIZE, statementMs } from "../sql/call.ts";
 import { KeptConnection } from "../sql/kept_connection.ts";
 import { asTenantError, isStatementError, sqlState } from "./errors.ts";
-import type { ServerAddress } from "../sql/server_list.ts";
 import { tlsOptions } from "../sql/tls.ts";
 import { identifier, STORE, STORES } from "./statements.ts";
 

@@ -4,9 +4,8 @@
  * @module
  */
 import * as z from "zod";
-import { IDENTITY, isEndpoint, isHost, isPort, serversIn } from "../../api/server_list.ts";
+import { IDENTITY, isEndpoint, isHost, isPort, serversIn, SSL_MODES } from "../../api/server_list.ts";
 import { ClassError, type ClassRequest } from "../definition.ts";
-import { SSL_MODES } from "../provider.ts";
 import type { ServerListOptions } from "./server_list.ts";
 
 /** The class parameter that limits the connections to each database. */

@@ -9,11 +9,11 @@
  *
  * @module
  */
+import type { ServerAddress } from "../../api/server_list.ts";
 import type { Clock } from "../../util/clock.ts";
 import { Semaphore } from "../../util/semaphore.ts";
 import { sleep, withDeadline } from "../../util/wait.ts";
 import { Call, POOL_IDLE_MS } from "./call.ts";
-import type { ServerAddress } from "./server_list.ts";
 
 /** The time between two logins that check whether the server is shutting down. */
 const WATCH_MS = 4_000;

@@ -13,8 +13,6 @@ import {
 import type { Clock } from "../../util/clock.ts";
 import { readConfigFile } from "../files.ts";
 
-export type { ServerAddress, UrlFormat };
-
 /** Where the server list comes from. */
 export interface ServerListOptions {
   readonly clock: Clock;

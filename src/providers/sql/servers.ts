@@ -5,6 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { budgetOf, sharesProblem } from "../../api/connections.ts";
+import type { ServerAddress, SslMode, UrlFormat } from "../../api/server_list.ts";
 import { hostOf, isLoopback } from "../../util/address.ts";
 import { type Clock, LONG_AGO } from "../../util/clock.ts";
 import { sentence } from "../../util/text.ts";
@@ -21,20 +22,13 @@ import {
   type ServerLoad,
   serverOf,
   type ServerStatus,
-  type SslMode,
 } from "../provider.ts";
 import { Call, POOL_SIZE, statementMs } from "./call.ts";
 import { EndpointCheck, type Knock } from "./endpoint_check.ts";
 import { describeLoss, type LostRecords, refuseEmptyUndo } from "./lost_records.ts";
 import { formatId } from "./names.ts";
 import { compareMajor, fits, mayStandIn, noServer, type Release, type WantedRelease } from "./releases.ts";
-import {
-  readServerList,
-  type ServerAddress,
-  type ServerListOptions,
-  type UrlFormat,
-  whitespaceHint,
-} from "./server_list.ts";
+import { readServerList, type ServerListOptions, whitespaceHint } from "./server_list.ts";
 import { isInsecure } from "./tls.ts";
 
 /** A server whose probe takes at least this many milliseconds to fail counts as hanging. */

@@ -4,9 +4,8 @@
  * @module
  */
 import { checkServerIdentity, type ConnectionOptions, type DetailedPeerCertificate } from "node:tls";
+import type { ServerAddress, SslMode } from "../../api/server_list.ts";
 import { hostOf, isLoopback } from "../../util/address.ts";
-import type { SslMode } from "../provider.ts";
-import type { ServerAddress } from "./server_list.ts";
 
 /** The DER encoding of the version field of an X.509 version 3 certificate. */
 const VERSION_3 = [0xa0, 3, 2, 1, 2];

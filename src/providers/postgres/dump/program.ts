@@ -8,8 +8,8 @@
  * @module
  */
 import { rootCertificates } from "node:tls";
+import type { ServerAddress } from "../../../api/server_list.ts";
 import type { LoginCredentials, TransferProgram } from "../../provider.ts";
-import type { ServerAddress } from "../../sql/server_list.ts";
 import { effectiveMode, isVerified } from "../../sql/tls.ts";
 import { identifier } from "../statements.ts";
 import { encodeGrantees, LIST_GRANTS, REPEAT_GRANTS } from "./grants.ts";

@@ -3,9 +3,9 @@
  *
  * @module
  */
+import type { ServerAddress } from "../../../api/server_list.ts";
 import { ProviderError } from "../../provider.ts";
 import { askToRun, type Findings } from "../../sql/servers.ts";
-import type { ServerAddress } from "../../sql/server_list.ts";
 import { isStatementError } from "../errors.ts";
 import type { Session } from "../session.ts";
 import { type Locale, localeOf } from "../settings.ts";

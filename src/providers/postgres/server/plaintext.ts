@@ -5,10 +5,10 @@
  * @module
  */
 import { connect } from "node:net";
+import type { ServerAddress } from "../../../api/server_list.ts";
 import { type Clock, NOW } from "../../../util/clock.ts";
 import { withDeadline } from "../../../util/wait.ts";
 import type { Call } from "../../sql/call.ts";
-import type { ServerAddress } from "../../sql/server_list.ts";
 
 /** A StartupMessage (length 51, protocol 3.0) for a role that, like a tenant's, no rule names. */
 const STARTUP = "\0\0\0\x33\0\x03\0\0user\0edb_tls_check\0database\0edb_tls_check\0\0";

@@ -4,6 +4,7 @@
  * @module
  */
 import { connect } from "node:net";
+import type { ServerAddress } from "../../../api/server_list.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { Semaphore } from "../../../util/semaphore.ts";
 import { mutates } from "../../classify.ts";
@@ -35,7 +36,6 @@ import {
   serverInfoSql,
 } from "../catalog/rows.ts";
 import { type Findings, SqlServer, type SqlServerInfo } from "../../sql/servers.ts";
-import type { ServerAddress } from "../../sql/server_list.ts";
 import { requiresTls } from "../../sql/tls.ts";
 import { PlaintextCheck } from "./plaintext.ts";
 import type { UsernameParameters } from "../../sql/usernames.ts";
