@@ -252,6 +252,17 @@ pointsTest("a deletion without a window keeps replaced data that a move has left
   assertEquals(rig.transfers.storage.read(old).replaced.length, 1);
 });
 
+pointsTest("a deletion keeps replaced data that a move has left without an expiry", async (rig) => {
+  await rig.command(restore, "--from=source");
+  rig.edit({ deletionProtection: true });
+  await rig.world.run(MINUTE);
+  const old = await rig.move();
+  rig.edit({ deletionProtection: false, recoveryWindow: "0s" });
+  await rig.world.delete("orders");
+  await rig.world.run(HOUR);
+  assertEquals(rig.transfers.storage.read(old).replaced.length, 1);
+});
+
 pointsTest("an old database keeps a namesake from starting empty, until that is asked for", async (rig) => {
   const { world } = rig;
   const hasRow = rig.mark();
