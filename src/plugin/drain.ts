@@ -11,16 +11,15 @@ import { copyRequestOf } from "../api/copy_request.ts";
 import { isOpen } from "../api/transfer.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { messageOf } from "../util/text.ts";
-import { sleep } from "../util/wait.ts";
 import { namedServer } from "./admin/named_server.ts";
 import type { Invocation } from "./arguments.ts";
 import { forResource } from "./batch.ts";
 import { KubectlFailed } from "./kubectl.ts";
 import { finishMove, type StartedMove, startMove } from "./move.ts";
+import { poll } from "./poll.ts";
 import { withoutResource } from "./remaining.ts";
 import { nameOf } from "./resource.ts";
 import { kubectlCommand } from "./shell.ts";
-import { SilenceNotice } from "./silence.ts";
 import { isBusy } from "./transfer_status.ts";
 
 const STOPPED = "The drain starts no further move. To continue it, repeat the command.";
@@ -49,7 +48,11 @@ export async function drain(invocation: Invocation): Promise<number> {
     if (hasFailed) break;
   }
 
-  const server = await awaitList(invocation, readServer);
+  const server = await poll(invocation, {
+    read: readServer,
+    isDone: ({ held, reachable }) => held !== undefined || !reachable,
+    limitMs: LIST_TIMEOUT_MS,
+  });
   const all = await kubectl.listAll();
   const remaining = all.filter(isOnServer);
   const untried = hasFailed ? "It was not tried, because an earlier move failed." : "It is new. Drain again.";
@@ -62,22 +65,6 @@ export async function drain(invocation: Invocation): Promise<number> {
   for (const name of remaining.map(nameOf)) print(`  ${name}: ${reasons.get(name) ?? untried}`);
   const hasOtherData = reportOthers(invocation, server, all);
   return hasFailed || remaining.length > 0 || hasOtherData ? 1 : 0;
-}
-
-/** Returns the server once the class lists its databases, or when that cannot be expected any more. */
-async function awaitList(
-  invocation: Invocation,
-  readServer: () => Promise<ClassServer>,
-): Promise<ClassServer> {
-  const { clock } = invocation;
-  const silence = new SilenceNotice(invocation, undefined);
-  const deadline = clock.monotonic() + LIST_TIMEOUT_MS;
-  while (true) {
-    const server = await readServer();
-    if (server.held !== undefined || !server.reachable || clock.monotonic() >= deadline) return server;
-    silence.observe(server.held);
-    await sleep(clock, 1_000);
-  }
 }
 
 /** Names the databases that no resource uses. Returns whether the server may have the only copy of one's data. */

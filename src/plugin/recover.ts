@@ -11,15 +11,14 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import { alignColumns } from "../util/columns.ts";
 import { formatDuration } from "../util/format_duration.ts";
 import { messageOf } from "../util/text.ts";
-import { sleep } from "../util/wait.ts";
 import type { Invocation } from "./arguments.ts";
 import { forResource } from "./batch.ts";
 import { chosenData } from "./chosen_data.ts";
+import { poll } from "./poll.ts";
 import { confirm } from "./programs.ts";
 import { followRecovery, previewRecovery, recoverOne, runningPoint } from "./recovery.ts";
 import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "./resource.ts";
 import { kubectlCommand } from "./shell.ts";
-import { SilenceNotice } from "./silence.ts";
 import { outageOf } from "./transfer_status.ts";
 
 const STOPPED = "No further recovery starts. To continue, repeat the command.";
@@ -108,17 +107,16 @@ function isPending(resource: ExternalDatabase): boolean {
 
 /** An operator that has just started must first read the servers and the bucket. */
 async function listOnceDecided(invocation: Invocation): Promise<ExternalDatabase[]> {
-  const { clock, timeoutMs, print } = invocation;
-  const deadline = clock.monotonic() + Math.min(timeoutMs, DECISION_TIMEOUT_MS);
-  let listed = await list(invocation);
-  if (listed.undecided.length > 0) print("Waiting for the operator to check the class's resources.");
-  const silence = new SilenceNotice(invocation, listed.undecided.length);
-  while (listed.undecided.length > 0 && clock.monotonic() < deadline) {
-    await sleep(clock, 1_000);
-    listed = await list(invocation);
-    silence.observe(listed.undecided.length);
-  }
-  return listed.resources;
+  const read = () => list(invocation);
+  const first = await read();
+  if (first.undecided.length === 0) return first.resources;
+  invocation.print("Waiting for the operator to check the class's resources.");
+  const { resources } = await poll(invocation, {
+    read,
+    isDone: ({ undecided }) => undecided.length === 0,
+    limitMs: DECISION_TIMEOUT_MS,
+  });
+  return resources;
 }
 
 function chosenPoint(resource: ExternalDatabase): string | undefined {
@@ -127,9 +125,13 @@ function chosenPoint(resource: ExternalDatabase): string | undefined {
 
 function printPlan({ clock, print }: Invocation, lost: readonly ExternalDatabase[]): void {
   if (lost.length === 0) {
-    return print(
-      'A server that has failed counts as lost only after "kubectl edb server remove" with --lost.',
+    print(
+      "The operator may not notice a failure until its next poll. If a server has just failed, repeat the command later.",
     );
+    print(
+      'A server that stays unreachable counts as lost only after "kubectl edb server remove" with --lost.',
+    );
+    return;
   }
   const rows = lost.map((resource) => {
     const name = chosenPoint(resource);

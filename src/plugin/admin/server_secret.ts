@@ -15,12 +15,9 @@ import {
 } from "../../api/server_list.ts";
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import { formatDuration } from "../../util/format_duration.ts";
-import { sleep } from "../../util/wait.ts";
 import type { Invocation } from "../arguments.ts";
-import { SilenceNotice } from "../silence.ts";
+import { poll } from "../poll.ts";
 import { managingTool } from "./managing_tool.ts";
-
-const POLL_MS = 500;
 
 /** A server in the Secret, with the identity that the class reports for it. */
 export interface ListedServer extends ServerAddress {
@@ -157,22 +154,13 @@ export async function awaitCheck(
   secret: StoredSecret,
   isComplete: (status: ClassStatus) => boolean = () => true,
 ): Promise<ClassStatus> {
-  const { kubectl, name, clock, timeoutMs } = invocation;
-  const deadline = clock.monotonic() + timeoutMs;
-  let silence: SilenceNotice | undefined;
-  while (true) {
-    const { status = {} } = await kubectl.databaseClass(name);
-    if (hasChecked(status, secret) && isComplete(status)) return status;
-    silence ??= new SilenceNotice(invocation, status);
-    silence.observe(status);
-    if (clock.monotonic() >= deadline) {
-      throw new Error(
-        `Timed out after ${
-          formatDuration(timeoutMs)
-        }. The operator has not checked the servers, and any change ` +
-          `stays in the Secret. Make sure that the operator runs, and check "kubectl edb server list ${name}".`,
-      );
-    }
-    await sleep(clock, POLL_MS);
-  }
+  const { kubectl, name, timeoutMs } = invocation;
+  const read = async () => (await kubectl.databaseClass(name)).status ?? {};
+  const isDone = (status: ClassStatus) => hasChecked(status, secret) && isComplete(status);
+  const status = await poll(invocation, { read, isDone });
+  if (isDone(status)) return status;
+  throw new Error(
+    `Timed out after ${formatDuration(timeoutMs)}. The operator has not checked the servers, and any ` +
+      `change stays in the Secret. Make sure that the operator runs, and check "kubectl edb server list ${name}".`,
+  );
 }

@@ -4,7 +4,7 @@ import { backup } from "../../../src/plugin/backup.ts";
 import { cancel } from "../../../src/plugin/cancel.ts";
 import { copy } from "../../../src/plugin/copy.ts";
 import { move } from "../../../src/plugin/move.ts";
-import { reconcile } from "../../../src/plugin/requests.ts";
+import { reconcile, rotate } from "../../../src/plugin/requests.ts";
 import { restore } from "../../../src/plugin/restore.ts";
 import { status } from "../../../src/plugin/status.ts";
 import { MINUTE } from "../../support/fleet.ts";
@@ -97,12 +97,12 @@ backupTest(
   },
 );
 
-for (const command of [backup, copy, move, reconcile, restore]) {
+for (const command of [backup, copy, move, reconcile, restore, rotate]) {
   backupTest(
     `${command.name} says once that nothing has answered while no operator runs`,
     {},
     async (rig) => {
-      await rig.backedUp();
+      await rig.backedUp("orders", { connectionSecretRef: {} });
       rig.process.crash();
       const args = command === restore ? `orders ${LATEST}` : "orders";
       const lines: string[] = [];

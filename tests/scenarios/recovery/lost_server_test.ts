@@ -3,11 +3,13 @@
  *
  * @module
  */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
+import { recover } from "../../../src/plugin/recover.ts";
 import { withoutResource } from "../../../src/plugin/remaining.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { runPlugin } from "../../support/plugin.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { lossTest } from "./loss_rig.ts";
@@ -179,4 +181,22 @@ lossTest("a lost database's last backup stays until a new one is verified", asyn
   rig.jobs.fate = () => ["succeeds", 2_000];
   await rig.skip(8 * DAY);
   assert(!rig.stored().includes(backup));
+});
+
+lossTest("recover, run before the operator has noticed the loss, works when it is repeated", async (rig) => {
+  const run = () => runPlugin(rig.world, recover, "gold --yes", [], rig.classes);
+  rig.server(rig.status().providerId!).lose();
+  assertStringIncludes(await run(), "repeat the command");
+  assertEquals(rig.status().transfer, undefined);
+  await rig.waits();
+  await run();
+  assertEquals(rig.status().transfer?.phase, "Complete");
+});
+
+lossTest("recover says once that nothing has answered while no operator runs", async (rig) => {
+  rig.process.crash();
+  rig.create("unseen");
+  const output = await runPlugin(rig.world, recover, "gold --yes", [], rig.classes);
+  assertEquals(output.match(/^Nothing has answered/gm)?.length, 1);
+  assertStringIncludes(output, "default/unseen");
 });
