@@ -271,7 +271,9 @@ function nameOperands(verb: Command["verb"], given: readonly string[]) {
   const expected = OPERANDS[verb] ?? ["NAME"];
   if (given.length > expected.length || expected.some((each, n) => !given[n] && !each.startsWith("["))) {
     throw usageError(
-      `${verb} takes ${expected[0] === "NAME" ? "the name of one ExternalDatabase" : expected.join(" ")}`,
+      expected[0] === "NAME"
+        ? `${verb} takes the name of one ExternalDatabase`
+        : `${verb} takes ${expected.join(" ")}. "kubectl get edbclass" lists the classes`,
     );
   }
   const named = (operand: string) => given[expected.findIndex((each) => each.includes(operand))];

@@ -111,7 +111,8 @@ export async function parseCommandLine(
   const toOptions = (values: StartFlags) => toStartOptions(values, options);
   define("start", "run the operator against a cluster", START_FLAGS, toOptions);
   define("demo", "run the operator locally with an embedded Kubernetes API and sample databases", DEMO_FLAGS)
-    .addHelpText("after", DEMO_TOOLS_HELP);
+    .addHelpText("after", DEMO_TOOLS_HELP)
+    .showHelpAfterError(`Run demo --help to see the flags.\n${DEMO_TOOLS_HELP}`);
   define("cloud", "serve a mock cloud API for --provider http", CLOUD_FLAGS);
   define("statechart", "print the operator's statechart", STATECHART_FLAGS);
 

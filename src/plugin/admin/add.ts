@@ -80,8 +80,10 @@ function obstacleIn({ servers = [], conditions }: ClassStatus, address: string):
   if (server === undefined || ready?.reason === "CredentialsMissing") {
     return ready?.message ?? "The class does not list it";
   }
-  const isClone = servers.some((each) =>
+  if (!server.reachable || server.message === undefined) return server.message;
+  const twin = servers.find((each) =>
     each !== server && each.identity === server.identity && each.message !== undefined
   );
-  return !server.reachable || isClone ? server.message : undefined;
+  return twin &&
+    `${address} has the identity of ${twin.address}, which is already listed. It is the same server or a clone of it`;
 }

@@ -73,7 +73,7 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
     await refused("server add production", "one line", `${url}\n${url}`);
     await refused("server add production", "ca.crt", `${url}?sslmode=verify-ca`);
     const identity = (await cluster.get("orders"))!.status!.providerId!.split("/")[0];
-    await refused("server add production", "two primaries", `${url}?identity=${identity}`);
+    await refused("server add production", `the identity of ${one}`, `${url}?identity=${identity}`);
   });
   await step("a terminal does not show the URL, and a concurrent change is not overwritten", async () => {
     const edited = { ...initial, servers: `${initial.servers}# Theirs\n` };
