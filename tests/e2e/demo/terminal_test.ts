@@ -56,13 +56,8 @@ async function follow(terminal: Terminal, markdown: string): Promise<void> {
 async function followTutorial(first: Terminal): Promise<void> {
   await using terminal = await first.openSecond();
   await succeeds(terminal, `${SKIP_NPX}; ${HIDE_KUBECTL}`);
-  const [start, ...rest] = (await read("docs/tutorials/first-database.md")).split("\n## ").slice(1);
-  await follow(terminal, start!);
-  // Samples can be on the lost server too. A person types slowly enough for their first backups.
-  for (const name of ["inventory", "analytics"]) {
-    await succeeds(terminal, `kubectl wait --for=condition=BackedUp edb/${name} --timeout=240s`);
-  }
-  await follow(terminal, rest.join("\n"));
+  const [_introduction, ...sections] = (await read("docs/tutorials/first-database.md")).split("\n## ");
+  await follow(terminal, sections.join("\n"));
 
   await succeeds(terminal, "kubectl wait --for=condition=Ready edb/my-database --timeout=120s");
   await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);

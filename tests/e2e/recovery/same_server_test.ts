@@ -47,6 +47,8 @@ Deno.test("a backup", async (t) => {
     const secret = { ...await site.secret("shop/app"), port: `${home.port}` };
     await site.list([home]);
     await site.awaitsRecovery("shop");
+    const { stderr } = await site.rig.shell(`kubectl edb connect shop -n ${ns.name} -- -c SELECT`);
+    assertStringIncludes(stderr, "kubectl edb restore shop");
 
     const databases = async () => (await leftovers(home)).filter((each) => each.startsWith("database"));
     const before = await databases();
@@ -104,4 +106,34 @@ Deno.test("a backup", async (t) => {
     await assertRows([1]);
     assertEquals(await site.query("shop", "TABLE units"), []);
   });
+});
+
+Deno.test("a retained database with 300 tables is recovered beside its old one, which never expires", async () => {
+  await using stack = new AsyncDisposableStack();
+  const site = await startSite(stack);
+  const { ns, rig: { to: home } } = site;
+  const tables = Array.from({ length: 300 }, (_, n) => `t${n}`);
+  const inEach = (statement: string, separator = "; ") =>
+    tables.map((table) => statement.replace("#", table)).join(separator);
+  const rows = async () => (await site.query("shop/late", inEach("TABLE #", " UNION ALL "))).length;
+
+  await ns.provision("shop", { ...SHOP, deletionPolicy: "Retain" });
+  await site.query("shop", inEach("CREATE TABLE # (id serial PRIMARY KEY)"));
+  const insert = () => site.query("shop/app", inEach("INSERT INTO # DEFAULT VALUES"));
+  await insert();
+  const twin = stack.use(await newServer(18));
+  await site.rig.configure(undefined, {}, [home, twin]);
+  await site.edb("move shop --yes");
+  await insert();
+  await site.list([home, twin]);
+  await ns.reaches("shop", "BackedUp", "True");
+  await site.list([home]);
+  await site.awaitsRecovery("shop");
+
+  await site.edb("recover shared --yes");
+  await insert();
+  assertEquals(await rows(), 900);
+  assertEquals((await ns.get("shop"))!.status!.replaced?.map(({ purgeAt }) => purgeAt), [undefined]);
+  await site.edb("restore shop --undo --yes");
+  assertEquals(await rows(), 300);
 });
