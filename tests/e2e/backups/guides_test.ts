@@ -1,23 +1,23 @@
-/** Follows both guides to backups, with MinIO, PostgreSQL and an operator in this process. @module */
-import { tmpdir } from "node:os";
+/** Follows both guides to backups, with real servers. The developer has only the role `edit`. @module */
 import { dirname } from "node:path";
 import { assert, assertEquals } from "@std/assert";
 import type { ExternalDatabaseClass } from "../../../src/api/class_schema.ts";
-import type { ExternalDatabase, ExternalDatabaseStatus } from "../../../src/api/schema.ts";
-import { LocalJobs } from "../../../src/kube/local_jobs/jobs.ts";
-import { systemClock } from "../../../src/util/clock.ts";
+import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { eventually } from "../../support/eventually.ts";
+import { startOperator } from "../../support/operator_process.ts";
 import { tempDirectory } from "../../unit/cli/support.ts";
-import { DATABASES, startOperator } from "../dashboard/operator.ts";
 import { Reader } from "../docs/reader.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
-import { CLASSES, SECRETS } from "../providers/cluster.ts";
-import { findBinary } from "../support/kube.ts";
-import { CLIENTS_PATH, INSTALLATIONS } from "../support/local_jobs.ts";
+import { installCrd } from "../support/crd.ts";
+import { applyAll, renderRbac } from "../support/helm.ts";
+import { startKube } from "../support/kube.ts";
+import { INSTALLATIONS, operatorJobs } from "../support/local_jobs.ts";
+import { classManifest, Namespace } from "../support/namespace.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { startS3 } from "../support/s3.ts";
 import { inOrder } from "../support/steps.ts";
+import { addTenants } from "../support/tenants.ts";
 
 const SET_UP = "docs/tasks/administrator/set-up-backups.md";
 const USE = "docs/tasks/developer/use-backups.md";
@@ -28,20 +28,24 @@ Deno.test("the guides to backups work", async (t) => {
   const step = inOrder(t);
   await using stack = new AsyncDisposableStack();
   const use = <T extends AsyncDisposable>(started: Promise<T>) => started.then((each) => stack.use(each));
-  const [server, s3, { path: directory }] = await Promise.all([
+  const [kube, server, s3, { path: directory }] = await Promise.all([
+    use(startKube()),
     use(newServer(17)),
     use(startS3()),
     use(tempDirectory()),
   ]);
-  const jobs = stack.use(
-    new LocalJobs({ clock: systemClock, searchPath: CLIENTS_PATH, temporaryFolder: tmpdir() }),
+  await installCrd(kube);
+  await applyAll(kube, (await renderRbac()).filter(({ kind }) => kind === "ClusterRole"));
+  const jobs = operatorJobs(kube.dir);
+  stack.use(
+    startOperator(kube.kubeconfig, [jobs.flag, "--poll-interval=10s", "--leader-elect=false"], jobs.launch),
   );
-  const { kube, kubeconfig } = await use(startOperator(jobs, {}));
+  const ns = new Namespace(kube, "default");
   const bucket = await s3.newBucket();
   const env = {
     ...shellEnv(
       await installPlugin(directory),
-      dirname(await findBinary("kubectl")),
+      dirname(kube.kubectlBin),
       `${INSTALLATIONS}/17/bin`,
     ),
     ...bucket.secret,
@@ -49,16 +53,14 @@ Deno.test("the guides to backups work", async (t) => {
     AWS_REGION: "us-east-1",
     KEY_FILE: `${server.dir}/backups.key`,
     BUCKET: bucket.name,
-    KUBECONFIG: kubeconfig,
+    KUBECONFIG: kube.kubeconfig,
   };
   const reader = new Reader(
     { directory, env },
     (text) => text.replaceAll("externaldatabase-system", "default"),
   );
-  const create = (path: string, kind: string, name: string, spec: object) =>
-    kube("POST", path, { apiVersion: "crd.my.domain/v1", kind, metadata: { name }, spec });
-  const statusOf = async (name: string) =>
-    (await kube<ExternalDatabase>("GET", `${DATABASES}/${name}`))!.status ?? {};
+  const developer = reader.withKubeconfig(await addTenants(kube, ns.name));
+  const statusOf = async (name: string) => (await ns.get(name))!.status ?? {};
   const settles = (name: string, holds: (status: ExternalDatabaseStatus) => boolean | undefined) =>
     until(`${name}: ${holds}`, async () => {
       const status = await statusOf(name);
@@ -66,28 +68,16 @@ Deno.test("the guides to backups work", async (t) => {
     });
   const isVerified = ({ backups }: ExternalDatabaseStatus) => backups?.some(({ verifiedAt }) => verifiedAt);
   const removalAdvice = async () => {
-    const { status } = (await kube<ExternalDatabaseClass>("GET", `${CLASSES}/postgres`))!;
+    const { status }: ExternalDatabaseClass = JSON.parse(await ns.kubectl("get edbclass postgres -o json"));
     return status?.conditions?.find(({ type }) => type === "BackupsReady")?.message.match(/"(aws .*)"/)?.[1];
   };
 
-  const data = { servers: btoa(server.urlOf(OPERATOR)) };
-  await kube("POST", SECRETS, { apiVersion: "v1", kind: "Secret", metadata: { name: "servers" }, data });
-  await create(CLASSES, "ExternalDatabaseClass", "postgres", {
-    provider: "postgres",
-    credentialsSecretRef: { name: "servers" },
-  });
-  for (const name of ["orders", "spare"]) {
-    await create(DATABASES, "ExternalDatabase", name, {
-      className: "postgres",
-      engine: "postgres",
-      version: "17",
-      sizeGb: 1,
-    });
-    await settles(
-      name,
-      ({ conditions }) => conditions?.some(({ type, status }) => type === "Ready" && status === "True"),
-    );
-  }
+  const secret = { namespace: ns.name, name: "servers" };
+  await applyAll(kube, [
+    { apiVersion: "v1", kind: "Secret", metadata: secret, stringData: { servers: server.urlOf(OPERATOR) } },
+    classManifest("postgres", { provider: "postgres", credentialsSecretRef: secret }),
+  ]);
+  for (const name of ["orders", "spare"]) await ns.provision(name, { className: "postgres", version: "17" });
   await reader.query("CREATE TABLE orders AS SELECT 1");
 
   await step("turn backups on, and rotate the key", async () => {
@@ -113,18 +103,18 @@ Deno.test("the guides to backups work", async (t) => {
   await step("take a backup and open it, and restore the one with the older key", async () => {
     const POINT = `backup/${(await statusOf("orders")).backups![0]!.id}`;
     await reader.query("ALTER TABLE orders ADD later int DEFAULT 2");
-    await reader.follow(USE, "Take a backup now");
-    await reader.follow(USE, "List the backups");
+    await developer.follow(USE, "Take a backup now");
+    await developer.follow(USE, "List the backups");
     await reader.query("DROP TABLE orders");
-    await reader.follow(USE, "Open a backup beside the database");
+    await developer.follow(USE, "Open a backup beside the database");
     assertEquals(await reader.query("TABLE orders", "orders-earlier"), "1|2");
-    await reader.follow(USE, "Restore a backup", { POINT });
+    await developer.follow(USE, "Restore a backup", { POINT });
     await reader.assertHasRow();
     await settles("orders", ({ backups }) => backups?.length === 3);
   });
 
   await step("turn backups off, and erase them", async () => {
-    await reader.follow(USE, "Turn backups off");
+    await developer.follow(USE, "Turn backups off");
     await settles("orders", ({ backups }) => backups?.every(({ purgeAt }) => purgeAt));
     await reader.follow(SET_UP, "Erase backups");
     await settles("orders", ({ backups }) => backups === undefined);
@@ -133,9 +123,9 @@ Deno.test("the guides to backups work", async (t) => {
 
   await step("remove unclaimed backups as the class advises", async () => {
     const database = await reader.secret("spare-connection", "database");
-    await kube("PATCH", `${DATABASES}/spare`, { spec: { deletionPolicy: "Retain" } });
-    await kube("DELETE", `${DATABASES}/spare`);
-    await until("the resource is gone", async () => await kube("GET", `${DATABASES}/spare`) === undefined);
+    await ns.patch("spare", { spec: { deletionPolicy: "Retain" } });
+    await ns.delete("spare");
+    await ns.gone("spare");
     await sql(server, `DROP DATABASE ${database} WITH (FORCE)`);
     await until("the advice", async () => await removalAdvice() !== undefined);
     await reader.follow(SET_UP, "Remove unclaimed backups");

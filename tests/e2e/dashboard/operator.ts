@@ -29,8 +29,8 @@ const SPECS = {
 /** The API path of the resources in the `default` namespace. */
 export const DATABASES = "/apis/crd.my.domain/v1/namespaces/default/externaldatabases";
 
-/** Starts the operator with simulated databases, by default three, and waits until they are Ready. */
-export async function startOperator(jobs?: Jobs, specs: Record<string, object> = SPECS) {
+/** Starts the operator with three simulated databases, and waits until they are Ready. */
+export async function startOperator(jobs?: Jobs) {
   const cluster = await TestCluster.open();
   const stop = new AbortController();
   const cloud = new SimulatedCloud({ clock, random, provisionMs: 500, modifyMs: 3_000, account: "demo" });
@@ -64,7 +64,7 @@ export async function startOperator(jobs?: Jobs, specs: Record<string, object> =
   const [url, { supervisor }] = await listening.promise;
   const get = async (path: string) => await (await fetch(`${url}${path}`)).json();
   await Promise.all(
-    Object.entries(specs).map(([name, spec]) =>
+    Object.entries(SPECS).map(([name, spec]) =>
       cluster.create(name, { ...spec, connectionSecretRef: undefined })
     ),
   );
