@@ -7,7 +7,7 @@ import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import type { CreateRequest, Source, Target, TransferRef } from "../../../src/providers/provider.ts";
-import { CALL } from "../../support/provider_calls.ts";
+import { CALL, retryUntil } from "../../support/provider_calls.ts";
 import { runJob } from "../support/local_jobs.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { requestFor } from "./support.ts";
@@ -74,8 +74,13 @@ export async function newCopy(
     /** Closes the copy, and deletes the target. */
     async [Symbol.asyncDispose]() {
       await steps.close();
-      await provider.delete(id, CALL);
+      await deleteLarge(provider, id);
     },
   };
   return steps;
+}
+
+/** Removing the files of thousands of tables can outlast a statement's timeout. Like the operator, this then tries again. */
+export async function deleteLarge(provider: PostgresProvider, id: string): Promise<void> {
+  await retryUntil(() => provider.delete(id, CALL), () => true);
 }

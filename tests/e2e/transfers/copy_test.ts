@@ -7,7 +7,7 @@ import { LONG } from "../../support/long.ts";
 import { dropImport } from "../support/imports.ts";
 import { runJob } from "../support/local_jobs.ts";
 import type { PostgresServer } from "../support/postgres.ts";
-import { COPY_PASSWORD, newCopy } from "../postgres/copies.ts";
+import { COPY_PASSWORD, deleteLarge, newCopy } from "../postgres/copies.ts";
 import { PROFILES, startProfile } from "../postgres/profiles.ts";
 import { OPERATOR, providerOn, sql } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
@@ -23,7 +23,7 @@ function withSource(
     const source = await newTenant(server, provider);
     await body(server, provider, source);
     assertEquals(await sql(server, "SELECT rolname FROM pg_roles WHERE rolname ~ '^db_copy__'"), []);
-    await provider.delete(source.id, CALL);
+    await deleteLarge(provider, source.id);
   }, [15]);
 }
 

@@ -1,11 +1,12 @@
 /** Transfers of a database in which a superuser has installed an extension that only monitors it. @module */
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { TAG } from "../../../src/api/constants.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
 import { advisedSql } from "../move/rig.ts";
 import { newCopy } from "../postgres/copies.ts";
 import { newMove } from "../postgres/moves.ts";
 import { type Live, restoring } from "../postgres/restores.ts";
-import { newServer, OPERATOR, providerOn, sql, withStore } from "../postgres/support.ts";
+import { newServer, OPERATOR, providerOn, requestFor, sql, withStore } from "../postgres/support.ts";
 import { newTenant, onSharedServer } from "../postgres/tenants.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 
@@ -52,7 +53,12 @@ Deno.test("a copy, a restore and a move leave out pg_stat_statements and pgaudit
 onSharedServer("pg_stat_statements is not left out if something depends on it", async (server, provider) => {
   await using db = restoring(server, provider, await newTenant(server, provider));
   await db.admin(INSTALL);
-  await using copy = await newCopy(server, provider, db);
+  // PostgreSQL 14 copies only within a namespace.
+  const { tags, clientToken } = requestFor(server);
+  await using copy = await newCopy(server, provider, db, {
+    clientToken,
+    tags: { ...tags, [TAG.namespace]: "shop" },
+  });
   for (
     const [create, drop] of [
       ["CREATE VIEW slow AS SELECT query FROM pg_stat_statements", "DROP VIEW slow"],
