@@ -43,7 +43,8 @@ export async function recover(invocation: Invocation): Promise<number> {
   if (unusable !== undefined) {
     throw new Error(`The class ${className} has no usable server. ${unusable.message}`);
   }
-  const lost = (await listOnceDecided(invocation)).filter(isLost);
+  const before = await listOnceDecided(invocation);
+  const lost = before.resources.filter(isLost);
   const planned = lost.filter((each) => chosenPoint(each) !== undefined);
   const width = REQUESTS_PER_SERVER * Math.max(1, servers.length);
   printPlan(invocation, lost);
@@ -65,8 +66,9 @@ export async function recover(invocation: Invocation): Promise<number> {
     await recoverOne(each, resource, await chosenData(each, resource));
   });
 
+  // A quick recovery can end before the class's status shows its new server.
+  const { resources, undecided } = planned.length > 0 ? await listOnceDecided(invocation) : before;
   // A resource that waits for an unreachable server or for the bucket may turn out to be lost too.
-  const { resources, undecided } = await list(invocation);
   const remaining = resources.filter((each) =>
     failures.has(nameOf(each)) || isLost(each) || outageOf(each) !== undefined ||
     each.status?.providerId === undefined || undecided.includes(each)
@@ -88,8 +90,13 @@ export async function recover(invocation: Invocation): Promise<number> {
   return remaining.length === 0 ? 0 : 1;
 }
 
-/** Returns the class's resources, and those of them for which the operator has not yet said whether they are lost. */
-async function list({ kubectl, name }: Invocation) {
+/** A class's resources, and those of them for which the operator has not yet said whether they are lost. */
+interface Listing {
+  readonly resources: readonly ExternalDatabase[];
+  readonly undecided: readonly ExternalDatabase[];
+}
+
+async function list({ kubectl, name }: Invocation): Promise<Listing> {
   const { servers = [] } = (await kubectl.databaseClass(name)).status ?? {};
   const resources = (await kubectl.listAll()).filter((each) => {
     const className = each.status?.className ?? each.spec.className;
@@ -106,17 +113,16 @@ function isPending(resource: ExternalDatabase): boolean {
 }
 
 /** An operator that has just started must first read the servers and the bucket. */
-async function listOnceDecided(invocation: Invocation): Promise<ExternalDatabase[]> {
+async function listOnceDecided(invocation: Invocation): Promise<Listing> {
   const read = () => list(invocation);
   const first = await read();
-  if (first.undecided.length === 0) return first.resources;
+  if (first.undecided.length === 0) return first;
   invocation.print("Waiting for the operator to check the class's resources.");
-  const { resources } = await poll(invocation, {
+  return await poll(invocation, {
     read,
     isDone: ({ undecided }) => undecided.length === 0,
     limitMs: DECISION_TIMEOUT_MS,
   });
-  return resources;
 }
 
 function chosenPoint(resource: ExternalDatabase): string | undefined {

@@ -8,6 +8,7 @@ import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
 import { recover } from "../../../src/plugin/recover.ts";
 import { withoutResource } from "../../../src/plugin/remaining.ts";
+import { sleep } from "../../../src/util/wait.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
@@ -199,4 +200,20 @@ lossTest("recover says once that nothing has answered while no operator runs", a
   const output = await runPlugin(rig.world, recover, "gold --yes", [], rig.classes);
   assertEquals(output.match(/^Nothing has answered/gm)?.length, 1);
   assertStringIncludes(output, "default/unseen");
+});
+
+lossTest("recover succeeds although the class's status shows the new server late", async (rig) => {
+  const { world, classes } = rig;
+  rig.server("b").lose();
+  rig.server("c").cordoned = true;
+  await rig.lose();
+  const patchStatus = classes.patchStatus.bind(classes);
+  classes.patchStatus = async (...patch) => {
+    while (rig.status().transfer?.phase !== "Complete") await sleep(world.clock, 1_000);
+    await sleep(world.clock, 10_000);
+    return await patchStatus(...patch);
+  };
+  await rig.bringBack("b");
+  assertStringIncludes(await runPlugin(world, recover, "gold --yes", [], classes), "No resource");
+  assertEquals(rig.server(rig.status().providerId!).identity, "b");
 });
