@@ -243,7 +243,9 @@ export function nextAttemptAt(ctx: Context): number {
   const transfer = transferOf(ctx);
   const endedAt = fromWallTime(ctx, phaseTime(transfer));
   // A time in the future comes from a wrong clock, and must not delay the retry.
-  if (transfer.failures === 0 || endedAt > ctx.view.now || isRetryRequested(ctx.object)) return NOW;
+  if (transfer.failures === 0 || endedAt > ctx.view.now) return NOW;
+  // The status acknowledges a change only when the actor waits. Until then, it must not use up one attempt after another.
+  if (isRetryRequested(ctx.object) && ctx.backoff.resetAt > ctx.backoff.transferStepAt) return NOW;
   return endedAt + RETRY_MS * 3 ** (transfer.failures - 1);
 }
 

@@ -20,13 +20,16 @@ export async function complete(tenant: Tenant, intent: TransferIntent): Promise<
     const [askedAt, leader] = [Date.now(), await leaderOf(tenant.ns.kube)];
     const checked = await ask(tenant, intent);
     const isChecked = checked.phase === "Checked";
-    const { phase, message } = isChecked ? await ask(tenant, intent, checked.generation) : checked;
-    if (phase === "Complete") return;
+    const answer = isChecked ? await ask(tenant, intent, checked.generation) : checked;
+    if (answer.phase === "Complete") return;
     const isMove = intent.kind === "Move";
     // Only an accepted restore waits for a server that seems to be down.
     const since = isChecked && !isMove ? askedAt : askedAt - NOTICE_MS;
     const wasInterrupted = isMove && await leaderOf(tenant.ns.kube) !== leader;
-    assert(wasInterrupted || await lastServerStart(tenant) > since, `the request failed: ${message}`);
+    assert(
+      wasInterrupted || await lastServerStart(tenant) > since,
+      `the request failed: ${JSON.stringify(answer)}`,
+    );
     await delay(500);
   }
 }

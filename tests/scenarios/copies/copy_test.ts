@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClassSpec } from "../../../src/api/class_schema.ts";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
-import type { Database } from "../../../src/providers/provider.ts";
+import { type Database, ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { assertQuiet, databaseOf, MINUTE, provision } from "../../support/fleet.ts";
@@ -85,6 +85,18 @@ test("attempts stop after five failures, show the tool's error and resume on req
   world.cluster.annotate("default", "copy", { [ANNOTATION.reconcile]: "1" });
   await world.available("copy");
 });
+
+for (const change of ["an edit", "a reconcile"]) {
+  test(`${change} causes one early attempt, and does not use up the others`, async ({ world, transfers, copy }) => {
+    transfers.errors.set("open", new ProviderError("busy", "Not now"));
+    copy();
+    await world.reaches("copy", "Ready", "False/CopyFailed");
+    if (change === "an edit") world.cluster.edit("default", "copy", { driftPolicy: "Report" });
+    else world.cluster.annotate("default", "copy", { [ANNOTATION.reconcile]: "1" });
+    await world.run(5_000);
+    assertEquals(accepted(world.get("copy")!.status).failures, 2);
+  });
+}
 
 test("a failure that a fast clock recorded does not delay the next attempt", async ({ world, jobs, copy }) => {
   jobs.fate = () => [jobs.started === 0 ? "fails" : "succeeds", 4_000];
