@@ -68,6 +68,10 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
   }
 
   await cluster.create("orders");
+  await step("a command without a class says how to find one", async () => {
+    const [, advice] = /"(kubectl get .*?)"/.exec(await edb(1, "server list")) ?? [];
+    assertStringIncludes((await run("sh", ["-c", advice!], { env })).stdout, "production");
+  });
   await step("a server that would break the class is not added", async () => {
     await refused(`server add production ${url}`, "standard input");
     await refused("server add production", "one line", `${url}\n${url}`);
