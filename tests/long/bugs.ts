@@ -26,6 +26,7 @@ const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
 const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
 const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
 const LOST_CLUSTER = "tests/scenarios/recovery/lost_cluster_test.ts";
+const SAME_SERVER = "tests/e2e/recovery/same_server_test.ts";
 const POINTS = "tests/scenarios/copies/restore_points_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
 
@@ -892,5 +893,30 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/actor/operations/transfer/recovery.ts",
     edit: ["unread !== undefined", "false"],
     test: [LOST_SERVER, "every listed server"],
+  },
+  "a refill replaces a returned database": {
+    file: "src/providers/postgres/recovery/refill.ts",
+    edit: [" || found.record.transfers?.move?.hasReturned", ""],
+    test: [SAME_SERVER, "a returned database"],
+  },
+  "a refill counts the old database's window from its move": {
+    file: "src/providers/postgres/recovery/refill.ts",
+    edit: [" + Math.ceil((row.now.getTime() - leftAt) / 1_000)", ""],
+    test: [SAME_SERVER, "a backup"],
+  },
+  "a refill lets a retained old database expire": {
+    file: "src/providers/postgres/recovery/refill.ts",
+    edit: ["windowSeconds && windowSeconds +", "(windowSeconds ?? 3_600) +"],
+    test: [SAME_SERVER, "a retained database"],
+  },
+  "a refill does not record the old database as replaced data": {
+    file: "src/providers/postgres/recovery/refill.ts",
+    edit: ["?? [], kept]", "?? []]"],
+    test: [SAME_SERVER, "a backup"],
+  },
+  "a refill loses the privileges of users that were added after the move": {
+    file: "src/providers/postgres/recovery/refill.ts",
+    edit: ["await createGroups(session, found, source.sharing);", ""],
+    test: [SAME_SERVER, "a backup"],
   },
 };

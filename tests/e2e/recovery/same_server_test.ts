@@ -1,5 +1,6 @@
 /** A backup returns to a server that still has the database's roles. Each step starts where the last one ended. */
-import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { parseDuration } from "../../../src/api/duration.ts";
 import { leftovers, newServer, sql } from "../postgres/support.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
@@ -15,6 +16,8 @@ const SHOP = {
   users: [APP, { name: "late", access: "ReadOnly" }],
 };
 const LOGINS = ["shop", "shop/app", "shop/late"];
+const GROUP =
+  "SELECT roleid::regrole::text AS name FROM pg_auth_members WHERE member = session_user::regrole";
 
 /** No extension that comes with PostgreSQL has a configuration table. */
 const EXTENSION =
@@ -42,6 +45,9 @@ Deno.test("a backup", async (t) => {
     await site.edb("move shop --yes");
     await ns.provision("shop", SHOP);
     await site.query("shop/app", "UPDATE orders SET n = 2");
+    await site.query("shop", "CREATE TABLE salaries ()");
+    const [readers] = await site.query("shop/late", GROUP);
+    await site.query("shop", `REVOKE ALL ON salaries FROM ${readers!.name}`);
     await site.list([home, twin]);
     await ns.reaches("shop", "BackedUp", "True");
     const secret = { ...await site.secret("shop/app"), port: `${home.port}` };
@@ -60,9 +66,17 @@ Deno.test("a backup", async (t) => {
     await sql(home, "DROP ROLE hold");
     assertEquals(await databases(), before);
 
+    const windowEnd = Date.now() + parseDuration((await status()).policies!.recoveryWindow!);
     await site.edb("recover shared --yes");
+    const recovered = await ns.waitFor("shop", ({ status }) => status?.replaced !== undefined);
+    const { purgeAt } = recovered.status!.replaced![0]!;
+    assert(
+      Date.parse(purgeAt!) >= windowEnd,
+      `The window ends at ${purgeAt}, so it began before the recovery`,
+    );
     await site.query(secret, "INSERT INTO orders VALUES (3)");
     await assertRows([2, 3]);
+    await assertRejects(() => site.query("shop/late", "TABLE salaries"), Error, "permission denied");
     await site.edb("restore shop --undo --yes");
     await assertRows([1]);
   });
@@ -133,7 +147,48 @@ Deno.test("a retained database with 300 tables is recovered beside its old one, 
   await site.edb("recover shared --yes");
   await insert();
   assertEquals(await rows(), 900);
+  await ns.provision("shop", { ...SHOP, deletionPolicy: "Delete" }); // A later policy never shortens a window.
   assertEquals((await ns.get("shop"))!.status!.replaced?.map(({ purgeAt }) => purgeAt), [undefined]);
   await site.edb("restore shop --undo --yes");
   assertEquals(await rows(), 300);
+});
+
+Deno.test("a returned database is replaced only after it was reopened, and never takes another's name", async () => {
+  await using stack = new AsyncDisposableStack();
+  const site = await startSite(stack);
+  const { ns, rig: { to: home } } = site;
+  const write = (n: number) => site.query("shop/app", `UPDATE orders SET n = ${n}`);
+  const assertRow = async (n: number) => assertEquals(await site.query("shop/late", "TABLE orders"), [{ n }]);
+
+  await ns.provision("shop", SHOP);
+  await site.query("shop", "CREATE TABLE orders AS SELECT 1 AS n");
+  await site.list([home]);
+  await ns.reaches("shop", "BackedUp", "True");
+  await write(2); // No backup has this row.
+  const twin = stack.use(await newServer(18));
+  await site.list([twin]);
+  await site.followAdvice("shop");
+  await write(3);
+  await site.edb("backup shop");
+  await site.list([home, twin]);
+  const { status } = await ns.waitFor("shop", ({ status }) => status?.leftBehind !== undefined);
+  const point = status!.leftBehind![0]!.name;
+  await site.list([home]);
+  await site.awaitsRecovery("shop");
+
+  assertStringIncludes(await site.refused("recover shared --yes"), `restore from ${point}`);
+
+  await sql(home, "CREATE DATABASE shop");
+  await sql(home, "CREATE TABLE unrelated ()", { database: "shop" });
+  assertStringIncludes(await site.refused(`restore shop --from=${point} --yes`), "name shop is taken");
+  await sql(home, "TABLE unrelated", { database: "shop" });
+  await sql(home, "DROP DATABASE shop");
+
+  await site.edb(`restore shop --from=${point} --yes`);
+  await assertRow(2);
+  // By its name, because the reopened data gets a newer backup.
+  await site.edb(`restore shop --from=backup/${status!.backups!.at(-1)!.id} --yes`);
+  await assertRow(3);
+  await site.edb("restore shop --undo --yes");
+  await assertRow(2);
 });
