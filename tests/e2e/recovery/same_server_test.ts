@@ -16,6 +16,8 @@ const SHOP = {
   users: [APP, { name: "late", access: "ReadOnly" }],
 };
 const LOGINS = ["shop", "shop/app", "shop/late"];
+
+/** Finds the group role through which the current user has its privileges. */
 const GROUP =
   "SELECT roleid::regrole::text AS name FROM pg_auth_members WHERE member = session_user::regrole";
 
@@ -147,7 +149,8 @@ Deno.test("a retained database with 300 tables is recovered beside its old one, 
   await site.edb("recover shared --yes");
   await insert();
   assertEquals(await rows(), 900);
-  await ns.provision("shop", { ...SHOP, deletionPolicy: "Delete" }); // A later policy never shortens a window.
+  // Data that was replaced under Retain must not expire when the policy changes later.
+  await ns.provision("shop", { ...SHOP, deletionPolicy: "Delete" });
   assertEquals((await ns.get("shop"))!.status!.replaced?.map(({ purgeAt }) => purgeAt), [undefined]);
   await site.edb("restore shop --undo --yes");
   assertEquals(await rows(), 300);
@@ -186,7 +189,7 @@ Deno.test("a returned database is replaced only after it was reopened, and never
 
   await site.edb(`restore shop --from=${point} --yes`);
   await assertRow(2);
-  // By its name, because the reopened data gets a newer backup.
+  // The operator backs up the reopened database at once, so `backup/latest` would restore the old row.
   await site.edb(`restore shop --from=backup/${status!.backups!.at(-1)!.id} --yes`);
   await assertRow(3);
   await site.edb("restore shop --undo --yes");
