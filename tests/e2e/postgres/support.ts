@@ -129,3 +129,8 @@ export async function logsIn(server: PostgresServer, user: string, password: str
     throw error;
   }
 }
+
+/** Returns a query for the `name` of the group role through which a user has its privileges. */
+export function selectGroupOf(username: string): string {
+  return `SELECT roleid::regrole AS name FROM pg_auth_members WHERE member = '${username}'::regrole`;
+}

@@ -1,7 +1,7 @@
 /** A backup returns to a server that still has the database's roles. Each step starts where the last one ended. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { parseDuration } from "../../../src/api/duration.ts";
-import { leftovers, newServer, sql } from "../postgres/support.ts";
+import { leftovers, newServer, selectGroupOf, sql } from "../postgres/support.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
 import { inOrder } from "../support/steps.ts";
@@ -16,10 +16,6 @@ const SHOP = {
   users: [APP, { name: "late", access: "ReadOnly" }],
 };
 const LOGINS = ["shop", "shop/app", "shop/late"];
-
-/** Finds the group role through which the current user has its privileges. */
-const GROUP =
-  "SELECT roleid::regrole::text AS name FROM pg_auth_members WHERE member = session_user::regrole";
 
 /** No extension that comes with PostgreSQL has a configuration table. */
 const EXTENSION =
@@ -48,7 +44,7 @@ Deno.test("a backup", async (t) => {
     await ns.provision("shop", SHOP);
     await site.query("shop/app", "UPDATE orders SET n = 2");
     await site.query("shop", "CREATE TABLE salaries ()");
-    const [readers] = await site.query("shop/late", GROUP);
+    const [readers] = await site.query("shop", selectGroupOf((await site.secret("shop/late")).username!));
     await site.query("shop", `REVOKE ALL ON salaries FROM ${readers!.name}`);
     await site.list([home, twin]);
     await ns.reaches("shop", "BackedUp", "True");

@@ -5,7 +5,7 @@ import type { PostgresProvider } from "../../../src/providers/postgres/provider.
 import { CALL, classOf, failure } from "../../support/provider_calls.ts";
 import { runJob } from "../support/local_jobs.ts";
 import { newCopy } from "../postgres/copies.ts";
-import { sql } from "../postgres/support.ts";
+import { selectGroupOf, sql } from "../postgres/support.ts";
 import { newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
 
 const within = (namespace: string) => ({
@@ -89,7 +89,7 @@ onSharedServer(
     const writer = await addWriter(provider, source.id);
     const [group] = await sql(
       server,
-      `SELECT roleid::regrole AS name FROM pg_auth_members WHERE member = '${writer.user}'::regrole`,
+      selectGroupOf(writer.user),
     );
     await sql(
       server,

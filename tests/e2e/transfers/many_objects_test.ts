@@ -8,7 +8,7 @@ import { LONG } from "../../support/long.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { newMove } from "../postgres/moves.ts";
 import { restoring } from "../postgres/restores.ts";
-import { newServer, OPERATOR, providerOn, sql } from "../postgres/support.ts";
+import { newServer, OPERATOR, providerOn, selectGroupOf, sql } from "../postgres/support.ts";
 import { newTenant } from "../postgres/tenants.ts";
 
 const COUNT = 200;
@@ -87,9 +87,7 @@ async function transfersAreLinear(major: PostgresMajor, create: string): Promise
   const live = await newTenant(first, from);
   const db = restoring(first, from, live);
   const writer = await db.addLogin(WRITER);
-  const [group] = await db.sql(
-    `SELECT roleid::regrole AS name FROM pg_auth_members WHERE member = '${writer.user}'::regrole`,
-  );
+  const [group] = await db.sql(selectGroupOf(writer.user));
   await db.sql(`CREATE PUBLICATION changes; GRANT CONNECT ON DATABASE ${live.database} TO guest`);
   await db.sql(repeated(create.replaceAll("writers", `${group!.name}`)));
   await db.addLogin(READER);

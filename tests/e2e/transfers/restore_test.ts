@@ -15,6 +15,7 @@ import {
   OPERATOR,
   providerOn,
   requestFor,
+  selectGroupOf,
   sharedServer,
   sql,
   STORE,
@@ -138,10 +139,8 @@ withLive("a restore keeps grants and settings, or prints their statements", asyn
   await db.sql(`GRANT SELECT ON t TO analyst; CREATE PUBLICATION feed FOR TABLE t; CREATE EXTENSION citext;
     CREATE POLICY few ON t TO analyst USING (true); CREATE SCHEMA AUTHORIZATION CURRENT_USER; CREATE TABLE mine ();
     CREATE TABLE public.secret ()`);
-  const [group] = await db.admin(
-    `SELECT roleid::regrole FROM pg_auth_members WHERE member = '${reader.user}'::regrole`,
-  );
-  await db.sql(`REVOKE ALL ON secret FROM ${group!.roleid}`);
+  const [group] = await db.admin(selectGroupOf(reader.user));
+  await db.sql(`REVOKE ALL ON secret FROM ${group!.name}`);
   const copy = await db.copy();
   assertEquals([copy.notices, await db.check(copy)], [[], []]);
   await db.admin(`GRANT CONNECT ON DATABASE ${database} TO analyst WITH GRANT OPTION;
@@ -561,8 +560,8 @@ withLive("a swap does not give users back what the owner has revoked since", asy
   const copy = await db.copy();
   const [reader, writer] = [await db.addLogin(READER), await db.addLogin(WRITER)];
   const groupOf = async ({ user }: Live["login"]) =>
-    (await db.admin(`SELECT roleid::regrole FROM pg_auth_members WHERE member = '${user}'::regrole`))[0]!
-      .roleid;
+    (await db.admin(selectGroupOf(user)))[0]!
+      .name;
   const readers = await groupOf(reader);
   await db.sql(`CREATE TABLE later (); REVOKE ALL ON "se'cret", later FROM ${readers};
     GRANT SELECT (open) ON "se'cret" TO ${readers}; REVOKE ALL ON SCHEMA hr FROM ${readers}`);
