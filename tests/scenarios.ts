@@ -43,6 +43,7 @@ import "./scenarios/load/idle_test.ts";
 import "./scenarios/load/many_at_once_test.ts";
 import "./scenarios/load/namespace_shares_test.ts";
 import "./scenarios/load/request_counts_test.ts";
+import "./scenarios/load/waiting_test.ts";
 import "./scenarios/ownership/adoption_test.ts";
 import "./scenarios/ownership/ownership_test.ts";
 import "./scenarios/ownership/switchover_test.ts";

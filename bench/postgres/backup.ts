@@ -12,7 +12,7 @@ import { delay } from "@std/async";
 // @ts-types="@types/pg"
 import pg from "pg";
 import { streamerFlags } from "../../src/kube/streamer_flags.ts";
-import { JOBS_PER_SERVER } from "../../src/resource/model/transfer.ts";
+import { JOBS_PER_SERVER } from "../../src/resource/model/turns.ts";
 import { OPERATOR, sql } from "../../tests/e2e/postgres/support.ts";
 import { applyAll } from "../../tests/e2e/support/helm.ts";
 import { INSTALLATIONS } from "../../tests/e2e/support/local_jobs.ts";

@@ -47,6 +47,8 @@ export interface AccountHost {
   onCall(call: ProviderCall): void;
   /** Called when a mutation ends and it is unknown what it did, or may still do. */
   onUnknownOutcome(): void;
+  /** Called after a check of the provider or the bucket, whose result belongs in the class's status. */
+  onChecked(): void;
 }
 
 /** Account settings that can change at run time. */
@@ -90,7 +92,10 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
   readonly orphans: OrphanDetector;
   readonly purger: Purger;
   readonly backups: BackupKeeper;
-  readonly inventory: Inventory = new Inventory((database) => this.purger.schedule(database));
+  readonly inventory: Inventory = new Inventory(
+    (database) => this.purger.schedule(database),
+    (namespace) => this.resources.wakeBlocked(namespace),
+  );
   readonly resources: AccountResources;
   /**
    * Why creates, updates and deletes are blocked, for example an invalid class. Undefined if they are
@@ -129,7 +134,8 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     const { limiter, inventory, resources } = this;
     this.client = new ProviderClient({ ...options, databaseClass: name, limiter, inventory, account: this });
     const shared = { client: this.client, cluster, clock, random, log, resources, scope, servers, stopped };
-    this.identity = new AccountIdentity({ ...shared, onChange: () => this.#onIdentityChanged() });
+    const onChecked = () => link.onChecked();
+    this.identity = new AccountIdentity({ ...shared, onChecked, onChange: () => this.#onIdentityChanged() });
     this.breaker = new CircuitBreaker({
       clock,
       periodMs,
@@ -141,7 +147,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
       link.fence();
       link.checkMutation();
     };
-    this.backups = new BackupKeeper({ ...shared, inventory, fence, account: this });
+    this.backups = new BackupKeeper({ ...shared, inventory, fence, onChecked, account: this });
     this.purger = new Purger({ ...shared, account: this });
     const grants = new GrantKeeper(this.client, resources, scope, servers, stopped);
     const onRemoved = (id: string) => inventory.update(id, undefined, clock.monotonic());
@@ -334,6 +340,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
     const asOf = sentAt - (this.identity.info?.readLagSeconds ?? 0) * 1_000;
     this.inventory.replace(all, asOf, outage !== undefined, allUnreadable);
     this.#tracker.polled(list);
+    this.#host.onChecked();
     this.#hasPolled ||= !this.#tracker.missedByPoll || outage !== undefined;
     if (wasBlocked) this.resources.resync("unsynced");
   }

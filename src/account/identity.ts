@@ -70,6 +70,8 @@ export class AccountIdentity {
        * called for each new error.
        */
       readonly onChange: () => void;
+      /** Called after each request, whether it succeeded or failed. */
+      readonly onChecked?: () => void;
       /** Gets the state of the servers, which the same request probes. */
       readonly servers?: Pick<ServerTracker, "probed" | "awaitsFix">;
     },
@@ -199,6 +201,8 @@ export class AccountIdentity {
         if (this.info === undefined) onChange();
       }
       return false;
+    } finally {
+      this.options.onChecked?.();
     }
   }
 }

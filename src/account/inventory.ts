@@ -31,8 +31,12 @@ export class Inventory {
   readonly #updatedAt = new Map<string, number>();
   readonly #kept = new Map<string, Database>();
 
-  /** `onLocked` is called for each locked database in a list or response. */
-  constructor(private readonly onLocked: (database: Database) => void = () => {}) {}
+  constructor(
+    /** Called for each locked database in a list or response. */
+    private readonly onLocked: (database: Database) => void = () => {},
+    /** Called with the namespace of each database that is added, changed or removed. */
+    private readonly onChange: (namespace: string) => void = () => {},
+  ) {}
 
   /** The databases that could be read. */
   get databases(): Database[] {
@@ -122,6 +126,7 @@ export class Inventory {
         else this.#byKey.set(key, others);
       }
       this.#byId.delete(id);
+      this.onChange(known.tags[TAG.namespace]!);
     }
     if (database !== undefined && database.state !== "Deleting") {
       this.#index({ id, tags: database.tags, database });
@@ -133,6 +138,7 @@ export class Inventory {
     if (keys.size === 0) return;
     this.#byId.set(entry.id, entry);
     for (const key of keys) this.#byKey.set(key, [...this.#byKey.get(key) ?? [], entry]);
+    this.onChange(entry.tags[TAG.namespace]!);
   }
 }
 

@@ -21,6 +21,8 @@ export interface AccountResources {
   latest(uid: string): ExternalDatabase | undefined;
   /** Reconciles one resource again. */
   wake(uid: string): void;
+  /** Soon reconciles the resources of a namespace that wait because of an earlier resource's database, in any class. */
+  wakeBlocked(namespace: string): void;
   isKnown(uid: string): boolean;
   isWatched(namespace: string): boolean;
   /** Delivers a complete list of the account's databases to its resources. */

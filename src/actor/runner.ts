@@ -91,7 +91,9 @@ export interface RunnerEnv {
   readonly pollDemand: (object: ExternalDatabase) => PollDemand;
   readonly onFinal: (runner: ActorRunner, ctx: Context) => void;
   /** Called when an actor has nothing left to do for now. */
-  readonly onWaiting: (runner: ActorRunner) => void;
+  readonly onWaiting: (runner: ActorRunner, ctx: Context) => void;
+  /** Called when an operation starts, and when it ends, before the actor takes its next step. */
+  readonly onOperation: (runner: ActorRunner) => void;
 }
 
 const RESTART = { baseMs: 1_000, capMs: 60_000 };
@@ -179,6 +181,7 @@ export class ActorRunner implements Host {
 
   async run(operation: Operation, signal: AbortSignal, secret?: SecretStore): Promise<void> {
     this.operation = operation;
+    this.env.onOperation(this);
     const ctx = forSecret(this.stores.context(), secret ?? this.stores.secret);
     secret?.markServed(ctx.view.now);
     // Yield once, so that `this.report` describes the new state. XState calls this method before it notifies
@@ -190,6 +193,7 @@ export class ActorRunner implements Host {
     const error = await runOperation(operation, run, this.env.random);
     if (signal.aborted) return;
     this.operation = undefined;
+    this.env.onOperation(this);
     if (error?.cause instanceof KubeError && error.cause.kind === "throttled") this.env.slots.slowDown();
     if (error instanceof OperationError && error.errorClass === "bug") this.#crashed(error);
     else if (this.stores.resource.discontinuity) this.#startActor();
@@ -361,7 +365,7 @@ export class ActorRunner implements Host {
       this.finished = true;
       this.#stopActor();
       this.#releaseSlot();
-      this.env.onWaiting(this);
+      this.env.onWaiting(this, ctx);
       this.env.onFinal(this, ctx);
     } else if (waiting) this.#whileWaiting(snapshot, meta, report);
   }
@@ -403,7 +407,7 @@ export class ActorRunner implements Host {
       wakeAt === operationAt ? "read.due" : "resync",
     );
     this.#releaseSlot();
-    this.env.onWaiting(this);
+    this.env.onWaiting(this, ctx);
   }
 
   #releaseSlot(): void {

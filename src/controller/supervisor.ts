@@ -36,17 +36,28 @@ import { isDeleteRequested, presentDatabase } from "../resource/queries/observat
 import { latePredecessors } from "../resource/queries/recovery.ts";
 import type { SecretEvent } from "../resource/stores/secret_store.ts";
 import type { SecretOwner } from "./secret_informer.ts";
+import { isBlockedByOthers } from "../resource/queries/deadlines.ts";
+import { awaitedTurns } from "../resource/queries/transfer.ts";
+import { BlockedResources } from "./waiting/blocked_resources.ts";
+import { TurnQueue } from "./waiting/turn_queue.ts";
 
 /** Options for a {@linkcode Supervisor}. */
 export interface SupervisorOptions extends
   Omit<
     RunnerEnv,
-    "slots" | "onTransition" | "onCrash" | "onCacheHit" | "pollDemand" | "onFinal" | "onWaiting"
+    | "slots"
+    | "onTransition"
+    | "onCrash"
+    | "onCacheHit"
+    | "pollDemand"
+    | "onFinal"
+    | "onWaiting"
+    | "onOperation"
   > {
   readonly cluster: Cluster;
   readonly log: Logger;
   readonly metrics: Metrics;
-  readonly classes: Pick<ClassRegistry, "accountOf" | "accounts" | "forget">;
+  readonly classes: Pick<ClassRegistry, "accountOf" | "accounts" | "forget" | "requestSync">;
   readonly onTransition?: ((transition: Transition) => void) | undefined;
   /** Links transition logs to reconcile spans. */
   readonly tracer: Pick<ReconcileTracer, "within" | "end">;
@@ -64,6 +75,8 @@ const MAX_TOMBSTONES = 10_000;
 
 /** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
 export class Supervisor {
+  readonly turns: TurnQueue;
+  readonly blocked: BlockedResources;
   readonly #o: SupervisorOptions;
   readonly #runners = new Map<string, ActorRunner>();
   readonly #queue: WorkQueue;
@@ -83,6 +96,8 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#o = options;
+    this.turns = new TurnQueue(options.clock);
+    this.blocked = new BlockedResources(options.clock);
     this.#verifier = new TombstoneVerifier({ ...options, onExists: (object) => this.#deliver(object) });
     this.#drifts = new DriftMetrics(options.metrics);
     this.#queue = new WorkQueue(
@@ -101,6 +116,7 @@ export class Supervisor {
       slots: new ReconcileQueue(options.clock, (object) => options.classes.accountOf(object)),
       onTransition: (t) => options.tracer.within(t.object.metadata.uid, () => this.#transition(t)),
       onCrash: (runner, error, crashes) => {
+        this.turns.wait(runner, []);
         options.metrics.crash();
         options.history?.crashed(runner.object.metadata.uid, error);
         reportCrash(options.operationEnv(runner.object), runner.object, error, crashes, this.#stopped.signal);
@@ -112,7 +128,12 @@ export class Supervisor {
       },
       pollDemand: (object) => options.classes.accountOf(object).poller.demand,
       onFinal: (runner, ctx) => this.#final(runner, ctx),
-      onWaiting: ({ object, report }) => options.tracer.end(object.metadata.uid, report),
+      onOperation: (runner) => this.turns.update(runner),
+      onWaiting: (runner, ctx) => {
+        this.turns.wait(runner, runner.finished ? [] : awaitedTurns(ctx));
+        this.blocked.set(runner, isBlockedByOthers(ctx));
+        options.tracer.end(runner.object.metadata.uid, runner.report);
+      },
     };
     this.#logins = new LoginChecker(this.#env, this.#stopped.signal);
   }
@@ -197,6 +218,7 @@ export class Supervisor {
    * reconciles every resource in the account.
    */
   onAccountChanged(account: ProviderAccount, all = false): void {
+    this.blocked.wakeAll();
     for (const runner of this.#runnersOf(account)) {
       if (all || runner.report?.synced.status !== "True") runner.resync();
     }
@@ -234,6 +256,7 @@ export class Supervisor {
     while (!signal.aborted) {
       await sleep(clock, SWEEP_MS, signal).catch(() => {});
       if (signal.aborted) return;
+      this.turns.expire();
       const now = clock.monotonic();
       for (const runner of this.#runners.values()) {
         if (runner.hibernating) runner.wakeIfUnread(now);
@@ -260,6 +283,8 @@ export class Supervisor {
     const runners = [...this.#runners.values()];
     for (const runner of runners) runner.stop();
     this.#runners.clear();
+    this.turns.close();
+    this.blocked.close();
     return runners;
   }
 
@@ -282,20 +307,29 @@ export class Supervisor {
   #deliver(object: ExternalDatabase): void {
     const { uid } = object.metadata;
     const known = this.#runners.get(uid);
+    this.#announce(object);
     if (known !== undefined) {
       known.upsert(object);
+      this.turns.update(known);
       this.#o.history?.received(known.object);
       return;
     }
     const runner = new ActorRunner(this.#env, object);
     if (this.#tombstones.delete(uid)) runner.stores.resource.reappear();
     this.#runners.set(uid, runner);
+    this.turns.update(runner);
     runner.start();
     // If the resource already has a database, its new actor waits for the next poll to read that database.
     // Request the poll now to shorten the wait.
     if (object.status?.providerId === undefined) return;
     const { poller } = this.#o.classes.accountOf(object);
     if (Number.isFinite(poller.listedAt)) poller.requestPoll();
+  }
+
+  /** Tells those who depend on a resource that it has changed. They look at it in a later tick. */
+  #announce({ metadata }: ExternalDatabase): void {
+    this.blocked.wakeIn(metadata.namespace);
+    this.#o.classes.requestSync();
   }
 
   #gone(object: ExternalDatabase): void {
@@ -319,6 +353,9 @@ export class Supervisor {
     this.#tombstones.set(uid, true);
     this.#o.history?.retire(uid);
     this.#o.classes.forget(uid);
+    this.turns.remove(runner);
+    this.blocked.set(runner, false);
+    this.#announce(runner.object);
   }
 
   #final(runner: ActorRunner, ctx: Context): void {
@@ -350,6 +387,7 @@ export class Supervisor {
       );
     }
     if (ctx.resource.removed) this.#forget(runner);
+    else this.#announce(ctx.object);
   }
 
   #transition(t: Transition): void {

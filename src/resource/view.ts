@@ -17,7 +17,7 @@ import type { SeriesContents } from "../backups/catalog.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { ProviderFailure } from "./conditions/provider_failure.ts";
-import type { ActiveTransfer } from "./model/transfer.ts";
+import type { Turn } from "./model/turns.ts";
 
 /** The current settings of a resource's class. */
 export interface ClassView {
@@ -163,8 +163,8 @@ export interface View {
   readonly secrets?: readonly ObservedSecret[] | undefined;
   /** The Secret informer has synced, so a Secret that is not cached does not exist. */
   readonly secretsListed?: boolean | undefined;
-  /** Returns the other resources' transfers that have a turn. It visits all resources, so call it only to take one. */
-  readonly activeTransfers?: (() => readonly ActiveTransfer[]) | undefined;
+  /** Returns the turns that other resources hold, or that have been handed to them. */
+  readonly takenTurns?: (() => readonly Turn[]) | undefined;
   /** Returns whether a server of any class was last seen to have the live database with this key in the bucket. */
   readonly isHeld?: ((databaseKey: string) => boolean) | undefined;
   /** Set if the class has `spec.backups`. */

@@ -33,6 +33,8 @@ export interface BackupKeeperOptions extends SweepOptions {
   readonly random: Random;
   /** Throws if this process may change nothing. */
   readonly fence: () => void;
+  /** Called when {@linkcode BackupKeeper.report} may have changed. */
+  readonly onChecked: () => void;
   /** `listed` is whether every server has been read. */
   readonly account: {
     readonly periodMs: number;
@@ -190,6 +192,7 @@ export class BackupKeeper {
     try {
       return await work();
     } finally {
+      this.options.onChecked();
       for (const object of resources.own()) {
         const { uid } = object.metadata;
         if (!equal(before.get(uid), this.view(object))) resources.wake(uid);
@@ -246,6 +249,7 @@ export class BackupKeeper {
       code: "BucketFailed",
       error: problem,
     });
+    this.options.onChecked();
     this.options.resources.resync("all");
   }
 }

@@ -54,8 +54,10 @@ export interface ClassRegistryOptions extends SharedClassOptions {
 /** Lifts the limits that a class has by default. */
 const NO_LIMITS: ClassBounds = { minRotationInterval: "0s", recoveryWindow: { max: "36500d" } };
 
-/** Maximum interval between checks for class statuses that need updating, in milliseconds. */
-const REPORT_MS = 5_000;
+/** Interval between checks of the classes' statuses when no change requests one, in milliseconds. */
+const REPORT_MS = 300_000;
+/** The same while a class has unfinished work, such as a failed write, in milliseconds. */
+const UNSETTLED_REPORT_MS = 5_000;
 /** Minimum interval between checks for class statuses that need updating, in milliseconds. */
 const MIN_REPORT_MS = 500;
 /** How long to wait for permission to list classes before continuing without them, in milliseconds. */
@@ -146,7 +148,11 @@ export class ClassRegistry {
   /** Drops the remembered class of a deleted resource. */
   forget(uid: string): void {
     this.#pinned.delete(uid);
-    this.#trigger.request(); // Its class may be unused now.
+  }
+
+  /** Soon brings the status and the finalizers of all classes up to date. */
+  requestSync(): void {
+    this.#trigger.request();
   }
 
   /** Returns whether the class is the shorthand class, or a stored class. */
@@ -273,6 +279,7 @@ export class ClassRegistry {
         ? `the name is taken by the operator's flag --provider ${name}; use another name, or remove the flag`
         : undefined,
       onChange: () => this.#changed(name),
+      onSecretEvent: () => this.requestSync(),
     });
     this.#runtimes.set(name, created);
     const finalizer = new ClassFinalizer({
@@ -407,24 +414,36 @@ export class ClassRegistry {
   async #syncStatuses(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       this.#trigger.reset();
+      let isSettled = this.#o.users.isComplete();
       for (const runtime of [...this.#runtimes.values()]) {
-        runtime.tick();
-        if (runtime.object !== undefined) {
-          await this.#syncStatus(runtime, runtime.object, signal);
-          await this.#syncFinalizers(runtime, signal);
-        } else if (runtime.idle && this.#o.resourcesOf(runtime.account).next().done) {
-          this.#runtimes.delete(runtime.name);
-          this.#backoff.forget(runtime.name);
-          void runtime.close();
-        }
+        if (!await this.#syncClass(runtime, signal)) isSettled = false;
       }
-      await this.#trigger.wait(REPORT_MS, signal);
+      await this.#trigger.wait(isSettled ? REPORT_MS : UNSETTLED_REPORT_MS, signal);
     }
   }
 
-  async #syncFinalizers(runtime: ClassRuntime, signal: AbortSignal): Promise<void> {
+  /** Returns whether the class needs nothing more until something changes. */
+  async #syncClass(runtime: ClassRuntime, signal: AbortSignal): Promise<boolean> {
+    runtime.tick();
+    if (runtime.object !== undefined) {
+      const hasStatus = await this.#syncStatus(runtime, runtime.object, signal);
+      const hasFinalizers = await this.#syncFinalizers(runtime, signal);
+      return hasStatus && hasFinalizers && !runtime.awaitsSecret && runtime.deletedAt === undefined;
+    }
+    if (!runtime.idle) return false;
+    if (this.#o.resourcesOf(runtime.account).next().done) {
+      this.#runtimes.delete(runtime.name);
+      this.#backoff.forget(runtime.name);
+      void runtime.close();
+    }
+    return true;
+  }
+
+  /** Returns whether it succeeded. */
+  async #syncFinalizers(runtime: ClassRuntime, signal: AbortSignal): Promise<boolean> {
     try {
       await this.#finalizers.get(runtime)!.sync(signal);
+      return true;
     } catch (error) {
       // A stale version of the class fails the patch's tests. The watch then delivers a newer one.
       const raced = error instanceof KubeError && ["notFound", "invalid"].includes(error.kind);
@@ -434,30 +453,35 @@ export class ClassRegistry {
         code: "ClassFinalizerFailed",
         ...fields,
       });
+      return false;
     }
   }
 
+  /** Returns whether the status was already up to date. */
   async #syncStatus(
     runtime: ClassRuntime,
     object: ExternalDatabaseClass,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { classes, clock, log } = this.#o;
     const { name } = object.metadata;
-    if (!this.#synced) return;
+    if (!this.#synced) return false;
     const now = clock.monotonic();
     const facts = this.#stateOf(runtime);
     const patch = classStatusPatch(object, classStatusOf(object, facts, rfc3339(clock.now())));
-    if (patch === undefined) return this.#backoff.upToDate(name, now);
+    if (patch === undefined) {
+      this.#backoff.upToDate(name, now);
+      return true;
+    }
     const fingerprint = statusFingerprint(facts);
-    if (!this.#backoff.mayWrite(object, fingerprint, now)) return;
+    if (!this.#backoff.mayWrite(object, fingerprint, now)) return false;
     this.#backoff.sent(name, now);
     try {
       this.#o.fence();
       await classes.port.patchStatus(name, patch, { signal });
       this.#backoff.stored(object, fingerprint, now);
     } catch (error) {
-      if (signal.aborted) return;
+      if (signal.aborted) return false;
       const gone = error instanceof KubeError && error.kind === "notFound";
       log.log(gone ? "debug" : "warn", "Failed to write the status of a class", {
         code: "ClassStatusFailed",
@@ -465,6 +489,7 @@ export class ClassRegistry {
         error: messageOf(error),
       });
     }
+    return false;
   }
 }
 

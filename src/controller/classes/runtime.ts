@@ -59,6 +59,8 @@ export interface ClassRuntimeOptions extends SharedClassOptions {
   readonly refusal?: string | undefined;
   /** Called when the class's resources need to be reconciled. */
   readonly onChange: () => void;
+  /** Called for each watch event of the class's Secrets. */
+  readonly onSecretEvent: () => void;
 }
 
 /** The provider client, credentials and provider account of one class. */
@@ -333,8 +335,13 @@ export class ClassRuntime {
     this.#o.onChange();
   }
 
+  /** Whether one of the class's Secrets has not been read yet. */
+  get awaitsSecret(): boolean {
+    return this.#secret?.synced === false || this.#bucketSecret?.synced === false;
+  }
+
   /**
-   * Call periodically. If the credentials Secret cannot be read, starts polling without it. The provider
+   * Call periodically while {@linkcode awaitsSecret}. If the credentials Secret cannot be read, starts polling without it. The provider
    * calls then fail, so the class's resources report the Secret's error instead of waiting.
    */
   tick(): void {

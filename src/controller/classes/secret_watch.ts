@@ -24,6 +24,8 @@ export interface SecretWatchOptions extends Services {
   readonly isClassDeleted: () => boolean;
   /** Called when the Secret is first read, and when it changes. */
   readonly onChange: (watch: SecretWatch) => void;
+  /** Called for each version of the Secret, even if its data is the same, and when it is deleted. */
+  readonly onSecretEvent: () => void;
 }
 
 /** One Secret and its latest data. */
@@ -66,6 +68,11 @@ export class SecretWatch {
     });
   }
 
+  /** Whether a request for the Secret has succeeded. */
+  get synced(): boolean {
+    return this.#reflector.synced;
+  }
+
   get exists(): boolean {
     return this.#data !== undefined;
   }
@@ -106,6 +113,7 @@ export class SecretWatch {
   }
 
   #apply(data: StoredSecret["data"] | undefined): void {
+    this.options.onSecretEvent();
     if (equal(this.#data, data)) return;
     this.#data = data;
     this.#lastData = data ?? this.#lastData;

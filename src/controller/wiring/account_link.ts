@@ -36,6 +36,10 @@ export class AccountLink implements AccountHost, AccountResources {
     this.parts.term.recordUnknownOutcome(this.account);
   }
 
+  onChecked(): void {
+    this.parts.classes.requestSync();
+  }
+
   own(): Iterable<ExternalDatabase> {
     return [...this.all()].filter((object) => this.parts.classes.accountOf(object) === this.account);
   }
@@ -58,6 +62,10 @@ export class AccountLink implements AccountHost, AccountResources {
 
   wake(uid: string): void {
     this.parts.supervisor.runner(uid)?.resync();
+  }
+
+  wakeBlocked(namespace: string): void {
+    this.parts.supervisor.blocked.wakeIn(namespace);
   }
 
   isKnown(uid: string): boolean {

@@ -9,7 +9,6 @@ import { parseDuration } from "../../api/duration.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { expectsDataOf } from "../../resource/model/predecessors.ts";
-import { type ActiveTransfer, activeTransferOf } from "../../resource/model/transfer.ts";
 import { enginesOf } from "../../resource/queries/engine.ts";
 import { soleMatch } from "../../resource/queries/recovery.ts";
 import { isGone } from "../../resource/queries/loss.ts";
@@ -48,7 +47,7 @@ export class Views {
       secretsListed: secretInformer.listed,
       class: object === undefined ? { name: account.name } : classes.view(object),
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
-      activeTransfers: () => this.#activeTransfers(uid),
+      takenTurns: () => this.parts.supervisor.turns.taken(uid),
       // An inventory keeps the databases of an unlisted server until a poll has reached all the others.
       isHeld: (databaseKey) =>
         [account, ...others].some((each) =>
@@ -99,12 +98,5 @@ export class Views {
       .filter((each) => expectsDataOf(inClass(each.className), each, tenant));
     const { className } = soleMatch(object, expected, tenant) ?? {};
     return accounts.some(({ name }) => name === className) ? className : undefined;
-  }
-
-  #activeTransfers(except: string): ActiveTransfer[] {
-    const now = this.parts.deps.clock.now();
-    return [...this.parts.supervisor.runners].flatMap(({ object, operation }) =>
-      object.metadata.uid === except ? [] : activeTransferOf(object, operation, now) ?? []
-    );
   }
 }

@@ -9,14 +9,12 @@ import { rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { specOf } from "../model/spec.ts";
 import { type BackupFacts, backupFacts, whyNoBackups } from "../queries/backups.ts";
+import { backupOverdueAt } from "../queries/schedule.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
-
-/** How long a backup may wait for its turn and run before it is overdue, in milliseconds, unless the interval is longer. */
-const MIN_GRACE_MS = 3_600_000;
 
 /** Returns `BackedUp`, if the class has backups. */
 export function backedUp(ctx: Context): ConditionValue | undefined {
-  const { object, view: { backups, wallNow } } = ctx;
+  const { object, view: { backups, now } } = ctx;
   const stored = storedCondition(object, "BackedUp");
   if (backups === undefined) return stored && withoutSettings(ctx, stored);
   const disabled = whyNoBackups(ctx);
@@ -42,8 +40,7 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
     return no("BackupFailed", `${failure.message} The operator tries again. ${last(newest)}`);
   }
   if (newest === undefined) return pending;
-  const { intervalMs } = backups.settings;
-  if (wallNow - Date.parse(newest.dataTime) > intervalMs + Math.max(intervalMs, MIN_GRACE_MS)) {
+  if (now >= backupOverdueAt(ctx)) {
     const cause = "A backup needs an available database, and a turn on its server. See the other conditions.";
     return no("BackupOverdue", `${last(newest)} ${cause}`);
   }

@@ -9,14 +9,14 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import {
   type AcceptedTransfer,
   isOpen,
+  isRequested,
   isScheduled,
   type OpenTransfer,
   requestIdOf,
   type TransferKind,
 } from "../../api/transfer.ts";
 import { parseTransferRequest, type TransferRequest } from "../../api/transfer_request.ts";
-import { serverOf } from "../../providers/provider.ts";
-import type { Operation } from "../vocabulary.ts";
+import { NEVER } from "../../util/clock.ts";
 
 /** How long a request can wait to be accepted, and a filled target to be committed, in milliseconds. */
 export const REQUEST_EXPIRY_MS = 300_000;
@@ -54,9 +54,6 @@ export const MAX_ATTEMPTS = 5;
 /** The delay before the second attempt, in milliseconds. It triples with each failure. */
 export const RETRY_MS = 10_000;
 
-/** How many Jobs can read or fill one server at once. Neither one namespace nor scheduled work can take all. */
-export const JOBS_PER_SERVER = { total: 3, perNamespace: 2, scheduled: 2 } as const;
-
 /**
  * Why an attempt ended early.
  *
@@ -86,6 +83,12 @@ export function requestOf({ metadata }: ExternalDatabase): TransferRequest | und
   return parseTransferRequest(metadata.annotations?.[ANNOTATION.transfer]);
 }
 
+/** Returns when a requested transfer has taken too long, in milliseconds since the epoch. For other kinds, returns NEVER. */
+export function requestDeadline(object: ExternalDatabase, kind: TransferKind): number {
+  const request = isRequested(kind) ? requestOf(object) : undefined;
+  return request === undefined ? NEVER : Date.parse(request.time) + JOB_DEADLINE_MS;
+}
+
 /** Returns the ID of the annotation's request, valid or not, unless it was made for an earlier resource. */
 export function currentRequestId(object: ExternalDatabase): string | undefined {
   const annotation = object.metadata.annotations?.[ANNOTATION.transfer];
@@ -112,46 +115,6 @@ export function openTransfer({ status }: ExternalDatabase): OpenTransfer | undef
 /** Returns when the phase began, in milliseconds since the epoch, or 0. */
 export function phaseTime({ time }: Pick<OpenTransfer, "time">): number {
   return Date.parse(time) || 0;
-}
-
-/** A transfer that uses one of the turns of its servers. */
-export interface ActiveTransfer {
-  readonly kind: TransferKind;
-  readonly namespace: string;
-  readonly servers: readonly string[];
-}
-
-/** Returns whether a server with these transfers can run another Job for a namespace. */
-export function hasRoom(active: readonly ActiveTransfer[], namespace: string): boolean {
-  return active.length < JOBS_PER_SERVER.total &&
-    active.filter((each) => each.namespace === namespace).length < JOBS_PER_SERVER.perNamespace;
-}
-
-/** Returns a resource's transfer if it has a turn. It takes that with its running `operation`, before any status says so. */
-export function activeTransferOf(
-  object: ExternalDatabase,
-  operation: Operation | undefined,
-  wallNow: number,
-): ActiveTransfer | undefined {
-  const { metadata: { namespace }, status: { providerId = "", endpoint } = {} } = object;
-  const transfer = openTransfer(object);
-  if (transfer === undefined) {
-    // The kind is not known yet, and a trial excludes the most.
-    const isScheduling = operation === "acceptTransfer" && endpoint !== undefined && !isUnanswered(object);
-    return isScheduling ? { kind: "Trial", namespace, servers: [serverOf(providerId)] } : undefined;
-  }
-  const { kind, phase } = transfer;
-  const phaseMs = wallNow - phaseTime(transfer);
-  const hasJob = ["Preparing", "Starting", "Stopping", "Filling"].includes(phase) &&
-    phaseMs <= JOB_DEADLINE_MS;
-  const hasTurn = hasJob || operation === "prepareTransfer" ||
-    (isScheduled(kind) && phaseMs <= REQUEST_EXPIRY_MS);
-  return hasTurn ? { kind, namespace, servers: serversOf(transfer) } : undefined;
-}
-
-/** Returns the identities of the servers that a transfer reads and fills. */
-export function serversOf({ source, target }: OpenTransfer): string[] {
-  return (source.backup === undefined ? [source.providerId, target] : [target]).map(serverOf);
 }
 
 /** Returns whether a move may have stopped the logins, so that they must be neither repaired nor rotated. */

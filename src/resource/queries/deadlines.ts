@@ -34,19 +34,30 @@ export const UNKNOWN_STATE_TIMEOUT_MS = 300_000;
 /** Backoff for repeating a delete that the provider accepted but did not carry out. */
 export const REPEAT_DELETE: BackoffPolicy = { baseMs: 5_000, capMs: 600_000 };
 
-/** How often to check whether an earlier resource's database was deleted or adopted, in milliseconds. */
-export const PREDECESSOR_RECHECK_MS = 5_000;
+/** How often a resource that others block looks again although no change has woken it, in milliseconds. */
+export const PREDECESSOR_RECHECK_MS = 600_000;
 
 /** Limits a value to a range. The upper bound wins if the bounds cross. */
 export function clamp(value: number, min: number, max: number): number {
   return Math.min(Math.max(value, min), max);
 }
 
-/** Returns when a resource without a database looks at the other classes again, whose polls do not wake it. */
-export function predecessorRecheckAt({ object, view }: Context): number {
-  if (object.status?.providerId !== undefined) return NEVER;
-  if (view.awaitedClass !== undefined) return view.now + ACCOUNT_WAIT_MS;
-  return view.predecessors?.length ? view.now + PREDECESSOR_RECHECK_MS : NEVER;
+/** Returns whether a resource has no database, and the databases or backups of other resources decide which it gets. */
+export function isBlockedByOthers({ object, view: { predecessors = [], backups } }: Context): boolean {
+  const { unended = [] } = backups ?? {};
+  return object.status?.providerId === undefined && (predecessors.length > 0 || unended.length > 0);
+}
+
+/** Returns when a resource without a database looks at its predecessors again, unless a change wakes it first. */
+export function predecessorRecheckAt(ctx: Context): number {
+  const { object, view: { now, awaitedClass, predecessors = [] } } = ctx;
+  if (object.status?.providerId === undefined && awaitedClass !== undefined) return now + ACCOUNT_WAIT_MS;
+  if (!isBlockedByOthers(ctx)) return NEVER;
+  // The condition's message changes when a purge becomes due.
+  const purgeTimes = predecessors.flatMap(({ database }) =>
+    database?.lock ? fromWallTime(ctx, Date.parse(database.lock.purgeAt)) : []
+  );
+  return Math.min(now + PREDECESSOR_RECHECK_MS, ...purgeTimes.filter((at) => at > now));
 }
 
 /** Converts a wall-clock time in milliseconds since the epoch to a deadline. */

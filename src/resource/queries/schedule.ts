@@ -4,31 +4,28 @@
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
-import { isScheduled, type ScheduledKind } from "../../api/transfer.ts";
-import { type Database, serverOf } from "../../providers/provider.ts";
-import { shortChecksum } from "../../util/checksum.ts";
+import type { ScheduledKind } from "../../api/transfer.ts";
+import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
 import { ownership } from "../model/ownership.ts";
-import { hasRoom, JOBS_PER_SERVER, phaseTime, RETRY_MS } from "../model/transfer.ts";
+import { RETRY_MS } from "../model/transfer.ts";
+import { isTurnFree, scheduledTurn, type Turn } from "../model/turns.ts";
 import { type BackupFacts, backupFacts, whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 
-/** How often work that is due looks for a free turn, in milliseconds. It makes no request. */
-const TURN_CHECK_MS = 5_000;
-
-/** How long a recovered database leaves its server's turns to other recoveries, in milliseconds. */
-const AFTER_RECOVERY_MS = 1_800_000;
-
 /** The longest delay after a failure, in milliseconds, unless the class's interval is shorter. */
 const MAX_RETRY_MS = 3_600_000;
+
+/** How long a backup may wait for its turn and run before it is overdue, in milliseconds, unless the interval is longer. */
+const MIN_GRACE_MS = 3_600_000;
 
 /** The field of `status.internal` that has each kind's failures. */
 export const FAILURE_FIELD = { ScheduledBackup: "backupFailure", Trial: "trialFailure" } as const;
 
-/** A scheduled transfer, and when to consider it next, in monotonic milliseconds. */
+/** A scheduled transfer, and when it is due, in monotonic milliseconds. */
 export interface Scheduled {
   readonly kind: ScheduledKind;
   readonly at: number;
@@ -44,21 +41,44 @@ export function dumpableDatabase(ctx: Context): Database | undefined {
 
 /** Returns the next scheduled transfer. If its time has come, it also has a turn. */
 export function nextScheduled(ctx: Context): Scheduled | undefined {
-  const { backups, now } = ctx.view;
-  if (backups === undefined || backups.problem !== undefined || whyNoBackups(ctx) !== undefined) {
-    return undefined;
-  }
+  return scheduleOf(ctx).find((each) => !lacksTurn(ctx, each));
+}
+
+/** Returns the turns that the due backup and the due trial wait for. */
+export function awaitedScheduledTurns(ctx: Context): Turn[] {
+  return scheduleOf(ctx).filter((each) => lacksTurn(ctx, each)).map(({ kind }) =>
+    scheduledTurn(ctx.object, kind)
+  );
+}
+
+/** Returns when `BackedUp` reports the next backup as overdue, in monotonic milliseconds. */
+export function backupOverdueAt(ctx: Context): number {
+  const newest = backupFacts(ctx)?.newest;
+  if (newest === undefined || ctx.view.backups === undefined) return NEVER;
+  const { intervalMs } = ctx.view.backups.settings;
+  return fromWallTime(ctx, Date.parse(newest.dataTime) + intervalMs + Math.max(intervalMs, MIN_GRACE_MS));
+}
+
+function lacksTurn({ object, view }: Context, { kind, at }: Scheduled): boolean {
+  return at <= view.now &&
+    !isTurnFree(object, scheduledTurn(object, kind), view.takenTurns?.() ?? [], view.wallNow);
+}
+
+/** Returns the next backup and the next trial, the earlier one first. */
+function scheduleOf(ctx: Context): Scheduled[] {
+  const { backups } = ctx.view;
+  if (backups === undefined || backups.problem !== undefined || whyNoBackups(ctx) !== undefined) return [];
   const [database, facts] = [dumpableDatabase(ctx), backupFacts(ctx)];
-  if (database === undefined || facts === undefined) return undefined;
+  if (database === undefined || facts === undefined) return [];
   const plan = (kind: ScheduledKind, dueAt: number): Scheduled => {
     // Only a success clears a failure, so that is retried even if a longer interval has made the work less urgent.
     const at = dueAt === NEVER ? NEVER : retryAt(ctx, kind, backups.settings) ?? dueAt;
-    return { kind, at: at > now || hasTurn(ctx, kind, database) ? at : nextTurnCheckAt(ctx) };
+    return { kind, at };
   };
   const backup = plan("ScheduledBackup", backupDueAt(ctx, facts, backups.settings, database));
   const trial = plan("Trial", trialDueAt(ctx, facts, backups.settings));
   // Whichever has waited longer goes first, so that neither keeps the other from ever running.
-  return trial.at < backup.at ? trial : backup;
+  return trial.at < backup.at ? [trial, backup] : [backup, trial];
 }
 
 /** Each request for a restore or a move raises the generation, and the backups may then lack the live data. */
@@ -102,29 +122,4 @@ function retryAt(ctx: Context, kind: ScheduledKind, { intervalMs }: BackupSettin
   if (!hasPassed(failure.time, view.wallNow) || changedAt > failedAt) return NOW;
   return failedAt +
     Math.min(RETRY_MS * 3 ** (failure.count - 1), Math.max(intervalMs, RETRY_MS), MAX_RETRY_MS);
-}
-
-/** A tenant can make its Jobs slow, and restart them at will. Neither may stop the backups and trials of the others. */
-function hasTurn(ctx: Context, kind: ScheduledKind, { id }: Database): boolean {
-  const { object, view, backoff } = ctx;
-  // Everyone who waits gets one look before the resource takes the same turn again.
-  if (view.now < backoff.turnEndedAt[kind] + TURN_CHECK_MS) return false;
-  const others = view.activeTransfers?.().filter(({ servers }) => servers.includes(serverOf(id))) ?? [];
-  // After the loss of a server, the applications that are still down come first.
-  if (isNewlyRecovered(ctx) && others.some((other) => other.kind === "Recovery")) return false;
-  const scheduled = others.filter((other) => isScheduled(other.kind));
-  const { namespace } = object.metadata;
-  return hasRoom(others, namespace) && scheduled.length < JOBS_PER_SERVER.scheduled &&
-    !scheduled.some((other) => other.namespace === namespace || (kind === "Trial" && other.kind === kind));
-}
-
-function isNewlyRecovered({ object, view }: Context): boolean {
-  const last = object.status?.transfer;
-  return last?.kind === "Recovery" && Math.abs(view.wallNow - phaseTime(last)) < AFTER_RECOVERY_MS;
-}
-
-/** Each resource looks at another moment, so a free turn is soon taken. */
-function nextTurnCheckAt({ object, view: { now } }: Context): number {
-  const offset = Number.parseInt(shortChecksum(object.metadata.uid), 16) % TURN_CHECK_MS;
-  return now + TURN_CHECK_MS - (Math.floor(now) + offset) % TURN_CHECK_MS;
 }

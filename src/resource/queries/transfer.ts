@@ -9,7 +9,6 @@ import { type ExternalDatabase, keyText } from "../../api/schema.ts";
 import {
   commitsInBucket,
   isCommitted,
-  isRequested,
   isScheduled,
   type OpenTransfer,
   type TransferKind,
@@ -27,7 +26,6 @@ import { isObserveOnly, specOf } from "../model/spec.ts";
 import {
   COMMIT_PATIENCE_MS,
   currentRequestId,
-  hasRoom,
   isUnanswered,
   JOB_DEADLINE_MS,
   mayHaveStoppedLogins,
@@ -35,17 +33,19 @@ import {
   OUTAGE_PATIENCE_MS,
   phaseTime,
   REQUEST_EXPIRY_MS,
+  requestDeadline,
   requestOf,
   RETRY_MS,
-  serversOf,
   stopsWriters,
 } from "../model/transfer.ts";
+import { isTurnFree, type Turn, turnFor } from "../model/turns.ts";
 import { isOtherAccount } from "./account.ts";
 import { whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { awaitsRecovery, isGone } from "./loss.ts";
 import { destinationOutage, moveObstacle } from "./move.ts";
 import { presentDatabase } from "./observation.ts";
+import { awaitedScheduledTurns } from "./schedule.ts";
 import { serverProblem } from "./servers.ts";
 import { classLimit, suspensionOf, transferSuspensionOf } from "./suspension.ts";
 
@@ -212,7 +212,7 @@ function obstacleTo(ctx: Context, kind: TransferKind, providerId: string | undef
 
 function exceededLimit({ object, view, backoff }: Context, transfer: OpenTransfer): string | undefined {
   const { kind, phase, message } = transfer;
-  if (isRequested(kind) && view.wallNow - Date.parse(requestOf(object)?.time ?? "") >= JOB_DEADLINE_MS) {
+  if (view.wallNow >= requestDeadline(object, kind)) {
     return `The transfer took longer than ${formatDuration(JOB_DEADLINE_MS)}.`;
   }
   if (phase !== "Committing") return undefined;
@@ -254,8 +254,12 @@ export function mustWaitForTurn({ object, view }: Context): boolean {
   const transfer = transferOf({ object });
   // An undo has no Job, and a scheduled transfer is accepted only in its turn.
   if (transfer.kind === "Undo" || isScheduled(transfer.kind)) return false;
-  const active = view.activeTransfers?.() ?? [];
-  return serversOf(transfer).some((server) =>
-    !hasRoom(active.filter(({ servers }) => servers.includes(server)), object.metadata.namespace)
-  );
+  return !isTurnFree(object, turnFor(object, transfer), view.takenTurns?.() ?? [], view.wallNow);
+}
+
+/** Returns the turns that the resource would take now if they were free, the most urgent first. */
+export function awaitedTurns(ctx: Context): Turn[] {
+  const transfer = openTransfer(ctx.object);
+  if (transfer === undefined) return awaitedScheduledTurns(ctx);
+  return transfer.phase === "Queued" && mustWaitForTurn(ctx) ? [turnFor(ctx.object, transfer)] : [];
 }

@@ -67,8 +67,6 @@ export class Backoff {
   acceptedDeletes = 0;
   /** When the last of the {@linkcode PACING_STEPS} started. */
   transferStepAt = LONG_AGO;
-  /** When each kind of scheduled transfer last ended. */
-  readonly turnEndedAt = { ScheduledBackup: LONG_AGO, Trial: LONG_AGO };
   #resetSinceStart = false;
   #secondStartedAt = LONG_AGO;
   #started = 0;

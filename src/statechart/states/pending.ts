@@ -45,6 +45,8 @@ import { EVERY_POLL, otherCluster, SLOWING, suspended, unlocking } from "./share
 /** How often to search for a database whose name is taken once the consistency window ends, in milliseconds. */
 const NAME_TAKEN_LOOKUP_MS = 60_000;
 
+const ON_CHANGE = `Checks again after each change, and every ${formatDuration(PREDECESSOR_RECHECK_MS)}.`;
+
 /** A restarted actor resumes in the state that the status names. */
 const resume = [
   { guard: "wasCreating", target: "Creating" },
@@ -158,8 +160,8 @@ export const Pending: StateConfig = {
     }),
     awaitingRecovery: waiting({
       description: "Reports the command that recovers the database, and how to start empty. Creates nothing.",
-      wakeAt: ({ view }) => view.now + PREDECESSOR_RECHECK_MS,
-      timing: `Checks the cached lists every ${formatDuration(PREDECESSOR_RECHECK_MS)}.`,
+      wakeAt: predecessorRecheckAt,
+      timing: ON_CHANGE,
       synced: backupsExist,
     }),
     copyGone: waiting({
@@ -171,7 +173,7 @@ export const Pending: StateConfig = {
       description:
         "Reports that an earlier resource with the same name or Secret name left a database behind. Creates nothing.",
       wakeAt: predecessorRecheckAt,
-      timing: `Checks the cached list of databases every ${formatDuration(PREDECESSOR_RECHECK_MS)}.`,
+      timing: ON_CHANGE,
       synced: databaseExists,
     }),
     blocked: waiting({

@@ -26,18 +26,19 @@ import {
   COMMIT_PATIENCE_MS,
   JOB_DEADLINE_MS,
   JOB_START_MS,
-  JOBS_PER_SERVER,
   MAX_ATTEMPTS,
   openTransfer,
   phaseTime,
   REQUEST_EXPIRY_MS,
+  requestDeadline,
   RETRY_MS,
   stopsWriters,
 } from "../../resource/model/transfer.ts";
+import { JOBS_PER_SERVER } from "../../resource/model/turns.ts";
 import { isBucketPending } from "../../resource/queries/backups.ts";
 import { clamp, consistentAt, fromWallTime, updateSettlesAt } from "../../resource/queries/deadlines.ts";
 import { awaitsDestination } from "../../resource/queries/move.ts";
-import { nextScheduled } from "../../resource/queries/schedule.ts";
+import { backupOverdueAt, nextScheduled } from "../../resource/queries/schedule.ts";
 import { transferSuspensionOf } from "../../resource/queries/suspension.ts";
 import { nextAttemptAt, outageWaitEndsAt, transferOf } from "../../resource/queries/transfer.ts";
 import type { Operation } from "../../resource/vocabulary.ts";
@@ -55,15 +56,15 @@ import {
 } from "../setup.ts";
 import { classifyTransfer, isOnSchedule, type TransferEventType } from "./events.ts";
 
-/** How often a transfer that waits for its turn or for a server checks again, in milliseconds. It makes no request. */
-const QUEUE_CHECK_MS = 2_000;
+/** How often a transfer that waits for a server or the bucket checks again, in milliseconds. It makes no request. */
+const ENDS_CHECK_MS = 2_000;
 
 /**
  * Bounds of the interval between checks of a Job, in milliseconds. It is a thirtieth of the time so far, and
  * shorter while applications are down.
  */
 const JOB_CHECK_MS = {
-  writersRunning: { min: 400, max: 15_000 },
+  writersRunning: { min: 250, max: 15_000 },
   writersStopped: { min: 80, max: 1_000 },
 } as const;
 
@@ -160,10 +161,11 @@ export const transferMachine = chart.createMachine({
       on: followedBy("transfer.queued", "transfer.due"),
     }),
     queued: waiting({
-      description: "Waits until fewer Jobs use the source's server and the target's.",
+      description:
+        "Waits until fewer Jobs use the source's server and the target's. The end of a Job wakes the transfer that has waited longest.",
       timing:
         `A server runs ${JOBS_PER_SERVER.total} Jobs at once, and ${JOBS_PER_SERVER.perNamespace} for one namespace.`,
-      wakeAt: ({ view }) => view.now + QUEUE_CHECK_MS,
+      wakeAt: queueRecheckAt,
       synced: queued,
       ready: polledReadiness,
       next: "transfer.preparing",
@@ -254,7 +256,11 @@ function nextEvent(ctx: Context, cause: string): TransferEventType {
 export function scheduledStepAt(ctx: Context): number {
   if (!isOnSchedule(ctx) || ctx.view.backups === undefined || isBucketPending(ctx)) return NEVER;
   const event = classifyTransfer(ctx);
-  if (event === "transfer.none") return nextScheduled(ctx)?.at ?? NEVER;
+  if (event === "transfer.none") {
+    // A backup that waits for its turn has no time, but the actor must wake to report that it is overdue.
+    const overdueAt = backupOverdueAt(ctx);
+    return Math.min(nextScheduled(ctx)?.at ?? NEVER, overdueAt > ctx.view.now ? overdueAt : NEVER);
+  }
   const { dueAt, operation } = transferMachine.states[STATE_OF[event]]?.meta as StateMeta;
   return Math.max(
     dueAt?.(ctx) ?? NOW,
@@ -268,7 +274,14 @@ function endsKnownAt(ctx: Context): number {
   const needsBucket = kind === "Recovery" || kind === "Backup" ||
     openTransfer(ctx.object)?.source.backup !== undefined;
   const mustWait = (needsBucket && isBucketPending(ctx)) || (changesServer(kind) && awaitsDestination(ctx));
-  return mustWait ? ctx.view.now + QUEUE_CHECK_MS : NOW;
+  return mustWait ? ctx.view.now + ENDS_CHECK_MS : NOW;
+}
+
+/** A queued transfer can still run out of time, or out of patience with a server that is down. */
+function queueRecheckAt(ctx: Context): number {
+  const { now, servers = [] } = ctx.view;
+  if (servers.some(({ problem, spare }) => problem !== undefined && !spare)) return now + ENDS_CHECK_MS;
+  return fromWallTime(ctx, requestDeadline(ctx.object, kindOf(ctx)));
 }
 
 function nextJobCheckAt(ctx: Context): number {

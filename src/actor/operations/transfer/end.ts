@@ -130,7 +130,6 @@ async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: Ended
   }[ended.phase];
   const change = { scheduledTransfer: undefined, internal: { [FAILURE_FIELD[kind]]: failure } };
   precondition("resourceExists", await new StatusWriter(run).patch(object, change));
-  run.stores.backoff.turnEndedAt[kind] = run.env.clock.monotonic();
   if (ended.phase === "Failed") emitResult(run, ended);
 }
 

@@ -1,0 +1,128 @@
+/**
+ * Whatever waits takes no steps, and the change that it waits for wakes it.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { KubeError } from "../../../src/kube/port.ts";
+import { SILVER } from "../../support/accounts.ts";
+import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { requestTransfer } from "../../support/transfers/requests.ts";
+import type { World } from "../../support/world.ts";
+import { type BackupRig, backupTest, SWEEP } from "../backups/backup_rig.ts";
+import { recoveryTest } from "../recovery/recovery_rig.ts";
+
+/** How long a reaction may take, in milliseconds. It is shorter than any periodic check. */
+const AT_ONCE_MS = 1_000;
+
+function assertAsleep({ processes, clock }: World, name: string): void {
+  const runner = processes[0]!.operator.supervisor.runners.find((each) => each.object.metadata.name === name);
+  assert(runner!.wakeAt > clock.monotonic() + MINUTE, `${name} polls`);
+}
+
+/** Creates resources on one server, one after the other, so that they wait in this order. */
+async function createInOrder({ world, create, transfers }: BackupRig, names: string[]): Promise<void> {
+  transfers.servers.of("b")!.cordoned = true;
+  for (const name of names) {
+    create(name);
+    await world.available(name);
+    await world.run(1_000);
+  }
+}
+
+const NO_TRIALS = { verifyInterval: "0s" };
+
+backupTest("each backup that ends starts the one that has waited longest", NO_TRIALS, async (rig) => {
+  const { world, jobs, status } = rig;
+  const names = ["d", "a", "c", "b"];
+  jobs.fate = () => ["succeeds", 2 * MINUTE];
+  await createInOrder(rig, names);
+  for (const [n, next] of names.slice(1).entries()) {
+    assertAsleep(world, next);
+    await world.waitFor(() => !status(names[n]).scheduledTransfer, SWEEP);
+    await world.run(100);
+    assertEquals(names.filter((name) => status(name).scheduledTransfer), [next]);
+  }
+});
+
+backupTest("a queued request starts when a Job ends, also after a restart", NO_TRIALS, async (rig) => {
+  const { world, jobs, status } = rig;
+  await createInOrder(rig, ["a", "b", "c"]);
+  await world.run(MINUTE);
+  jobs.fate = () => ["succeeds", SWEEP];
+  for (const name of ["c", "b", "a"]) {
+    requestTransfer(rig.transfers, name, { kind: "Backup" });
+    await world.run(20_000);
+  }
+  rig.process.restart();
+  await world.run(MINUTE);
+  assertEquals([status("a").transfer?.phase, jobs.existing.size], ["Queued", 2]);
+  assertAsleep(world, "a");
+  await world.waitFor(() => status("c").transfer?.phase === "Complete", SWEEP);
+  await world.waitFor(() => status("a").transfer?.phase === "Filling", AT_ONCE_MS);
+});
+
+backupTest("a turn passes from a resource that vanishes, and skips a paused one", NO_TRIALS, async (rig) => {
+  const { world } = rig;
+  rig.jobs.fate = () => ["succeeds", HOUR];
+  await createInOrder(rig, ["first", "orders", "last"]);
+  rig.edit({ paused: true });
+  world.cluster.vanish("default", "first");
+  await world.waitFor(() => rig.status("last").scheduledTransfer !== undefined, AT_ONCE_MS);
+});
+
+backupTest("a backup that gets no turn becomes overdue", { ...NO_TRIALS, interval: "5m" }, async (rig) => {
+  await createInOrder(rig, ["orders"]);
+  await rig.world.run(MINUTE);
+  rig.jobs.fate = () => ["succeeds", 2 * HOUR];
+  rig.create("slow");
+  await rig.world.reaches("orders", "BackedUp", "False/BackupOverdue", HOUR + 5 * MINUTE, MINUTE);
+});
+
+recoveryTest("a resource that waits for another's Secret name wakes when that is free", {
+  connectionSecretRef: { name: "shared" },
+}, async ({ world }) => {
+  world.cluster.create("default", "sales", { connectionSecretRef: { name: "shared" } });
+  await world.reaches("sales", "Synced", "False/SecretConflict");
+  await world.run(MINUTE);
+  assertAsleep(world, "sales");
+  world.cluster.vanish("default", "orders");
+  await world.reaches("sales", "Synced", "False/DatabaseExists", AT_ONCE_MS);
+});
+
+recoveryTest("the poll of another class wakes a resource that its database has blocked", {}, async (rig) => {
+  const { world, cloud, accounts } = rig;
+  await world.delete("orders");
+  accounts.classes.apply("silver", { ...SILVER, pollInterval: "1h" });
+  world.cluster.create("default", "orders", { className: "silver" });
+  await world.reaches("orders", "Synced", "False/DatabaseExists");
+  await world.run(MINUTE);
+  cloud.remove(rig.id);
+  const since = cloud.ledger.mark();
+  await world.waitFor(() => cloud.ledger.calls({ verb: "list", since }).length > 0, SWEEP);
+  await world.waitFor(() => world.condition("orders", "Synced") !== "False/DatabaseExists", AT_ONCE_MS);
+});
+
+backupTest("a class reports an outage of its server or its bucket at once", {}, async (rig) => {
+  const { world, classes } = rig;
+  await world.run(MINUTE);
+  rig.transfers.servers.of("b")!.stop();
+  await world.waitFor(() => world.logged("ServerUnusable").length > 0);
+  await world.waitFor(() => classes.condition("gold", "Ready").startsWith("False"), AT_ONCE_MS);
+  rig.transfers.servers.of("b")!.lose();
+  await world.run(MINUTE);
+  rig.bucket.fault = "down";
+  await world.waitFor(() => world.logged("BucketFailed").length > 0, SWEEP);
+  await world.waitFor(() => rig.backupsReady() === "False/BucketUnavailable", AT_ONCE_MS);
+});
+
+backupTest("a class's status is written again soon after a failed write", {}, async (rig) => {
+  const { world, classes } = rig;
+  await world.run(MINUTE);
+  const { patchStatus } = classes;
+  classes.patchStatus = () => Promise.reject(new KubeError("timeout", "The API server did not respond"));
+  rig.configure({ interval: "0s" });
+  await world.run(2_000);
+  classes.patchStatus = patchStatus;
+  await world.waitFor(() => classes.condition("gold", "Accepted") === "False/Invalid", 35_000);
+});
