@@ -834,6 +834,21 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["current = expiryNow(databaseKey)", "current = { backups, leftovers }"],
     test: [EXPIRY, "under way"],
   },
+  "a trial whose Job has vanished passes": {
+    file: "src/actor/operations/transfer/commit.ts",
+    edit: ["(run, transfer, job)", '(run, transfer, job ?? { phase: "Succeeded" })'],
+    test: ["tests/scenarios/backups/commit_test.ts", "a failed trial"],
+  },
+  "another class's end marker lets backups expire": {
+    file: "src/account/backups/expiry.ts",
+    edit: [" && scope.includes(each.ended)", ""],
+    test: ["tests/scenarios/backups/sweep_test.ts", "end marker does not"],
+  },
+  "an ObserveOnly resource is lost with its server": {
+    file: "src/resource/queries/loss.ts",
+    edit: ["!isObserveOnly(object) && !internal", "!internal"],
+    test: ["tests/scenarios/recovery/awaiting_recovery_test.ts", "ObserveOnly"],
+  },
   "another cluster's backups expire": {
     file: "src/account/backups/expiry.ts",
     edit: ["scope.includes(backup.database)", "true"],
