@@ -93,7 +93,7 @@ recoveryTest("a resource that waits for another's Secret name wakes when that is
 recoveryTest("the poll of another class wakes a resource that its database has blocked", {}, async (rig) => {
   const { world, cloud, accounts } = rig;
   await world.delete("orders");
-  accounts.classes.apply("silver", { ...SILVER, pollInterval: "1h" });
+  accounts.classes.apply("silver", { ...SILVER, defaults: { pollInterval: "1h" } });
   world.cluster.create("default", "orders", { className: "silver" });
   await world.reaches("orders", "Synced", "False/DatabaseExists");
   await world.run(MINUTE);
