@@ -4,7 +4,7 @@
  * @module
  */
 import * as z from "zod";
-import { BACKUP_DEFAULTS, type BackupSettings } from "./backups.ts";
+import { BACKUP_DEFAULTS, type BackupSettings, TRIAL_KINDS } from "./backups.ts";
 import { parseDuration } from "./duration.ts";
 import { durationSchema, intervalSchema } from "./duration_schema.ts";
 import { NAMESPACE, OBJECT_NAME } from "./formats.ts";
@@ -15,6 +15,8 @@ const BUCKET_URL = matching(
   new RegExp("^(s3:[/][/][a-z0-9][a-z0-9.-]*([/][A-Za-z0-9_][A-Za-z0-9_.=-]*)*[/]?|file:[/][/][/].+)$"),
   "must have the form s3://bucket/prefix, with only letters, digits, _, ., = and - between the slashes",
 );
+
+const TIME_OF_DAY = matching(/^([01][0-9]|2[0-3]):[0-5][0-9]$/, 'must be a time in UTC, such as "02:00"');
 
 const time = z.string().meta({ format: "date-time" });
 
@@ -35,16 +37,19 @@ export const classBackupsSchema = z.object({
     "Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and ageIdentity, and optionally AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.",
   ),
   interval: intervalSchema.optional().describe(
-    `Time between two backups of a database. Default: ${BACKUP_DEFAULTS.interval}.`,
+    `Time between two scheduled backups of a database. Default: ${BACKUP_DEFAULTS.interval}.`,
+  ),
+  startTime: text(5, TIME_OF_DAY).optional().describe(
+    'Time of day in UTC from which the intervals count, such as "02:00". By default, they count from each database\'s last scheduled backup.',
   ),
   keep: intervalSchema.optional().describe(
-    `How long a backup is kept. A database's newest backup and its newest verified one stay while it exists. Default: ${BACKUP_DEFAULTS.keep}.`,
+    `How long a backup is kept. It must be at least the interval. A database's newest backup and its newest verified one stay while it exists. Default: ${BACKUP_DEFAULTS.keep}.`,
   ),
   verifyInterval: durationSchema.optional().describe(
     `Time between two trials, each of which loads a database's newest backup into a staging database. 0s turns trials off. Default: ${BACKUP_DEFAULTS.verifyInterval}.`,
   ),
   verifyMaxSizeGb: z.int32().min(0).max(65536).optional().describe(
-    `Size in GiB above which a database gets no trial, because a trial needs that much disk. Default: ${BACKUP_DEFAULTS.verifyMaxSizeGb}.`,
+    `Size in GiB up to which a trial also loads a database's rows. That needs free disk on its server for the data and the WAL. Other trials load only the schema. Default: ${BACKUP_DEFAULTS.verifyMaxSizeGb}.`,
   ),
 });
 
@@ -53,11 +58,17 @@ export function backupSettingsOf(spec: z.infer<typeof classBackupsSchema>): Back
   return {
     url: spec.url.replace(/\/+$/, ""),
     intervalMs: parseDuration(spec.interval ?? BACKUP_DEFAULTS.interval),
+    startMs: spec.startTime === undefined ? undefined : Date.parse(`1970-01-01T${spec.startTime}Z`),
     keepMs: parseDuration(spec.keep ?? BACKUP_DEFAULTS.keep),
     verifyIntervalMs: parseDuration(spec.verifyInterval ?? BACKUP_DEFAULTS.verifyInterval),
     verifyMaxBytes: (spec.verifyMaxSizeGb ?? BACKUP_DEFAULTS.verifyMaxSizeGb) * GIB,
   };
 }
+
+/** Schema of the kind of a trial. */
+export const trialKindSchema = z.enum(TRIAL_KINDS).describe(
+  "Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.",
+);
 
 /** Schema of an entry of `status.backups`. */
 export const listedBackupSchema = z.object({
@@ -67,7 +78,10 @@ export const listedBackupSchema = z.object({
   ),
   dataTime: time.describe("The moment that the data is from."),
   bytes: z.int().min(0).describe("Size of the compressed dump."),
+  requested: z.boolean().optional().describe("True if a user asked for it."),
+  empty: z.boolean().optional().describe("True if the database was empty. Such a backup gets no trial."),
   purgeAt: time.optional().describe("When it expires. Unset while it is kept however old it is."),
+  trial: trialKindSchema.optional(),
   verifiedAt: time.optional().describe("When a trial last loaded it."),
   trialFailedAt: time.optional().describe("When its last trial found that it cannot be loaded."),
 });
@@ -78,3 +92,6 @@ export const scheduledFailureSchema = z.object({
   time: time.describe("When the last one failed."),
   message: z.string().max(1024).describe("Why the last one failed."),
 });
+
+/** Schema of the record of a trial that filled its server's disk. */
+export const diskFullSchema = z.object({ trial: trialKindSchema, time: time.describe("When it ended.") });

@@ -15,8 +15,14 @@ export const BACKUP_DEFAULTS = {
   interval: "24h",
   keep: "14d",
   verifyInterval: "7d",
-  verifyMaxSizeGb: 10,
+  verifyMaxSizeGb: 0,
 } as const;
+
+/** Every trial loads the schema and authenticates the whole dump. A `Full` one also loads the rows. */
+export const TRIAL_KINDS = ["Schema", "Full"] as const;
+
+/** One of {@linkcode TRIAL_KINDS}. */
+export type TrialKind = typeof TRIAL_KINDS[number];
 
 /** How many requested backups of one database are kept. */
 export const MAX_REQUESTED_BACKUPS = 10;
@@ -28,8 +34,11 @@ export const MAX_LISTED_BACKUPS = 64;
 export interface BackupSettings {
   readonly url: string;
   readonly intervalMs: number;
+  /** `startTime`, in milliseconds after midnight UTC. */
+  readonly startMs: number | undefined;
   readonly keepMs: number;
   /** With 0, there are no trials. */
   readonly verifyIntervalMs: number;
+  /** With 0, no trial loads rows. */
   readonly verifyMaxBytes: number;
 }

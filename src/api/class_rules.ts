@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { BACKUP_DEFAULTS } from "./backups.ts";
 import { durationMs } from "./duration.ts";
 import { celIsDuration, celSeconds } from "./duration_schema.ts";
 import { LABEL_KEY, LABEL_VALUE, NAMESPACE } from "./formats.ts";
@@ -65,6 +66,21 @@ export const RECOVERY_RANGE: Rule<Range<string>> = {
   },
   holds: ({ min, max }) => (durationMs(min) ?? 0) <= (durationMs(max) ?? Infinity),
   message: "min must not be longer than max",
+};
+
+/** The rule of `backups`. It accepts a malformed duration, which has its own rule. */
+export const KEEP_COVERS_INTERVAL: Rule<{ keep?: string | undefined; interval?: string | undefined }> = {
+  cel(backups) {
+    const valueOf = (field: "keep" | "interval") =>
+      `(has(${backups}.${field}) ? ${backups}.${field} : '${BACKUP_DEFAULTS[field]}')`;
+    const [keep, interval] = [valueOf("keep"), valueOf("interval")];
+    const isMalformed = `!${celIsDuration(keep)} || !${celIsDuration(interval)}`;
+    return `${isMalformed} || ${celSeconds(keep)} >= ${celSeconds(interval)}`;
+  },
+  holds: ({ keep = BACKUP_DEFAULTS.keep, interval = BACKUP_DEFAULTS.interval }) =>
+    (durationMs(keep) ?? Infinity) >= (durationMs(interval) ?? 0),
+  message: `keep (default ${BACKUP_DEFAULTS.keep}) must not be shorter than interval ` +
+    `(default ${BACKUP_DEFAULTS.interval}). The unit m means minutes, so write 30d for a month`,
 };
 
 /** The rules of a label selector. */

@@ -7,6 +7,7 @@ import * as z from "zod";
 import { classBackupsSchema, classSecretRefSchema } from "./backup_schema.ts";
 import {
   COPY_GRANT_RULES,
+  KEEP_COVERS_INTERVAL,
   providerRules,
   type ProviderSummary,
   RECOVERY_RANGE,
@@ -65,7 +66,7 @@ const classSpecSchema = z.object({
       "Provider-specific settings, such as url for http or region for aws-rds. The Accepted condition reports invalid parameters.",
     ),
   credentialsSecretRef: classSecretRefSchema.optional(),
-  backups: classBackupsSchema.optional().describe(
+  backups: withRules(classBackupsSchema, KEEP_COVERS_INTERVAL).optional().describe(
     "Backs up every database of this class to a bucket, for postgres only. The BackupsReady condition reports problems with the bucket.",
   ),
   allowed: z.object({

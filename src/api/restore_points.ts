@@ -100,9 +100,18 @@ function momentOf(copy: ExternalDatabase): string {
   return copiedAt ?? copyRequestOf(copy)?.id ?? metadata.creationTimestamp ?? "";
 }
 
-/** Returns the point with the newest data that can be restored now. Nobody knows how new a returned database is. */
+/**
+ * Returns the point with the newest data that can be restored now. Nobody knows how new a returned database is, and
+ * an empty backup never stands in for one with data.
+ */
 export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
-  return points.find((point) => point.kind !== "Returned" && isRestorable(point));
+  const candidates = points.some(isBackupWithData) ? points.filter(({ backup }) => !backup?.empty) : points;
+  return candidates.find((point) => point.kind !== "Returned" && isRestorable(point));
+}
+
+/** Returns whether a point is a backup that is not empty. */
+export function isBackupWithData({ backup }: RestorePoint): boolean {
+  return backup !== undefined && !backup.empty;
 }
 
 /** Returns whether nothing is known to keep a point from being restored now. */

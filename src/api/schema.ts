@@ -8,7 +8,7 @@
  * @module
  */
 import * as z from "zod";
-import { listedBackupSchema, scheduledFailureSchema } from "./backup_schema.ts";
+import { diskFullSchema, listedBackupSchema, scheduledFailureSchema } from "./backup_schema.ts";
 import { MAX_LISTED_BACKUPS } from "./backups.ts";
 import { restoreFromSchema } from "./copy.ts";
 import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
@@ -108,7 +108,7 @@ export const specSchema = z.object({
     "Creates the database as a copy of another resource's database, or from a snapshot. If you change it after the database exists, the operator reports the change but does not apply it.",
   ),
   backupPolicy: z.enum(["Scheduled", "None"]).optional().describe(
-    "Whether the database is backed up, if its class has spec.backups. Scheduled: at the class's interval, and on request. None: never, and all its backups expire. Default: None if restoreFrom is set, else Scheduled.",
+    "Whether the database is backed up, if its class has spec.backups. Scheduled: at the class's interval, and on request. None: never, and all its backups expire. Default: Scheduled.",
   ),
   deletionPolicy: z.enum(["Delete", "Retain", "Snapshot"]).optional()
     .describe(
@@ -261,6 +261,12 @@ const internalStatusSchema = z.object({
   ),
   trialFailure: scheduledFailureSchema.optional().describe(
     "The trials in a row that ended without a result.",
+  ),
+  diskFull: diskFullSchema.optional().describe(
+    "The trial that filled the server's disk. It is not repeated before the class's verifyInterval.",
+  ),
+  lastBackupAt: z.string().meta({ format: "date-time" }).optional().describe(
+    "The time of the last backup, if the class no longer has backups.",
   ),
   recreateCount: z.int32().min(0).optional().describe(
     "Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.",

@@ -10,6 +10,7 @@
  * @module
  */
 import { checksum } from "../util/checksum.ts";
+import type { TrialKind } from "./backups.ts";
 
 /** The kinds of transfer. They differ only in their source and target. */
 export const TRANSFER_KINDS = [
@@ -128,6 +129,8 @@ export interface AcceptedTransfer extends Described {
   readonly dataTime?: string | undefined;
   /** The ID of the backup that the last attempt writes. */
   readonly backup?: string | undefined;
+  /** Set for a trial. */
+  readonly trial?: TrialKind | undefined;
 }
 
 /** The fields of a transfer that depend on its open phase. */

@@ -4,6 +4,7 @@
  * @module
  */
 import * as z from "zod";
+import { trialKindSchema } from "./backup_schema.ts";
 import {
   type EndedTransfer,
   OPEN_PHASES,
@@ -77,6 +78,7 @@ export const transferSchema = z.object({
 export const scheduledTransferSchema = z.object({
   phase: z.enum(OPEN_PHASES).describe("Progress of the transfer."),
   ...fields,
+  trial: trialKindSchema.optional(),
   next,
 }) as z.ZodType as z.ZodType<OpenTransfer>;
 

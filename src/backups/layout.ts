@@ -45,6 +45,11 @@ export function newBackupId(time: number, unique: string): string {
   return `${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}-${checksum(unique).slice(0, 6)}`;
 }
 
+/** Returns the time in a backup's ID, in RFC 3339 format. */
+export function timeInBackupId(id: string): string {
+  return id.replace(/^(....)(..)(..)T(..)(..)(..)Z.*/, "$1-$2-$3T$4:$5:$6Z");
+}
+
 /** The parts of a series' path. */
 export interface Series extends ObjectKey {
   readonly series: string;

@@ -4,6 +4,7 @@
  * @module
  */
 import * as z from "zod";
+import { TRIAL_KINDS } from "../api/backups.ts";
 import type { Folder } from "./layout.ts";
 
 const time = z.iso.datetime();
@@ -52,6 +53,8 @@ export const manifestSchema = z.object({
   dataTime: time,
   /** The ID of the user's request, unless the backup was scheduled. */
   request: z.string().max(32).optional(),
+  /** Set if the database was empty. It counts this backup, and the empty scheduled ones directly before it. */
+  emptyStreak: z.int().min(1).optional(),
   digests: digestsSchema,
 });
 
@@ -59,7 +62,11 @@ export const manifestSchema = z.object({
 export type Manifest = z.infer<typeof manifestSchema>;
 
 /** Schema of a trial's result. It has an `error` if the dump could not be loaded. */
-export const trialSchema = z.object({ time, error: z.string().max(1_024).optional() });
+export const trialSchema = z.object({
+  time,
+  kind: z.enum(TRIAL_KINDS),
+  error: z.string().max(1_024).optional(),
+});
 
 /** The result of a trial. */
 export type Trial = z.infer<typeof trialSchema>;
@@ -75,6 +82,21 @@ export interface Backup extends Folder, Manifest {
 /** Returns whether the last trial of a backup loaded it. */
 export function isVerified({ trial }: Backup): boolean {
   return trial !== undefined && trial.error === undefined;
+}
+
+/** Returns whether the last trial of a backup tried to load its rows. */
+export function hadFullTrial({ trial }: Backup): boolean {
+  return trial?.kind === "Full";
+}
+
+/** Returns whether the database may have had anything of its own, even a table without rows. */
+export function hasData({ emptyStreak }: Backup): boolean {
+  return emptyStreak === undefined;
+}
+
+/** Returns whether the operator took a backup without a request. */
+export function wasScheduled({ request }: Backup): boolean {
+  return request === undefined;
 }
 
 /** Orders backups by their data, newest first. */

@@ -52,7 +52,7 @@ export function suggestions({ postgres, clients }: DemoCloud): string {
     ["demo crash inventory", "Crash its actor"],
     ["demo console delete catalog", "Delete a mock database, which the operator then recreates"],
   ];
-  if (postgres !== undefined) rows.push(["demo psql inventory 'SELECT version()'", "Run SQL"]);
+  if (postgres !== undefined) rows.push(["demo psql inventory 'TABLE products'", "Run SQL"]);
   if (clients !== undefined) {
     rows.push(
       ["demo edb copy inventory", "Copy a database"],

@@ -7,6 +7,7 @@
 import { pathToFileURL } from "node:url";
 import { API_VERSION, CLASS_PLURAL, IS_DEFAULT_CLASS, PLURAL } from "../api/constants.ts";
 import { classResourceDefinition, customResourceDefinition } from "../api/crd.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
 import type { DemoCloud } from "./cloud.ts";
 import { CRDS } from "./kube_api/resources/custom.ts";
 import { pathOf } from "./kube_api/resources/resource.ts";
@@ -20,6 +21,11 @@ const SAMPLES = [
   { name: "catalog", className: "simulated", engine: "mysql", version: "8.0", sizeGb: 50 },
   { name: "analytics", sizeGb: 100 },
 ];
+
+const ROWS = `CREATE TABLE products (name text PRIMARY KEY, stock int);
+  INSERT INTO products VALUES ('coffee', 12), ('tea', 30), ('cocoa', 7)`;
+
+const RESOURCES = `/apis/${API_VERSION}/namespaces/default/${PLURAL}`;
 
 /** Installs the ExternalDatabase and ExternalDatabaseClass CRDs. */
 export async function installCrds(api: DemoClient): Promise<void> {
@@ -67,16 +73,35 @@ async function prepareBackups(api: DemoClient, folder: string): Promise<object> 
     metadata: { name: "backups" },
     stringData: { ageIdentity: await generateX25519Identity() },
   });
-  return { url: pathToFileURL(folder).href, secretRef: { name: "backups" } };
+  return { url: pathToFileURL(folder).href, secretRef: { name: "backups" }, verifyMaxSizeGb: 1 };
 }
 
-/** Creates sample resources in the `default` namespace. */
+/** Creates sample resources in the `default` namespace. Their backups wait for {@linkcode fillSamples}. */
 export async function createSamples(api: DemoClient, count: number, version = USUAL_VERSION): Promise<void> {
-  for (let index = 0; index < count; index++) {
-    const { name, ...spec } = SAMPLES[index] ?? { name: `sample-${index + 1}`, sizeGb: 10 };
-    await api.request("POST", `/apis/${API_VERSION}/namespaces/default/${PLURAL}`, {
+  for (const { name, ...spec } of samples(count)) {
+    await api.request("POST", RESOURCES, {
       metadata: { name },
-      spec: { engine: "postgres", version, ...spec },
+      spec: { engine: "postgres", version, backupPolicy: "None", ...spec },
     });
   }
+}
+
+/** Gives the samples on PostgreSQL a few rows, and then allows backups, so that the first one has something to try. */
+export async function fillSamples(api: DemoClient, count: number): Promise<void> {
+  const names = new Set(samples(count).map(({ name }) => name));
+  const { items } = await api.request<{ items: ExternalDatabase[] }>("GET", RESOURCES);
+  for (const { metadata: { name }, status } of items.filter(({ metadata }) => names.has(metadata.name))) {
+    if (status?.className === "demo" && status.binding !== undefined) {
+      const { runSql } = await import("./tools/psql.ts");
+      await runSql(api, status.binding.name, ROWS);
+    }
+    await api.request("PATCH", `${RESOURCES}/${name}`, { spec: { backupPolicy: null } });
+  }
+}
+
+function samples(count: number): typeof SAMPLES {
+  return Array.from(
+    { length: count },
+    (_, index) => SAMPLES[index] ?? { name: `sample-${index + 1}`, sizeGb: 10 },
+  );
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import { describeExit } from "./job_messages.ts";
-import { EXIT_BAD_DATA, EXIT_PEER_FAILED, type JobState } from "./jobs_port.ts";
+import { EXIT_BAD_DATA, EXIT_DISK_FULL, EXIT_PEER_FAILED, type JobState } from "./jobs_port.ts";
 
 /** How a program ended. */
 export interface ProgramExit {
@@ -40,5 +40,6 @@ export function outcomeOf<Exit extends ProgramExit>(
     phase: "Failed",
     message: describe(cause),
     ...(cause.exitCode === EXIT_BAD_DATA && { isBadData: true }),
+    ...(cause.exitCode === EXIT_DISK_FULL && { isDiskFull: true }),
   };
 }

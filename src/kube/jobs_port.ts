@@ -35,6 +35,9 @@ export type PodSettings = z.infer<typeof podSettingsSchema>;
 /** The exit code of a program whose input is damaged or cannot be loaded: `EX_DATAERR` of sysexits.h. */
 export const EXIT_BAD_DATA = 65;
 
+/** The exit code of a program whose load has filled the server's disk, or may have: `EX_IOERR`. */
+export const EXIT_DISK_FULL = 74;
+
 /** The exit code of a program that failed only because the Job's other program did: `EX_TEMPFAIL`. */
 export const EXIT_PEER_FAILED = 75;
 
@@ -79,6 +82,8 @@ export interface JobState {
   readonly streamerResult?: string | undefined;
   /** Set if the Job failed because of its input, so that another attempt would fail too. See {@linkcode EXIT_BAD_DATA}. */
   readonly isBadData?: boolean | undefined;
+  /** See {@linkcode EXIT_DISK_FULL}. */
+  readonly isDiskFull?: boolean | undefined;
 }
 
 /** Requests reject like those of a `Cluster`. */

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { BACKUP_PREFIX } from "../api/backups.ts";
+import { BACKUP_PREFIX, MAX_REQUESTED_BACKUPS } from "../api/backups.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { isOpen, requestIdOf } from "../api/transfer.ts";
 import type { Invocation } from "./arguments.ts";
@@ -17,6 +17,21 @@ export async function backup(invocation: Invocation): Promise<void> {
   const requested = await request(invocation, requirePostgres(await kubectl.database(name)));
   const { backup: id, dataTime } = await finish(invocation, requested);
   print(`${name} is backed up as ${BACKUP_PREFIX}${id}, with the data from ${dataTime}.`);
+  const remaining = requestedBackups(await kubectl.database(name));
+  if (remaining.length < MAX_REQUESTED_BACKUPS) return;
+  for (const old of requestedBackups(requested).filter((each) => !remaining.includes(each))) {
+    print(
+      `It displaces ${BACKUP_PREFIX}${old}, because only ${MAX_REQUESTED_BACKUPS} requested backups are kept.`,
+    );
+  }
+}
+
+/** Returns the IDs of the requested backups. Until its removal, a displaced one is listed as expiring at its own time. */
+function requestedBackups({ status }: ExternalDatabase): string[] {
+  const { backups = [] } = status ?? {};
+  return backups.filter(({ requested, purgeAt, dataTime }) => requested && purgeAt !== dataTime).map((
+    { id },
+  ) => id);
 }
 
 async function request(invocation: Invocation, database: ExternalDatabase): Promise<ExternalDatabase> {

@@ -4,7 +4,7 @@
  * @module
  */
 import { BACKUP_ID, BACKUP_PREFIX } from "../api/backups.ts";
-import { restorePointsOf } from "../api/restore_points.ts";
+import { isBackupWithData, restorePointsOf } from "../api/restore_points.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { Invocation } from "./arguments.ts";
 import { kubectlCommand } from "./shell.ts";
@@ -23,7 +23,14 @@ export function chooseBackup(invocation: Invocation, database: ExternalDatabase,
   const isLatest = from === `${BACKUP_PREFIX}latest`;
   const point = points.find((each) => isLatest ? each.kind === "Backup" : each.name === from);
   if (point?.backup !== undefined) {
-    const { id, trialFailedAt } = point.backup;
+    const { id, empty, trialFailedAt } = point.backup;
+    if (empty) {
+      const withData = points.find(isBackupWithData);
+      const advice = withData === undefined
+        ? ""
+        : ` For the last backup with data, use --from=${withData.name}.`;
+      print(`Warning: ${point.name} is of an empty database.${advice}`);
+    }
     if (trialFailedAt !== undefined) {
       print(`Warning: A trial could not load ${point.name} at ${trialFailedAt}.`);
     }

@@ -61,6 +61,7 @@ function copyManifest(
       version: status?.observed?.version ?? spec.version,
       sizeGb: Math.max(spec.sizeGb, usedGb),
       parameters: spec.parameters,
+      backupPolicy: "None",
       ...overrides,
     },
   };

@@ -75,7 +75,7 @@ function healthRows({ metadata, status = {} }: ExternalDatabase): string[][] {
     const condition = conditions.find((c) => c.type === type);
     if (condition === undefined || (type === "WithinQuota" && condition.status === "True")) continue;
     const { status, reason, message } = condition;
-    const isFine = status === "True" && reason !== "Unverified";
+    const isFine = status === "True";
     rows.push([`${type}:`, isFine ? status : `${status} (${reason})`]);
     // Ready and Synced often have the same cause.
     if (!isFine && !rows.some(([, text]) => text === message)) rows.push(["", message]);
@@ -160,19 +160,23 @@ function userRows(database: ExternalDatabase, now: number): string[][] {
 }
 
 function pointCells(
-  { name, kind, dataTime, purgeAt = "<kept>", unready, isOfEarlierDatabase }: RestorePoint,
+  { name, kind, dataTime, purgeAt = "<kept>", unready, backup, isOfEarlierDatabase }: RestorePoint,
 ): string[] {
-  const note = isOfEarlierDatabase ? "earlier database" : unready;
+  const note = [unready, isOfEarlierDatabase && "earlier database", backup?.requested && "requested"].filter(
+    Boolean,
+  ).join(", ");
   const times = [dataTime, purgeAt].map((time) => time.replace(/\.\d+Z$/, "Z"));
-  return [name, note === undefined ? kind : `${kind} (${note})`, ...times];
+  return [name, note === "" ? kind : `${kind} (${note})`, ...times];
 }
 
 function backupCells({ backup }: RestorePoint, now: number): string[] {
   if (backup === undefined) return [];
-  const { dataTime, bytes, verifiedAt, trialFailedAt } = backup;
+  const { dataTime, bytes, empty, trial, verifiedAt, trialFailedAt } = backup;
   const cells = [ageOf(dataTime, now), formatQuantity(bytes)];
+  if (empty) return [...cells, "<empty>"];
   if (trialFailedAt !== undefined) return [...cells, `failed ${ageOf(trialFailedAt, now)} ago`];
-  return [...cells, verifiedAt === undefined ? "<never>" : `${ageOf(verifiedAt, now)} ago`];
+  if (verifiedAt === undefined) return [...cells, "<never>"];
+  return [...cells, `${ageOf(verifiedAt, now)} ago (${trial === "Full" ? "with rows" : "schema only"})`];
 }
 
 function ageOf(time: string, now: number): string {

@@ -131,7 +131,6 @@ export const REASONS = {
   WithinQuota: ["WithinQuota"],
   QuotaExceeded: ["WithinQuota"],
   BackedUp: ["BackedUp"],
-  Unverified: ["BackedUp"],
   BackupPending: ["BackedUp"],
   BackupFailed: ["BackedUp"],
   BackupOverdue: ["BackedUp"],

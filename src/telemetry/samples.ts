@@ -59,6 +59,8 @@ export interface BackupSample {
   readonly ageMs: number;
   /** Undefined if it gets no trials. */
   readonly verifiedAgeMs: number | undefined;
+  /** The reason of `BackedUp`, if that is False. */
+  readonly problem: string | undefined;
 }
 
 /** What the databases of one class use on one server. */
@@ -83,6 +85,8 @@ export interface DatabaseSample {
 export interface ClassSample {
   readonly name: string;
   readonly ready: boolean;
+  /** The reason of `BackupsReady`, if that is False. */
+  readonly backupsProblem?: string | undefined;
   /** Its servers, as of their last probe. An address is `host:port`. */
   readonly servers: readonly {
     readonly address: string;

@@ -23,6 +23,7 @@ const ROW_SECURITY = "tests/e2e/transfers/row_security_test.ts";
 const PLANS = "tests/simulation/transfers_test.ts";
 const BACKUP_PLANS = "tests/simulation/backups_test.ts";
 const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
+const EMPTY_BACKUPS = "tests/scenarios/backups/empty_test.ts";
 const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
 const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
 const LOST_CLUSTER = "tests/scenarios/recovery/lost_cluster_test.ts";
@@ -776,12 +777,27 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "the newest backup expires (backup-last)": {
     file: "src/resource/model/backups.ts",
-    edit: ["each[0], ", ""],
-    test: [BACKUP_PLANS, "stops taking"],
+    edit: ["current[0], ", ""],
+    test: [EMPTY_BACKUPS, "never displace"],
+  },
+  "empty backups displace the last one with data (backup-last)": {
+    file: "src/resource/model/backups.ts",
+    edit: ["kept.push(sorted.find(hasData));", ""],
+    test: [EMPTY_BACKUPS, "never displace"],
+  },
+  "a requested backup postpones the scheduled one (backup-history)": {
+    file: "src/resource/queries/backups.ts",
+    edit: ["own.filter(wasScheduled)", "own"],
+    test: [BACKUP_PLANS, "requests more"],
+  },
+  "a requested backup replaces the last scheduled one (backup-history)": {
+    file: "src/resource/model/backups.ts",
+    edit: ["kept.push(sorted.find(wasScheduled));", ""],
+    test: [BACKUP_PLANS, "pauses after"],
   },
   "the newest verified backup expires (backup-last)": {
     file: "src/resource/model/backups.ts",
-    edit: [", each.find(isVerified)", ""],
+    edit: [", current.find(isVerified)", ""],
     test: [BACKUP_PLANS, "expires backups"],
   },
   "a backup expires before its time (backup-early)": {

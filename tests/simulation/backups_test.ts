@@ -20,6 +20,15 @@ const spec = {
 const PLANS: Record<string, readonly [string, ...TimedAction[]]> = {
   "expires backups": ["backup expired"],
   "stops taking backups": ["backup expired", { at: 150_000, do: "edit", name, change: { paused: true } }],
+  "requests more backups than are kept": [
+    "backup expired",
+    ...Array.from({ length: 14 }, (_, n) => ({ at: 25_000 * (n + 1), do: "backUp", name } as const)),
+  ],
+  "pauses after a request": [
+    "backup expired",
+    { at: 140_000, do: "backUp", name },
+    { at: 150_000, do: "edit", name, change: { paused: true } },
+  ],
   "restores a backup that becomes due": ["backup restored", {
     at: 160_000,
     do: "restoreBackup",

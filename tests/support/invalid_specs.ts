@@ -179,6 +179,7 @@ export const INVALID_CLASSES: readonly Case[] = [
     ) => ({ url })),
     ...[{ secretRef: undefined }, { secretRef: { name: "Not_a_name" } }],
     ...[{ interval: "0s" }, { keep: "0s" }, { verifyInterval: "weekly" }, { verifyMaxSizeGb: -1 }],
+    ...[{ keep: "1m" }, { interval: "15d" }, { interval: "2d", keep: "47h" }, { startTime: "24:00" }],
   ], withBackups),
   ["tags", { provider: "postgres", tags: { a: "b" } }],
   ["allowed.parameters", { allowed: { parameters: [{ name: "region" }] } }],
@@ -199,6 +200,7 @@ export const INVALID_CLASSES: readonly Case[] = [
 /** Valid classes of the provider `aws-rds`, unless they name another, that are close to a limit. */
 export const VALID_CLASSES: readonly Fields[] = [
   withBackups({ url: "s3://my.bucket/a/b=c/", verifyInterval: "0s", verifyMaxSizeGb: 0 }),
+  withBackups({ interval: "2d", keep: "48h", startTime: "02:00" }),
   {
     allowed: {
       sizeGb: { min: 10, max: 10 },

@@ -31,6 +31,7 @@ import { hasFinalizer } from "../../resource/model/resource.ts";
 import { grantedAccess } from "../../resource/model/users.ts";
 import { desiredSpec, requestedId, specOf, specProblem } from "../../resource/model/spec.ts";
 import { openAttempts } from "../../resource/model/update_attempts.ts";
+import { lastBackupAt } from "../../resource/queries/backup_times.ts";
 import { backupsStatus } from "../../resource/queries/backups.ts";
 import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
@@ -228,6 +229,11 @@ function setRestorePoints(status: Draft, ctx: Context): void {
   else drop(status, "leftBehind");
   if (backups !== undefined) status.backups = backups;
   else drop(status, "backups");
+  const unlisted = backups === undefined && ctx.view.backups?.series === undefined
+    ? lastBackupAt(ctx)
+    : undefined;
+  if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;
+  else drop(status.internal, "lastBackupAt");
   const point = recoveryPoint(ctx);
   if (point !== undefined) status.recoveryPoint = point.name;
   else drop(status, "recoveryPoint");

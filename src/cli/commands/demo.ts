@@ -23,7 +23,7 @@ import { fleetRows } from "../../dashboard/server/operator/rows.ts";
 import { type HostEnvironment, hostOperator } from "../runtime/host.ts";
 import { listenOn } from "../runtime/listen.ts";
 import type { DemoOptions } from "../flags/start.ts";
-import { createClasses, createSamples, installCrds } from "../../demo/samples.ts";
+import { createClasses, createSamples, fillSamples, installCrds } from "../../demo/samples.ts";
 import type { Operator } from "../../controller/manager.ts";
 import { serveCloud } from "../../providers/simulated/server.ts";
 
@@ -96,7 +96,9 @@ async function serveDemo(
     await print(introduction({ ...endpoints, dashboard }, cloud));
     if (options.samples > 0) {
       await createSamples(api, options.samples, cloud.postgres?.version);
-      await print(await waitForSamples(operator, options.samples, clock, signal) + suggestions(cloud));
+      const table = await waitForSamples(operator, options.samples, clock, signal);
+      if (!signal.aborted) await fillSamples(api, options.samples);
+      await print(table + suggestions(cloud));
     }
     await print(limitations(cloud));
   }

@@ -43,7 +43,7 @@ export function readOperator(
     actors: readActors(operator.supervisor.runners, clock.now()),
     accounts,
     classes: leading ? [...readClasses(operator.classes)] : undefined,
-    backups: accounts.some(({ backups }) => backups) ? readBackups(operator.supervisor.runners) : [],
+    backups: leading ? readBackups(operator.supervisor.runners) : [],
     // Only the leader watches resources, so only the leader reports its last API server contact.
     lastKubeContactAt: leading ? wall(lastContact) : undefined,
     synced,
@@ -54,9 +54,12 @@ function* readClasses(classes: ClassRegistry): Iterable<ClassSample> {
   for (const { name } of classes.accounts()) {
     if (!classes.has(name)) continue;
     const state = classes.stateOf(name);
+    const conditions = classConditions(state);
     yield {
       name,
-      ready: classConditions(state).some(({ type, status }) => type === "Ready" && status === "True"),
+      ready: conditions.some(({ type, status }) => type === "Ready" && status === "True"),
+      backupsProblem: conditions.find(({ type, status }) => type === "BackupsReady" && status === "False")
+        ?.reason,
       servers: state.servers?.map((server) => ({
         address: server.address,
         up: !faultOf(server),

@@ -26,17 +26,21 @@ export async function runTool(args: readonly string[], { directory, print }: Too
       `"${name}" has no connection Secret. The database must be Ready, and must not be simulated.`,
     );
   }
-  const secretPath = `/api/v1/namespaces/default/secrets/${status.binding.name}`;
-  const { data } = await api.request<{ data: { uri: string } }>("GET", secretPath);
-
-  const client = new pg.Client({ connectionString: atob(data.uri), connectionTimeoutMillis: 10_000 });
-  await client.connect();
-  // Returning every value as text makes the output match psql.
-  const query = client.query({ text: sql, rowMode: "array", types: { getTypeParser: () => String } });
-  for (const { fields, rows, command, rowCount } of [await query.finally(() => client.end())].flat()) {
+  for (const { fields, rows, command, rowCount } of await runSql(api, status.binding.name, sql)) {
     const table = fields.length > 0
       ? [fields.map((field) => field.name), ...rows]
       : [[`${command} ${rowCount ?? ""}`]];
     await print(alignColumns(table.map((row) => row.map((cell) => cell ?? ""))).join(""));
   }
+}
+
+/** Runs SQL with the credentials in a Secret of the namespace `default`, and returns each statement's result. */
+export async function runSql(api: DemoClient, secret: string, sql: string): Promise<pg.QueryArrayResult[]> {
+  const path = `/api/v1/namespaces/default/secrets/${secret}`;
+  const { data } = await api.request<{ data: { uri: string } }>("GET", path);
+  const client = new pg.Client({ connectionString: atob(data.uri), connectionTimeoutMillis: 10_000 });
+  await client.connect();
+  // Returning every value as text makes the output match psql.
+  const query = client.query({ text: sql, rowMode: "array", types: { getTypeParser: () => String } });
+  return [await query.finally(() => client.end())].flat();
 }

@@ -31,6 +31,7 @@
  *
  * @module
  */
+import type { TrialKind } from "../../api/backups.ts";
 import type { TransferKind } from "../../api/transfer.ts";
 import type { Access } from "../../api/users.ts";
 import type { CallOptions } from "../call.ts";
@@ -53,6 +54,8 @@ export interface TransferRef {
   };
   /** The ID of the database that gets the data. */
   readonly target: string;
+  /** A trial loads rows only if this is `Full`. */
+  readonly trial?: TrialKind | undefined;
   /** Set for `check` and `prepare` of a recovery. */
   readonly recovery?: RecoveryPlan | undefined;
   /** The end of a move whose server is gone. `finish` and `discard` then do what they can on the other. */
@@ -111,6 +114,7 @@ export interface TransferProgram {
   /**
    * Holds no secret. The program creates `$READY_FILE` once it has logged in to both ends. On failure, it writes the
    * cause to `$RESULT_FILE`. On success, it writes there when it read the source, in seconds since the Unix epoch.
+   * A backup adds the line `empty` if the database was empty.
    */
   readonly command: readonly string[];
   /** Environment variables, including both passwords. Never logged. */

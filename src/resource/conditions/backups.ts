@@ -4,20 +4,22 @@
  * @module
  */
 import { BACKUP_PREFIX, type BackupSettings } from "../../api/backups.ts";
-import type { Backup } from "../../backups/manifest.ts";
+import { type Backup, hasData, isVerified } from "../../backups/manifest.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import { specOf } from "../model/spec.ts";
-import { type BackupFacts, backupFacts, whyNoBackups } from "../queries/backups.ts";
+import { diskFullWaitEndsAt } from "../queries/backup_due.ts";
+import { lastBackupAt } from "../queries/backup_times.ts";
+import { type BackupFacts, backupFacts, whyUnwanted } from "../queries/backups.ts";
 import { backupOverdueAt } from "../queries/schedule.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
 
-/** Returns `BackedUp`, if the class has backups. */
+/** Returns `BackedUp`, if the class has backups or the database has had them. */
 export function backedUp(ctx: Context): ConditionValue | undefined {
   const { object, view: { backups, now } } = ctx;
   const stored = storedCondition(object, "BackedUp");
   if (backups === undefined) return stored && withoutSettings(ctx, stored);
-  const disabled = whyNoBackups(ctx);
+  const disabled = whyUnwanted(object);
   if (disabled !== undefined) return no("BackupsDisabled", disabled);
   if (specOf(object).paused) {
     return no("Paused", "A paused resource gets no backups. Set spec.paused to false.");
@@ -44,13 +46,27 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
     const cause = "A backup needs an available database, and a turn on its server. See the other conditions.";
     return no("BackupOverdue", `${last(newest)} ${cause}`);
   }
-  return trialProblem(ctx, facts) ?? proof(facts, backups.settings);
+  if (!hasData(newest)) return yes(newest, emptiness(facts));
+  return trialProblem(ctx, facts, backups.settings) ?? yes(newest, proof(facts, backups.settings));
 }
 
-function withoutSettings({ view }: Context, stored: ConditionValue): ConditionValue | undefined {
+function withoutSettings(ctx: Context, stored: ConditionValue): ConditionValue | undefined {
+  const { object, view } = ctx;
   if (view.class.loading) return stored;
-  if (view.class.missing === undefined) return undefined;
-  return no("ClassMissing", "No backup can be taken until the class is usable. See the condition Synced.");
+  if (whyUnwanted(object) !== undefined) return undefined;
+  if (view.class.missing !== undefined) {
+    return no("ClassMissing", "No backup can be taken until the class is usable. See the condition Synced.");
+  }
+  const time = lastBackupAt(ctx);
+  return time === undefined ? undefined : no(
+    "BackupsDisabled",
+    `The class no longer has backups, and the last one is from ${time}. Ask an administrator to set its spec.backups. ` +
+      "If the database needs no backups, set spec.backupPolicy to None.",
+  );
+}
+
+function yes(newest: Backup, checked: string): ConditionValue {
+  return { status: "True", reason: "BackedUp", message: `${last(newest)} ${checked}` };
 }
 
 function last(newest: Backup | undefined): string {
@@ -61,39 +77,46 @@ function timeOf({ dataTime }: Backup): string {
   return rfc3339(Date.parse(dataTime));
 }
 
+function emptiness({ newestWithData }: BackupFacts): string {
+  if (newestWithData === undefined) return "The database was empty then.";
+  return `The database was empty then. The last backup with data is ${BACKUP_PREFIX}${newestWithData.id}.`;
+}
+
 function trialProblem(
-  { object }: Context,
-  { newest, lastTried, getsTrials }: BackupFacts,
+  ctx: Context,
+  facts: BackupFacts,
+  settings: BackupSettings,
 ): ConditionValue | undefined {
-  const { metadata: { namespace, name }, status } = object;
-  if (lastTried?.trial.error !== undefined && (getsTrials || lastTried === newest)) {
+  const { newest, lastTried, lastFullyTried, trialKind } = facts;
+  const { metadata: { namespace, name }, status } = ctx.object;
+  if (trialKind !== undefined && ctx.view.now < diskFullWaitEndsAt(ctx, facts, settings)) {
     return no(
       "TrialFailed",
-      `${BACKUP_PREFIX}${lastTried.id} cannot be restored. Correct the cause, and then run ` +
-        `"kubectl edb backup ${name} -n ${namespace}". The cause: ${lastTried.trial.error}`,
+      "The server ran out of disk or crashed during a trial, so the next one waits for the class's verifyInterval. " +
+        "Ask an administrator to lower verifyMaxSizeGb, or to add disk and shorten verifyInterval until a trial has run.",
     );
   }
-  const failure = getsTrials ? status?.internal?.trialFailure : undefined;
+  const failed = [lastTried, lastFullyTried].find((each) => each !== undefined && !isVerified(each));
+  if (failed !== undefined && (trialKind !== undefined || failed === newest)) {
+    const limit = failed === lastFullyTried && trialKind !== "Full"
+      ? "The database is now too large for a full trial, so also ask an administrator to raise verifyMaxSizeGb. "
+      : "";
+    return no(
+      "TrialFailed",
+      `${BACKUP_PREFIX}${failed.id} cannot be restored. Correct the cause, and then run ` +
+        `"kubectl edb backup ${name} -n ${namespace}". ${limit}The cause: ${failed.trial.error}`,
+    );
+  }
+  const failure = trialKind && status?.internal?.trialFailure;
   return failure &&
     no("TrialFailed", `The last backup could not be tried. ${failure.message} The operator tries again.`);
 }
 
-function proof(
-  { newest, newestVerified, getsTrials }: BackupFacts,
-  settings: BackupSettings,
-): ConditionValue {
-  const yes = (reason: ConditionValue["reason"], text: string) =>
-    ({ status: "True", reason, message: `${last(newest)} ${text}` }) as const;
-  if (settings.verifyIntervalMs === 0) return yes("BackedUp", "The class has no trials.");
-  if (!getsTrials) {
-    return yes(
-      "Unverified",
-      "It gets no trial, because the database is larger than the class's verifyMaxSizeGb.",
-    );
-  }
-  if (newestVerified === undefined) return yes("BackedUp", "Its trial has not finished yet.");
-  return yes(
-    "BackedUp",
-    `A trial has restored ${newestVerified === newest ? "it" : `that of ${timeOf(newestVerified)}`}.`,
-  );
+function proof({ newest, lastTried }: BackupFacts, settings: BackupSettings): string {
+  if (settings.verifyIntervalMs === 0) return "The class has no trials.";
+  if (lastTried === undefined) return "Its trial has not finished yet.";
+  const tried = lastTried === newest ? "that backup" : `the backup from ${timeOf(lastTried)}`;
+  return lastTried.trial.kind === "Full"
+    ? `A full trial has loaded ${tried}, with its rows.`
+    : `A schema trial has loaded ${tried}, without its rows.`;
 }

@@ -411,15 +411,10 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   BackedUp: {
     actionBy: "nobody",
-    means: "The database has a recent backup in its class's bucket.",
+    means:
+      "The database has a recent backup in its class's bucket. The message says what a trial has checked.",
     operator: "Takes the next one after the class's interval, and tries one after each `verifyInterval`.",
     user: "Nothing.",
-  },
-  Unverified: {
-    actionBy: "nobody",
-    means: "The database has a recent backup, but is larger than the class's `verifyMaxSizeGb`.",
-    operator: "Takes backups, and tries none.",
-    user: "To test a backup yourself, make a copy from it.",
   },
   BackupPending: {
     actionBy: "operator",
@@ -455,8 +450,8 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   },
   BackupsDisabled: {
     actionBy: "nobody",
-    means: "The resource is `ObserveOnly`, or its `backupPolicy` is `None`, which is the default for a copy.",
+    means: "The resource is `ObserveOnly`, its `backupPolicy` is `None`, or its class no longer has backups.",
     operator: "Takes no backups. With `None`, all earlier ones expire.",
-    user: "If the data matters, set `spec.backupPolicy` to `Scheduled`.",
+    user: "If the data matters, make the change that the message names.",
   },
 };

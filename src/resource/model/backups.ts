@@ -3,11 +3,18 @@
  *
  * @module
  */
-import { type BackupSettings, MAX_REQUESTED_BACKUPS } from "../../api/backups.ts";
+import { type BackupSettings, MAX_REQUESTED_BACKUPS, type TrialKind } from "../../api/backups.ts";
 import type { ClassRecovery } from "../../api/class_schema.ts";
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type Backup, isVerified, newestFirst } from "../../backups/manifest.ts";
+import {
+  type Backup,
+  hadFullTrial,
+  hasData,
+  isVerified,
+  newestFirst,
+  wasScheduled,
+} from "../../backups/manifest.ts";
 import { lastRecovery } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
@@ -19,8 +26,7 @@ const CLOCK_SKEW_MS = 300_000;
 
 /** Returns `spec.backupPolicy`, or its default. */
 export function backupPolicyOf(object: ExternalDatabase): "Scheduled" | "None" {
-  const { backupPolicy, restoreFrom } = specOf(object);
-  return backupPolicy ?? (restoreFrom === undefined ? "Scheduled" : "None");
+  return specOf(object).backupPolicy ?? "Scheduled";
 }
 
 /** Returns whether a backup is the tenant's. Like a snapshot, it is never in use. */
@@ -62,26 +68,45 @@ export function expiryTimes(
   const sorted = backups.toSorted(newestFirst);
   // A backup that is dated in the future may be older than the others.
   const past = sorted.filter(({ dataTime }) => hasPassed(dataTime, now));
-  const last = keepsLast ? [sorted, past].flatMap((each) => lastOf(each, retention)) : [];
-  const requested = sorted.filter(({ request }) => request !== undefined);
-  const room = MAX_REQUESTED_BACKUPS - requested.filter((each) => last.includes(each)).length;
-  const surplus = requested.filter((each) => !last.includes(each)).slice(room);
+  const kept = new Set(keepsLast ? [sorted, past].flatMap((each) => keptAtAnyAge(each, retention)) : []);
+  const requested = sorted.filter((each) => !wasScheduled(each));
+  const room = Math.max(0, MAX_REQUESTED_BACKUPS - requested.filter((each) => kept.has(each)).length);
+  const surplus = requested.filter((each) => !kept.has(each)).slice(room);
+  const unreplaced = new Set(keepsLast ? keptUntilTrial(sorted, retention) : []);
   return new Map(sorted.map((backup) => {
-    if (last.includes(backup)) return [backup, NEVER];
+    if (kept.has(backup) || unreplaced.has(backup)) return [backup, NEVER];
     return [backup, surplus.includes(backup) ? LONG_AGO : Date.parse(backup.dataTime) + keepMs];
   }));
 }
 
-/** Returns the newest backup and the newest verified one. Those from before a recovery stay until a later one is proven. */
-function lastOf(sorted: readonly Backup[], { database, settings }: Retention): (Backup | undefined)[] {
-  const later = sorted.filter((each) => !predatesRecovery(each, database));
-  const isProven = later.some((each) => isVerified(each) || !getsTrial(each.database.usedBytes, settings));
-  const earlier = isProven ? [] : sorted.filter((each) => !later.includes(each));
-  // A database that was created again by hand may be empty, so its backups must not displace those of the dropped one.
-  const original = sorted.filter((each) => !each.database.isRecreated);
-  return [later, earlier, sorted[0]?.database.isRecreated ? original : []].flatMap((
-    each,
-  ) => [each[0], each.find(isVerified)]);
+/** Returns the backups for which no newer one can stand in. `sorted` has the newest first. */
+function keptAtAnyAge(sorted: readonly Backup[], { database, settings }: Retention): (Backup | undefined)[] {
+  const current = sorted.filter((each) => !predatesRecovery(each, database));
+  const kept = [current[0], current.find(isVerified)];
+  // A requested backup does not replace a scheduled one.
+  kept.push(sorted.find(wasScheduled));
+  // The database may have been emptied by mistake.
+  kept.push(sorted.find(hasData));
+  // A schema trial says nothing about rows, so it replaces neither a failure nor a success of a full one.
+  if (hasFullTrials(settings)) {
+    kept.push(current.find(hadFullTrial));
+    kept.push(sorted.filter(hadFullTrial).find(isVerified));
+  }
+  // A database that was created again by hand may lack the data of the dropped one.
+  if (sorted[0]?.database.isRecreated) {
+    const original = sorted.filter((each) => !each.database.isRecreated);
+    kept.push(original.find(hasData), original.find(isVerified));
+  }
+  return kept;
+}
+
+/** Returns the backups from before a recovery, until a later one has passed a trial or, without trials, exists. */
+function keptUntilTrial(backups: readonly Backup[], { database, settings }: Retention): Backup[] {
+  const { earlier = [], later = [] } = Object.groupBy(
+    backups,
+    (each) => predatesRecovery(each, database) ? "earlier" : "later",
+  );
+  return later.some((each) => isVerified(each) || settings.verifyIntervalMs === 0) ? [] : earlier;
 }
 
 /** Returns whether a backup is from the lost database whose place this one has taken. */
@@ -94,7 +119,16 @@ export function isOfSuccessor({ database: backedUp }: Backup, { id, transfers }:
   return backedUp.id !== id && backedUp.generation > (transfers?.generation ?? 0);
 }
 
-/** Returns whether the class tries the backups of a database of this size. */
-export function getsTrial(usedBytes: number, { verifyIntervalMs, verifyMaxBytes }: BackupSettings): boolean {
-  return verifyIntervalMs > 0 && usedBytes <= verifyMaxBytes;
+/** Returns whether the class loads the rows of any backups. */
+export function hasFullTrials({ verifyIntervalMs, verifyMaxBytes }: BackupSettings): boolean {
+  return verifyIntervalMs > 0 && verifyMaxBytes > 0;
+}
+
+/** Returns the kind of trial that a backup can get, if any. */
+export function trialKindOf(backup: Backup, settings: BackupSettings): TrialKind | undefined {
+  if (settings.verifyIntervalMs === 0 || !hasData(backup)) return undefined;
+  if (!hasFullTrials(settings)) return "Schema";
+  if (backup.database.usedBytes <= settings.verifyMaxBytes) return "Full";
+  // The limit was lowered. A backup has only one result, and that of a full trial must stay.
+  return hadFullTrial(backup) ? undefined : "Schema";
 }

@@ -3,44 +3,53 @@
  *
  * @module
  */
-import type { BackupSettings } from "../../api/backups.ts";
 import { isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
-import { parseQuantity } from "../../api/quantity.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
 import { isTerminating } from "../model/resource.ts";
 import { specOf } from "../model/spec.ts";
-import { backupFacts, whyNoBackups } from "./backups.ts";
+import { whyUnwanted } from "./backups.ts";
 
 /** Times in RFC 3339 format. One is undefined if it has never happened to the resource's current database. */
 export interface BackupTimes {
   readonly backedUpAt: string | undefined;
   readonly verifiedAt: string | undefined;
+  /** When a backup last found the database empty. */
+  readonly emptyAt: string | undefined;
   readonly getsTrials: boolean;
 }
 
 /**
- * Returns `undefined` unless the database should get backups. The times come from the status, which keeps them
- * while a new process cannot list the bucket.
+ * Returns `undefined` unless the resource wants backups, and either should get them or has had them. The times come
+ * from the status, which keeps them while a new process cannot list the bucket.
  */
 export function backupTimes(ctx: Context): BackupTimes | undefined {
-  const { object, view } = ctx;
-  const { backups = [], endpoint } = object.status ?? {};
-  if (view.backups === undefined || whyNoBackups(ctx) !== undefined) return undefined;
-  if (endpoint === undefined || specOf(object).paused || isTerminating(object)) return undefined;
-  const own = backups.filter((each) => isSameDatabase(each.providerId, recordedFirstId(object)));
-  const last = (field: "dataTime" | "verifiedAt") =>
-    own.flatMap((each) => each[field] ?? []).findLast((time) => hasPassed(time, view.wallNow));
+  const { object, view: { backups, wallNow } } = ctx;
+  if (whyUnwanted(object) !== undefined) return undefined;
+  const backedUpAt = lastBackupAt(ctx);
+  const isExpected = backups !== undefined && object.status?.endpoint !== undefined && !isTerminating(object);
+  if (!isExpected && backedUpAt === undefined) return undefined;
+  const own = listedBackups(ctx);
   return {
-    backedUpAt: last("dataTime"),
-    verifiedAt: last("verifiedAt"),
-    getsTrials: getsTrials(ctx, view.backups.settings),
+    backedUpAt,
+    verifiedAt: own.flatMap(({ verifiedAt }) => verifiedAt ?? []).findLast((time) =>
+      hasPassed(time, wallNow)
+    ),
+    emptyAt: own.findLast(({ empty }) => empty)?.dataTime,
+    getsTrials: isExpected && backups.settings.verifyIntervalMs > 0 && !specOf(object).paused &&
+      !own.at(-1)?.empty,
   };
 }
 
-/** Without a known backup, the size of the live database decides. */
-function getsTrials(ctx: Context, { verifyIntervalMs, verifyMaxBytes }: BackupSettings): boolean {
-  const facts = backupFacts(ctx);
-  if (facts?.newest !== undefined) return facts.getsTrials;
-  return verifyIntervalMs > 0 && (parseQuantity(ctx.object.status?.observed?.used) ?? 0) <= verifyMaxBytes;
+/** Returns the time of the last backup of a resource that wants backups, even if its class no longer has them. */
+export function lastBackupAt(ctx: Context): string | undefined {
+  if (whyUnwanted(ctx.object) !== undefined) return undefined;
+  return listedBackups(ctx).at(-1)?.dataTime ?? ctx.object.status?.internal?.lastBackupAt;
+}
+
+/** Returns the current database's backups, oldest first. */
+function listedBackups({ object, view }: Context) {
+  return (object.status?.backups ?? []).filter(({ providerId, dataTime }) =>
+    isSameDatabase(providerId, recordedFirstId(object)) && hasPassed(dataTime, view.wallNow)
+  );
 }

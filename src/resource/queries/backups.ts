@@ -3,22 +3,31 @@
  *
  * @module
  */
-import { MAX_LISTED_BACKUPS } from "../../api/backups.ts";
+import { MAX_LISTED_BACKUPS, type TrialKind } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
-import type { ExternalDatabaseStatus } from "../../api/schema.ts";
+import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
-import { type Backup, isVerified, newestFirst, type Trial } from "../../backups/manifest.ts";
+import {
+  type Backup,
+  hadFullTrial,
+  hasData,
+  isVerified,
+  newestFirst,
+  type Trial,
+  wasScheduled,
+} from "../../backups/manifest.ts";
 import { isSameDatabase } from "../../providers/provider.ts";
 import { NEVER, rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
 import {
   backupPolicyOf,
   expiryTimes,
-  getsTrial,
+  hasFullTrials,
   hasPassed,
   isBackupOf,
   predatesRecovery,
+  trialKindOf,
 } from "../model/backups.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { presentDatabase } from "./observation.ts";
@@ -33,11 +42,16 @@ export function whyNoBackups({ object, view }: Pick<Context, "object" | "view">)
   if (view.backups === undefined) {
     return "The class has no backups. For PostgreSQL, ask an administrator to set its spec.backups.";
   }
+  return whyUnwanted(object);
+}
+
+/** Returns the cause and the fix if the resource's own policies rule out backups. Only that silences their alerts. */
+export function whyUnwanted(object: ExternalDatabase): string | undefined {
   if (isObserveOnly(object)) {
     return "An ObserveOnly resource gets no backups. Set spec.managementPolicy to Full.";
   }
   if (backupPolicyOf(object) === "Scheduled") return undefined;
-  return "The backup policy is None, which is also the default for a copy. For backups, set spec.backupPolicy to Scheduled.";
+  return "The backup policy is None. For backups, set spec.backupPolicy to Scheduled.";
 }
 
 /**
@@ -56,14 +70,22 @@ export function backupsOf(ctx: Context): Backup[] | undefined {
   return all.filter((backup) => isBackupOf(tenant, backup, view.class.recovery)).sort(newestFirst);
 }
 
+/** A backup that has had a trial. */
+export type TriedBackup = Backup & { readonly trial: Trial };
+
 /** The state of the backups of a resource's current database. */
 export interface BackupFacts {
   readonly newest: Backup | undefined;
-  readonly newestVerified: Backup | undefined;
+  readonly newestScheduled: Backup | undefined;
+  readonly newestWithData: Backup | undefined;
+  /** Whether a scheduled backup has data. */
+  readonly hasScheduledData: boolean;
   /** The newest backup that has had a trial. */
-  readonly lastTried: (Backup & { readonly trial: Trial }) | undefined;
-  /** Whether the class has trials, and the newest backup is small enough for one. */
-  readonly getsTrials: boolean;
+  readonly lastTried: TriedBackup | undefined;
+  /** The newest backup that has had a full trial, if the class still runs those. */
+  readonly lastFullyTried: TriedBackup | undefined;
+  /** The kind of trial that the newest backup can get, if any. */
+  readonly trialKind: TrialKind | undefined;
 }
 
 /** Returns `undefined` like {@linkcode backupsOf}. It ignores a backup that a wrong clock has dated in the future. */
@@ -77,11 +99,16 @@ export function backupFacts(ctx: Context): BackupFacts | undefined {
     hasPassed(dataTime, wallNow)
   );
   if (own === undefined || backups === undefined) return undefined;
+  const scheduled = own.filter(wasScheduled);
+  const tried = own.filter((each): each is TriedBackup => each.trial !== undefined);
   return {
     newest: own[0],
-    newestVerified: own.find(isVerified),
-    lastTried: own.find((each): each is Backup & { trial: Trial } => each.trial !== undefined),
-    getsTrials: getsTrial(own[0]?.database.usedBytes ?? 0, backups.settings),
+    newestScheduled: scheduled[0],
+    newestWithData: own.find(hasData),
+    hasScheduledData: scheduled.some(hasData),
+    lastTried: tried[0],
+    lastFullyTried: hasFullTrials(backups.settings) ? tried.find(hadFullTrial) : undefined,
+    trialKind: own[0] && trialKindOf(own[0], backups.settings),
   };
 }
 
@@ -96,9 +123,13 @@ export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
   if (isObserveOnly(object) || (view.backups === undefined && !isClassUnknown(ctx))) return undefined;
   const backups = backupsOf(ctx);
   if (backups === undefined) return object.status?.backups;
-  const verified = backups.find(isVerified);
-  const listed = backups.filter((each, n) => n < MAX_LISTED_BACKUPS - 1 || each === verified).reverse();
   const expiries = expiriesOf(ctx, backups);
+  // Frequent scheduled backups must not hide those that were requested, or that have no expiry.
+  const { routine = [], notable = [] } = Object.groupBy(
+    backups,
+    (each) => wasScheduled(each) && expiries.get(each) !== NEVER ? "routine" : "notable",
+  );
+  const listed = [...notable, ...routine].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
   return listed.length === 0 ? undefined : listed.map((backup) => {
     const { id, database, dataTime, digests, trial } = backup;
     const purgeAt = Math.max(expiries.get(backup) ?? NEVER, Date.parse(dataTime));
@@ -107,9 +138,14 @@ export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
       providerId: firstIdOf(database),
       dataTime: rfc3339(Date.parse(dataTime)),
       bytes: digests.dump.bytes,
+      ...(!wasScheduled(backup) && { requested: true }),
+      ...(!hasData(backup) && { empty: true }),
       ...(purgeAt !== NEVER && { purgeAt: rfc3339(purgeAt) }),
       ...(trial &&
-        { [isVerified(backup) ? "verifiedAt" : "trialFailedAt"]: rfc3339(Date.parse(trial.time)) }),
+        {
+          trial: trial.kind,
+          [isVerified(backup) ? "verifiedAt" : "trialFailedAt"]: rfc3339(Date.parse(trial.time)),
+        }),
     };
   });
 }

@@ -4,7 +4,13 @@
  * @module
  */
 import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
-import { bestPoint, restoreCommand, type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
+import {
+  bestPoint,
+  isBackupWithData,
+  restoreCommand,
+  type RestorePoint,
+  restorePointsOf,
+} from "../../api/restore_points.ts";
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { MAX_KEPT_DATA } from "../../api/transfer_schema.ts";
 import { isLeftBehind } from "../../providers/database.ts";
@@ -104,5 +110,8 @@ export function recoveryPoint(ctx: Context): RestorePoint | undefined {
     backups: backupsStatus(ctx)?.filter(isOfLost),
     leftBehind: leftBehindStatus(ctx)?.filter((each) => each.kind === "Moved" && isOfLost(each)),
   };
-  return bestPoint(restorePointsOf({ ...ctx.object, status }, []));
+  const points = restorePointsOf({ ...ctx.object, status }, []);
+  // Only a person knows whether the database was emptied on purpose.
+  if (points[0]?.backup?.empty && points.some(isBackupWithData)) return undefined;
+  return bestPoint(points);
 }

@@ -12,7 +12,8 @@ import { hasPassed } from "../model/backups.ts";
 import { ownership } from "../model/ownership.ts";
 import { RETRY_MS } from "../model/transfer.ts";
 import { isTurnFree, scheduledTurn, type Turn } from "../model/turns.ts";
-import { type BackupFacts, backupFacts, whyNoBackups } from "./backups.ts";
+import { backupDueAt, diskFullWaitEndsAt, trialDueAt } from "./backup_due.ts";
+import { backupFacts, whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
 
@@ -70,46 +71,19 @@ function scheduleOf(ctx: Context): Scheduled[] {
   if (backups === undefined || backups.problem !== undefined || whyNoBackups(ctx) !== undefined) return [];
   const [database, facts] = [dumpableDatabase(ctx), backupFacts(ctx)];
   if (database === undefined || facts === undefined) return [];
-  const plan = (kind: ScheduledKind, dueAt: number): Scheduled => {
+  const plan = (kind: ScheduledKind, dueAt: number, notBefore = LONG_AGO): Scheduled => {
     // Only a success clears a failure, so that is retried even if a longer interval has made the work less urgent.
     const at = dueAt === NEVER ? NEVER : retryAt(ctx, kind, backups.settings) ?? dueAt;
-    return { kind, at };
+    return { kind, at: Math.max(at, notBefore) };
   };
   const backup = plan("ScheduledBackup", backupDueAt(ctx, facts, backups.settings, database));
-  const trial = plan("Trial", trialDueAt(ctx, facts, backups.settings));
+  const trial = plan(
+    "Trial",
+    trialDueAt(ctx, facts, backups.settings),
+    diskFullWaitEndsAt(ctx, facts, backups.settings),
+  );
   // Whichever has waited longer goes first, so that neither keeps the other from ever running.
   return trial.at < backup.at ? [trial, backup] : [backup, trial];
-}
-
-/** Each request for a restore or a move raises the generation, and the backups may then lack the live data. */
-function backupDueAt(
-  ctx: Context,
-  { newest }: BackupFacts,
-  settings: BackupSettings,
-  database: Database,
-): number {
-  if (newest === undefined) return NOW;
-  const takenAt = fromWallTime(ctx, Date.parse(newest.dataTime));
-  if (newest.database.generation === (database.transfers?.generation ?? 0)) {
-    return takenAt + settings.intervalMs;
-  }
-  // While the clock is behind that backup, no other would become the newest, and they would never stop.
-  return takenAt > ctx.view.now ? takenAt : NOW;
-}
-
-/** After a failed trial, each new backup gets one, to show whether the cause was cured. */
-function trialDueAt(
-  ctx: Context,
-  { newest, lastTried, getsTrials }: BackupFacts,
-  settings: BackupSettings,
-): number {
-  if (newest === undefined || !getsTrials) return NEVER;
-  const isUnproven = lastTried === undefined || !hasPassed(lastTried.trial.time, ctx.view.wallNow) ||
-    (lastTried.trial.error !== undefined && lastTried !== newest);
-  return fromWallTime(
-    ctx,
-    isUnproven ? Date.parse(newest.dataTime) : Date.parse(lastTried.trial.time) + settings.verifyIntervalMs,
-  );
 }
 
 /** An edit of the resource or its class, a request to reconcile, or a restart ends the backoff. */

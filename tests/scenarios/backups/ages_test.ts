@@ -1,6 +1,7 @@
 /** The ages that the alerts use exist exactly for the databases that should get backups and trials. @module */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";
+import { createMetrics } from "../../../src/telemetry/prometheus.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 /** Returns both ages in whole days. */
@@ -22,7 +23,7 @@ backupTest("the ages are known while a new process cannot list the bucket", {}, 
 });
 
 for (
-  const spec of [{ backupPolicy: "None" }, { paused: true }, { managementPolicy: "ObserveOnly" }] as const
+  const spec of [{ backupPolicy: "None" }, { managementPolicy: "ObserveOnly" }] as const
 ) {
   backupTest(`a resource with ${JSON.stringify(spec)} has no ages`, {}, async (rig) => {
     await rig.backedUp();
@@ -32,20 +33,38 @@ for (
   });
 }
 
-for (const settings of [{ verifyInterval: "0s" }, { verifyMaxSizeGb: 0 }]) {
-  backupTest(
-    `with ${JSON.stringify(settings)}, a large database has no age of verification`,
-    settings,
-    async (rig) => {
-      rig.bucket.fault = "full";
-      rig.create();
-      await rig.world.available("orders");
-      rig.world.cloud.edit(rig.status().providerId!, { usedGb: 2 });
-      await rig.skip(DAY);
-      assertEquals(ages(rig), [1, undefined]);
-      rig.bucket.fault = undefined;
-      await rig.world.run(2 * SWEEP);
-      assertEquals(ages(rig), [0, undefined]);
-    },
-  );
+const STOPS: Record<string, (rig: BackupRig) => unknown> = {
+  "the resource is paused": ({ edit }) => edit({ paused: true }),
+  "the class loses its backups": ({ configure }) => configure({}, { backups: undefined }),
+  "the class is invalid": ({ configure }) => configure({ keep: "1m" }),
+};
+for (const [what, stop] of Object.entries(STOPS)) {
+  backupTest(`the age keeps growing if ${what}, until the policy is None`, {}, async (rig) => {
+    const { world } = rig;
+    await rig.backedUp();
+    await rig.skip(DAY);
+    stop(rig);
+    await rig.skip(2 * DAY);
+    rig.process.crash();
+    const next = rig.start();
+    await world.run(SWEEP);
+    assertEquals([ages(rig, next), rig.stored().length], [[2, undefined], 2]);
+    const metrics = createMetrics({});
+    metrics.attach(() => readOperator(next.operator, "working", world.clock));
+    assertMatch(
+      await metrics.render(),
+      /backup_age_seconds\{class="gold".*backup_interval_seconds\{class="gold"\} 86400/s,
+    );
+    rig.edit({ backupPolicy: "None" });
+    await world.run(SWEEP);
+    assertEquals(ages(rig, next), []);
+  });
 }
+
+backupTest("without trials, there is no age of verification", { verifyInterval: "0s" }, async (rig) => {
+  rig.bucket.fault = "full";
+  rig.create();
+  await rig.world.available("orders");
+  await rig.skip(DAY);
+  assertEquals(ages(rig), [1, undefined]);
+});

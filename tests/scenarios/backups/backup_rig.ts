@@ -82,6 +82,14 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
       create(name, spec);
       return verified(name);
     },
+    /** Empties every database. Clients then write nothing until `emptyMs` is changed. */
+    dropTables(): void {
+      transfers.oracle.emptyMs = Infinity;
+      for (const stored of transfers.storage.all()) {
+        stored.data.rows = [];
+        transfers.oracle.setBack(stored);
+      }
+    },
     /** Makes a request, and returns the phase in which it ends. */
     async ask(intent: TransferIntent, name = "orders", change: Partial<TransferRequest> = {}) {
       requestTransfer(transfers, name, intent, change);

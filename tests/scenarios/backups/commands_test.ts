@@ -40,7 +40,11 @@ backupTest("only a well-formed ID reaches the operator, listed or not", {}, asyn
 
 backupTest("the commands point out a failed trial and an earlier database", {}, async (rig) => {
   const { world } = rig;
-  const value = { time: new Date(world.clock.now()).toISOString(), error: "A function is missing." };
+  const value = {
+    time: new Date(world.clock.now()).toISOString(),
+    kind: "Schema",
+    error: "A function is missing.",
+  };
   rig.bucket.tamper(rig.fileOf(await rig.backedUp(), "trial"), { value });
   await world.run(SWEEP);
   assertMatch(await runPlugin(world, status, "orders"), /TrialFailed.*\nbackup\/\S+ +Backup +\d.* failed /s);
@@ -115,3 +119,21 @@ for (const command of [backup, copy, move, reconcile, restore, rotate]) {
     },
   );
 }
+
+backupTest(
+  "frequent requests leave the scheduled backups, and backup names the one that it displaces",
+  {},
+  async (rig) => {
+    await rig.backedUp();
+    const outputs = [];
+    for (let n = 0; n < 12; n++) {
+      outputs.push(await runPlugin(rig.world, backup, "orders"));
+      await rig.skip(DAY / 4);
+    }
+    const named = outputs.map((text) => text.match(/(?<=backup\/)[\w-]+/g)!).map((ids) => [...new Set(ids)]);
+    const [taken, displaced] = [named.map(([id]) => id!), named.flatMap((ids) => ids.slice(1))];
+    assertEquals(displaced, taken.slice(0, 2));
+    assertEquals(rig.stored().filter((id) => taken.includes(id)), taken.slice(2));
+    assertEquals(rig.stored().filter((id) => !taken.includes(id)).length, 4);
+  },
+);

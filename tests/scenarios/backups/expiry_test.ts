@@ -82,12 +82,12 @@ for (const [reader, read] of Object.entries(READERS)) {
     const { world, stored } = rig;
     rig.create();
     await world.run(SWEEP);
-    await rig.ask({ kind: "Backup" });
+    await rig.skip(2 * DAY);
     const backup = stored()[0]!;
     rig.jobs.fate = () => ["succeeds", SWEEP];
     await read(rig, backup);
     await world.run(5_000);
-    rig.configure({ keep: "1m" });
+    rig.configure({ keep: "1d" });
     await world.run(reader === "a check" ? MINUTE : SWEEP - 10_000);
     assertEquals(stored()[0], backup);
     await world.run(2 * SWEEP);
@@ -253,14 +253,14 @@ backupTest(
     const { world, bucket, ask } = rig;
     const backup = await rig.backedUp();
     for (let n = 0; n < 2; n++) await ask({ kind: "Backup" });
-    await world.run(MINUTE);
+    await rig.skip(2 * DAY);
     for (let n = bucket.objects.size; n <= CROWDED_OBJECTS; n++) bucket.tamper(`${n}`);
     await world.reaches("orders", "BackedUp", "False/BucketUnavailable", SWEEP, 1_000);
     assertEquals([await ask({ kind: "Backup" }), await ask({ kind: "Restore", backup })], [
       "Refused",
       "Complete",
     ]);
-    rig.configure({ keep: "1m" });
+    rig.configure({ keep: "1d" });
     await world.reaches("orders", "BackedUp", "True/BackedUp", SWEEP, 1_000);
   },
 );

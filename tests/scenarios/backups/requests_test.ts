@@ -16,10 +16,9 @@ backupTest("a backup is restored in place and copied, and a restore makes a back
   const [backup, after] = [listed()[1]!, rows().at(-1)!];
   const has = (name?: string) => [before, after].map((row) => rows(name).includes(row));
 
-  rig.create("copy", { restoreFrom: { database: { name: "orders" }, backup } });
+  rig.create("copy", { restoreFrom: { database: { name: "orders" }, backup }, backupPolicy: "None" });
   await world.available("copy");
   assertEquals(has("copy"), [true, false]);
-  assertEquals(world.condition("copy", "BackedUp"), "False/BackupsDisabled");
 
   assertEquals(await ask({ kind: "Restore", backup }), "Complete");
   assertEquals(has(), [true, false]);

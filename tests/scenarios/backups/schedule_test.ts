@@ -89,21 +89,40 @@ backupTest("a hundred databases that are due at once take turns, and leave one t
   assertEquals([await rig.ask({ kind: "Backup" }, waiting), rig.stored().length], ["Complete", 1]);
   jobs.fate = () => ["succeeds", 0];
   await world.waitFor(() => rig.bucket.having(FILES.trial).length === 100, 10 * MINUTE, 5_000);
-  assertEquals([most, jobs.started], [{ all: 2, trials: 1 }, 200]);
+  assertEquals([most, jobs.started], [{ all: 2, trials: 1 }, 201]);
 });
 
-for (
-  const [settings, reason] of [[{ verifyInterval: "0s" }, "BackedUp"], [
-    { verifyMaxSizeGb: 0 },
-    "Unverified",
-  ]] as const
-) {
-  backupTest(`a class with ${JSON.stringify(settings)} runs no trial`, settings, async (rig) => {
-    rig.create();
-    await rig.world.run(SWEEP);
-    assertEquals([rig.world.condition("orders", "BackedUp"), rig.jobs.started], [`True/${reason}`, 1]);
-  });
-}
+backupTest("startTime anchors backups and trials, and a missed backup is made up once", {
+  startTime: "02:00",
+  verifyInterval: "2d",
+}, async (rig) => {
+  const { world, status } = rig;
+  const until = (hour: number) => DAY - (world.clock.now() - hour * HOUR) % DAY;
+  world.clock.jumpWall(until(15));
+  await rig.backedUp();
+  for (let day = 0; day < 2; day++) await rig.skip(until(2) - MINUTE);
+  await rig.skip(3 * DAY + until(9));
+  await rig.skip(until(2) - MINUTE);
+  const times = (field: "dataTime" | "verifiedAt") =>
+    status().backups!.map((each) => each[field]?.slice(11, 16));
+  assertEquals(times("dataTime"), ["15:00", "02:00", "02:00", "09:00", "02:00"]);
+  assertEquals(times("verifiedAt"), ["15:00", undefined, "02:00", "09:00", undefined]);
+});
+
+backupTest("a Job whose clock is behind does not repeat its backup", { startTime: "02:00" }, async (rig) => {
+  const { world, jobs } = rig;
+  await rig.backedUp();
+  const get = jobs.get.bind(jobs);
+  jobs.get = (name) => get(name).then((job) => job && { ...job, message: `${Number(job.message) - 60}` });
+  await rig.skip(DAY - (world.clock.now() - 2 * HOUR) % DAY);
+  assertEquals(rig.stored().length, 2);
+});
+
+backupTest("a database that began as a copy is backed up", {}, async (rig) => {
+  await rig.backedUp();
+  await rig.backedUp("orders-2", { restoreFrom: { database: { name: "orders" } } });
+  assertEquals(rig.stored().length, 2);
+});
 
 const WITHOUT_BACKUPS = [
   [{ backupPolicy: "None" }, "BackupsDisabled"],
@@ -130,7 +149,10 @@ backupTest(
     await rig.reach("Trial");
     rig.configure({}, { backups: undefined });
     await rig.skip(15 * DAY);
-    assertEquals([rig.world.condition("orders", "BackedUp"), rig.backupsReady()], ["none", "none"]);
+    assertEquals([rig.world.condition("orders", "BackedUp"), rig.backupsReady()], [
+      "False/BackupsDisabled",
+      "none",
+    ]);
     assertEquals([rig.listed(), rig.stored().length, rig.transfers.leftovers()], [[], 1, []]);
   },
 );

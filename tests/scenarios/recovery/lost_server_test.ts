@@ -65,6 +65,43 @@ lossTest("the advised point is never a backup whose trial failed", async (rig, b
   await rig.recover();
 });
 
+lossTest(
+  "no point is advised if the newest backup is empty, but an older one is not",
+  async (rig, backup) => {
+    rig.dropTables();
+    await rig.skip(DAY);
+    await rig.lose();
+    assertEquals(rig.status().recoveryPoint, undefined);
+    await rig.recover({ kind: "Recovery", backup });
+  },
+);
+
+lossTest("an empty backup is advised only if none has data", async (rig) => {
+  rig.transfers.oracle.emptyMs = SWEEP;
+  rig.jobs.fate = () => ["unloadable", 0];
+  for (const name of ["unused", "broken"]) rig.create(name);
+  await rig.world.run(2 * SWEEP);
+  await rig.ask({ kind: "Backup" }, "broken");
+  await rig.world.reaches("broken", "BackedUp", "False/TrialFailed");
+  await rig.lose();
+  await rig.world.run(SWEEP);
+  assertEquals(rig.status("unused").recoveryPoint, BACKUP_PREFIX + rig.listed("unused")[0]);
+  assertEquals(rig.status("broken").recoveryPoint, undefined);
+});
+
+lossTest("all backups from before a recovery stay until a later one passes a trial", async (rig) => {
+  for (let day = 0; day < 2; day++) await rig.skip(DAY);
+  const earlier = rig.stored();
+  await rig.lose();
+  rig.jobs.fate = () => ["unloadable", 0];
+  await rig.recover();
+  await rig.skip(15 * DAY);
+  assertEquals(rig.stored().slice(0, 3), earlier);
+  rig.jobs.fate = () => ["succeeds", 0];
+  await rig.skip(DAY);
+  assertEquals(rig.stored().filter((id) => earlier.includes(id)), []);
+});
+
 lossTest("a recovery is refused until every listed server was read", async (rig) => {
   await rig.lose();
   rig.server("c").stop();

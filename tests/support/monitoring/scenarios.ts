@@ -240,13 +240,24 @@ export const SCENARIOS: readonly Scenario[] = [
       `${text}\nexternaldatabase_unpinned_roles{class="simulated",server="db:5432"} ${minute < 10 ? 0 : 1}\n`,
   },
   backingUp("backups and trials succeed", []),
-  backingUp("no backup can be loaded", ["ExternalDatabaseBackupUnverified"], ({ jobs }) => {
-    jobs.fate = () => ["unloadable", 0];
-  }),
+  backingUp(
+    "no backup can be loaded",
+    ["ExternalDatabaseBackupUnverified", "ExternalDatabaseNotBackedUp"],
+    ({ jobs }) => {
+      jobs.fate = () => ["unloadable", 0];
+    },
+  ),
   backingUp("the bucket is full from the start", [
     "ExternalDatabaseBackupOverdue",
     "ExternalDatabaseBackupUnverified",
+    "ExternalDatabaseBackupsNotReady",
+    "ExternalDatabaseNotBackedUp",
   ], ({ bucket }) => bucket.fault = "full"),
+  backingUp("a database with backups stays empty", [], ({ oracle }) => oracle.emptyMs = Infinity),
+  {
+    ...backingUp("a database with backups is paused", ["ExternalDatabaseBackupOverdue"]),
+    minute: at(5, ({ world }) => world.cluster.edit("default", "db-000", { paused: true })),
+  },
   moving("a move takes 45 minutes", [], "succeeds", 45),
   moving("a move takes three hours", ["ExternalDatabaseMoveStuck"], "succeeds", 180),
   moving("a move fails, and reopens its database", [], "fails", 10),

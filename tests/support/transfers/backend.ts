@@ -77,14 +77,14 @@ export function dropLogin({ storage }: Backend, transfer: TransferRef, side: Sid
 
 /** Returns the program that `jobs.ts` runs. The bucket takes the place of a missing end. */
 export function programOf(
-  { kind }: TransferRef,
+  { kind, trial }: TransferRef,
   source: Connection | undefined,
   target: Connection | undefined,
 ): TransferProgram {
   return {
     major: 17,
     command: [kind],
-    env: { ENDS: JSON.stringify({ source, target }) },
+    env: { ENDS: JSON.stringify({ source, target, trial }) },
   };
 }
 

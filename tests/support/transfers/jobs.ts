@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { TrialKind } from "../../../src/api/backups.ts";
 import type { JobRequest, Jobs, JobState } from "../../../src/kube/jobs_port.ts";
 import { describeExit, LOGGING_IN } from "../../../src/kube/job_messages.ts";
 import { KubeError } from "../../../src/kube/port.ts";
@@ -14,11 +15,22 @@ import { type Data, emptyData, isUp, pointIn, SOURCE_BYTES } from "./storage.ts"
 /**
  * How a Job ends. `lost` loads the data, but its node fails before Kubernetes learns that. `killed` and `fails` end
  * halfway. `pending` never gets its image. `unloadable` succeeds, but a backup that it writes cannot be loaded.
+ * With `badRows`, only its schema can. `fillsDisk` ends a load halfway.
  */
-export type JobFate = "succeeds" | "fails" | "killed" | "lost" | "vanishes" | "pending" | "unloadable";
+export type JobFate =
+  | "succeeds"
+  | "fails"
+  | "killed"
+  | "lost"
+  | "vanishes"
+  | "pending"
+  | "unloadable"
+  | "badRows"
+  | "fillsDisk";
 
 interface Program {
   readonly kind: string;
+  readonly trial?: TrialKind;
   readonly fate: JobFate;
   readonly ms: number;
   readonly source?: Connection;
@@ -30,6 +42,8 @@ interface Program {
 const STAGED = ["Restore", "Trial"];
 
 const BAD_DATA: JobState = { phase: "Failed", message: "The dump cannot be loaded", isBadData: true };
+
+const DISK_FULL: JobState = { phase: "Failed", message: "No space left on device", isDiskFull: true };
 
 const CONNECTION_LOST: JobState = {
   phase: "Failed",
@@ -147,6 +161,7 @@ export class SimulatedJobs implements Jobs {
     for (const share of [0.5, 1]) {
       oracle.write();
       await sleep(clock, ms / 2);
+      if (fate === "fillsDisk" && program.target) return DISK_FULL;
       if (!isConnected() || (fate === "fails" && share === 1)) return CONNECTION_LOST;
       if (fate === "killed" && share === 1) return { phase: "Failed", message: describeExit(137) };
       filled.origin = data.origin;
@@ -154,15 +169,18 @@ export class SimulatedJobs implements Jobs {
       filled.bytes = share * SOURCE_BYTES;
     }
     if (stream?.direction !== "upload") return { phase: "Succeeded", message };
-    const digests = bucket.upload(stream, fate === "unloadable" ? {} : { data: filled });
-    return { phase: "Succeeded", message, streamerResult: JSON.stringify(digests) };
+    const isEmpty = data.rows.length === 0;
+    const dump = fate === "unloadable" && !isEmpty ? {} : { data: filled, hasBadRows: fate === "badRows" };
+    const streamerResult = JSON.stringify(bucket.upload(stream, dump));
+    return { phase: "Succeeded", message: isEmpty ? `${message}empty\n` : message, streamerResult };
   }
 
   /** Returns a snapshot of the source, unless that is a backup that cannot be loaded. */
-  #read({ source, stream }: Program): Data | undefined {
+  #read({ source, stream, trial }: Program): Data | undefined {
     const { storage, bucket } = this.backend;
     if (stream?.direction === "download") {
-      return (bucket.download(stream) as { data?: Data } | undefined)?.data;
+      const dump = bucket.download(stream) as { data?: Data; hasBadRows?: boolean } | undefined;
+      return dump?.hasBadRows && trial !== "Schema" ? undefined : dump?.data;
     }
     const { id, point } = source!;
     const data = point === undefined ? storage.find(id)!.data : pointIn(storage.find(id)!, point)!;

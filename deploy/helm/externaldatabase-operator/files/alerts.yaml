@@ -213,7 +213,24 @@ groups:
           description: >-
             The recovery window has ended, but the data is still on the server. The class's PurgeBlocked Events and
             /api/recoverable give the cause.
-      # A tenant's own schema or locks can cause the next two, so they page nobody.
+      - alert: ExternalDatabaseBackupsNotReady
+        expr: max without (instance, pod) (externaldatabase_backups_not_ready) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The backups of class {{ $labels.class }} report {{ $labels.reason }}
+          description: >-
+            The class's condition BackupsReady gives the cause and the fix.
+      # A tenant's own schema or locks can cause the next three, so they page nobody.
+      - alert: ExternalDatabaseNotBackedUp
+        expr: >-
+          max without (instance, pod) (externaldatabase_not_backed_up{reason!~"BackupsDisabled|Paused|NeedsAdministrator"}) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The backups of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.name }} report {{ $labels.reason }}
+          description: >-
+            The database may have no recent backup that loads. `kubectl edb status` shows the cause and the fix under BackedUp.
       - alert: ExternalDatabaseBackupOverdue
         expr: >-
           max without (instance, pod) (externaldatabase_backup_age_seconds)

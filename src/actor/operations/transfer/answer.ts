@@ -142,7 +142,8 @@ async function acceptScheduled(run: OperationRun): Promise<void> {
   const next = nextScheduled(ctx);
   precondition("sameTransfer", next !== undefined && next.at <= ctx.view.now);
   const target = databaseOf(ctx).id;
-  const tried = next.kind === "Trial" ? backupFacts(ctx)?.newest : undefined;
+  const facts = next.kind === "Trial" ? backupFacts(ctx) : undefined;
+  const tried = facts?.newest;
   await writeTransfer(run, {
     phase: "Queued",
     kind: next.kind,
@@ -151,6 +152,7 @@ async function acceptScheduled(run: OperationRun): Promise<void> {
     ),
     time: timestamp(env.clock),
     source: { ...asSource(ctx.object, tried?.database.id ?? target), ...(tried && { backup: tried.id }) },
+    trial: facts?.trialKind,
     target,
     attempt: 0,
     failures: 0,

@@ -18,7 +18,7 @@ import {
 } from "../../../backups/manifest.ts";
 import type { JobRequest, JobState } from "../../../kube/jobs_port.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
-import { backupsOf } from "../../../resource/queries/backups.ts";
+import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import { tryParseJson } from "../../../util/json.ts";
@@ -111,12 +111,15 @@ export async function commitBackup(
       throw new OperationError("rejected", "The bucket lacks a part of what the Job uploaded.");
     }
     const { database } = await readDescription(catalog, folder, signal);
+    const isEmpty = job.message?.split("\n").includes("empty");
+    const emptyBefore = backupFacts(run.stores.context())?.newestScheduled?.emptyStreak ?? 0;
     const manifest: Manifest = {
       format: 1,
       database,
       dataTime,
       digests,
       ...(kind === "Backup" && { request }),
+      ...(isEmpty && { emptyStreak: emptyBefore + 1 }),
     };
     await catalog.write(`${folder}/${FILES.manifest}`, manifest, signal, objects);
   });
@@ -126,13 +129,14 @@ export async function commitBackup(
 /** Writes what a trial's Job has found beside the backup. */
 export async function commitTrial(
   run: OperationRun,
-  { source }: OpenTransfer,
+  { source, trial: kind = "Schema" }: OpenTransfer,
   job: JobState | undefined,
 ): Promise<void> {
   const { env, stores, signal } = run;
   if (job?.phase !== "Succeeded" && !job?.isBadData) throw lostResult();
   const trial: Trial = {
     time: new Date(env.clock.now()).toISOString(),
+    kind,
     ...(job.phase === "Failed" &&
       { error: oneLine(sentence(withoutUnsafe(job.message ?? "The load failed"))) }),
   };

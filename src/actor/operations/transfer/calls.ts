@@ -26,13 +26,13 @@ import type { Ends } from "./ends.ts";
 
 /** The fields that identify an attempt. */
 export type Attempt =
-  & Pick<AcceptedTransfer, "kind" | "request" | "attempt" | "source" | "target">
+  & Pick<AcceptedTransfer, "kind" | "request" | "attempt" | "source" | "target" | "trial">
   & Pick<TransferRef, "recovery">;
 
 /** Returns how the provider refers to an attempt. */
 export function refOf(
   { ctx }: OperationRun,
-  { kind, request, attempt, source, target, recovery }: Attempt,
+  { kind, request, attempt, source, target, trial, recovery }: Attempt,
 ): TransferRef {
   const { providerId: id, uid, replaced } = source;
   return {
@@ -42,6 +42,7 @@ export function refOf(
     owner: ctx.object.metadata.uid,
     source: { id, owner: uid, replaced },
     target,
+    trial,
     recovery,
     gone: kind === "Move" ? goneEnd(ctx.view, id, target) : undefined,
   };

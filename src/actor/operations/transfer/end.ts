@@ -5,6 +5,7 @@
  * @module
  */
 import { BACKUP_PREFIX } from "../../../api/backups.ts";
+import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
 import {
   commitsInBucket,
   type EndedTransfer,
@@ -51,6 +52,7 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
       run,
       transfer,
       isListed ? { phase: "Finishing" } : { phase: "CleaningUp", next, message },
+      await diskFullStatus(run, transfer),
     );
   }
   const decider = deciderOf(refOf(run, transfer));
@@ -70,6 +72,17 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
   const result = next === "Queued" && outcome !== "open" ? "Failed" : next;
   await advance(run, transfer, { phase: "CleaningUp", next: result, message });
   await readUnlessLost(run); // This makes the database Ready again.
+}
+
+/** The Job is read again, because the outage that a full disk causes can cancel a trial before its failure is seen. */
+async function diskFullStatus(
+  { env, signal }: OperationRun,
+  transfer: OpenTransfer,
+): Promise<ExternalDatabaseStatus> {
+  const { trial } = transfer;
+  if (trial === undefined) return {};
+  const job = await env.jobs?.get(jobName(transfer), { signal });
+  return job?.isDiskFull ? { internal: { diskFull: { trial, time: timestamp(env.clock) } } } : {};
 }
 
 /** Records the decision first, so that it stands if the cause goes away while the server is unreachable. */
@@ -128,7 +141,9 @@ async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: Ended
     Canceled: earlier,
     Failed: { count: (earlier?.count ?? 0) + 1, time, message: oneLine(ended.message ?? "") },
   }[ended.phase];
-  const change = { scheduledTransfer: undefined, internal: { [FAILURE_FIELD[kind]]: failure } };
+  const hadRoom = ended.phase === "Complete" && kind === "Trial";
+  const internal = { [FAILURE_FIELD[kind]]: failure, ...(hadRoom && { diskFull: undefined }) };
+  const change = { scheduledTransfer: undefined, internal };
   precondition("resourceExists", await new StatusWriter(run).patch(object, change));
   if (ended.phase === "Failed") emitResult(run, ended);
 }

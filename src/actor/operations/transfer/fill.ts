@@ -100,7 +100,7 @@ async function reportProgress(run: OperationRun, transfer: OpenTransfer): Promis
  * start of the phase, which is at most one poll away from the dump's snapshot.
  */
 function snapshotTime({ env }: OperationRun, transfer: OpenTransfer, message: string | undefined): string {
-  const reportedAt = Number(message) * 1_000;
+  const reportedAt = Number.parseFloat(message ?? "") * 1_000;
   const isPlausible = reportedAt >= phaseTime(transfer) - JOB_START_MS;
   return new Date(isPlausible ? Math.min(reportedAt, env.clock.now()) : phaseTime(transfer)).toISOString();
 }

@@ -58,8 +58,21 @@ export function lasting({ stores }: OperationRun, transfer: OpenTransfer): Accep
     "sameTransfer",
     current?.request === request && current.attempt === attempt && current.phase === transfer.phase,
   );
-  const { time } = current;
-  return { kind, request, time, source, target, attempt, failures, sourceBytes, notices, dataTime, backup };
+  const { time, trial } = current;
+  return {
+    kind,
+    request,
+    time,
+    source,
+    target,
+    attempt,
+    failures,
+    sourceBytes,
+    notices,
+    dataTime,
+    backup,
+    trial,
+  };
 }
 
 /** Writes the next phase, or news of the same one, and returns it. The message is dropped unless `change` has one. */

@@ -39,6 +39,7 @@ export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Eleme
             )}
             <p class="muted">
               {KINDS[kind]}
+              {backup?.requested && " on request"}
               {isOfEarlierDatabase && " of an earlier database"}
               {unready && ` (${displayText(unready)})`} · {kind === "Returned" ? "replaced" : "data from"}
               {" "}
@@ -70,7 +71,10 @@ function BackupAges({ backedUpAt, verifiedAt, getsTrials }: NonNullable<Props["b
   );
 }
 
-function Verification({ verifiedAt, trialFailedAt }: NonNullable<RestorePointView["backup"]>): JSX.Element {
+function Verification(
+  { empty, trial, verifiedAt, trialFailedAt }: NonNullable<RestorePointView["backup"]>,
+): JSX.Element {
+  if (empty) return <span>empty</span>;
   if (trialFailedAt !== undefined) {
     return (
       <span class="danger">
@@ -81,7 +85,7 @@ function Verification({ verifiedAt, trialFailedAt }: NonNullable<RestorePointVie
   if (verifiedAt === undefined) return <span>not verified</span>;
   return (
     <span>
-      verified <RelativeTime at={verifiedAt} />
+      verified <RelativeTime at={verifiedAt} /> ({trial === "Full" ? "with rows" : "schema only"})
     </span>
   );
 }

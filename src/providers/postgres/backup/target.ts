@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { TrialKind } from "../../../api/backups.ts";
 import { ProviderError, type Target, type TemporaryLogin, type TransferRef } from "../../provider.ts";
 import { newSiblingName } from "../catalog/siblings.ts";
 import { backupProgram, copyProgram } from "../dump/program.ts";
@@ -45,17 +46,23 @@ export function backupTarget({ read }: Steps, { target: id }: TransferRef): Targ
 /** Returns the target of a trial: a staging database that the record does not name, so that no swap accepts it. */
 export function trialTarget(
   { change }: Steps,
-  { target: id, owner }: TransferRef,
+  { target: id, owner, trial = "Schema" }: TransferRef,
 ): Target<unknown, OpenedDatabase> {
   return {
     ...UNRECORDED,
     prepare: (source, login, options) =>
-      change(id, options, (step) => prepareTrial(step, owner, login, source)),
+      change(id, options, (step) => prepareTrial(step, owner, login, source, trial)),
     discard: (options) => change(id, options, discardTrial),
   };
 }
 
-async function prepareTrial(step: Step, owner: string, login: TemporaryLogin, source: OpenedDatabase) {
+async function prepareTrial(
+  step: Step,
+  owner: string,
+  login: TemporaryLogin,
+  source: OpenedDatabase,
+  trial: TrialKind,
+) {
   const { server, session } = step;
   const found = await step.readRecord();
   requireState(found, owner, found.database.state === "Available");
@@ -73,7 +80,7 @@ async function prepareTrial(step: Step, owner: string, login: TemporaryLogin, so
   const connect = grantConnect(found.owner, name, copyLoginName(found.key, FILLER));
   const target = await admit(step, { ...found, name }, FILLER, login, connect);
   const program = copyProgram(
-    { ...plan, source: source.connection, target, isTrial: true },
+    { ...plan, source: source.connection, target, trial },
     server.parameters.copyImage,
   );
   return { program, notices };

@@ -138,20 +138,30 @@ const IS_OPTIONAL =
   SELECT FROM parts JOIN pg_depend ON (refclassid, refobjid) = (catalog, id) WHERE (classid, objid) NOT IN (TABLE parts)
 ) ELSE false END`;
 
+/** SQL for {@linkcode Extension.hasRows}, in a query of `pg_extension`. */
+const HAS_ROWS =
+  `EXISTS (SELECT FROM unnest(extconfig, extcondition) t (id, condition) JOIN pg_class c ON c.oid = id
+  WHERE CASE WHEN relkind = 'r' AND has_table_privilege(id, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE')
+    THEN query_to_xml(format('SELECT 1 FROM %s %s LIMIT 1', id::regclass, condition), false, true, '')::text <> '' END)`;
+
+/** SQL that is true unless the database is {@linkcode Contents.empty}. */
+const HAS_OBJECTS = `EXISTS (SELECT 1 FROM ${RELATIONS} AND relkind <> 'i'
+  UNION ALL SELECT 1 FROM pg_proc o WHERE ${dumped("pg_proc")}
+  UNION ALL SELECT 1 FROM pg_type o WHERE ${dumped("pg_type")})`;
+
+/** Selects whether a dump would have any data. A template's tables count, because the tenant may have changed their rows. */
+export const HAS_DATA = `SELECT ${HAS_OBJECTS} OR EXISTS (SELECT FROM pg_largeobject_metadata)
+  OR EXISTS (SELECT FROM pg_extension WHERE ${HAS_ROWS})`;
+
 const CONTENTS = `SELECT pg_database_size(oid)::float8 AS bytes, pg_encoding_to_char(encoding) AS encoding,
   concat_ws('/', datctype, coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', nullif(datcollate, datctype))) AS locale,
-  NOT EXISTS (SELECT 1 FROM ${RELATIONS} AND relkind <> 'i' UNION ALL SELECT 1 FROM pg_proc o WHERE ${
-  dumped("pg_proc")
-}
-    UNION ALL SELECT 1 FROM pg_type o WHERE ${dumped("pg_type")}) AS empty,
+  NOT ${HAS_OBJECTS} AS empty,
   array(SELECT json_build_object('name', extname, 'version', extversion, 'schema', nspname, 'tables',
       array(SELECT nspname || ' ' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY(extconfig)),
       'requires', array(SELECT r.extname FROM pg_depend JOIN pg_extension r ON (refclassid, refobjid) = (r.tableoid, r.oid)
         WHERE (classid, objid) = (e.tableoid, e.oid)),
       'isOptional', ${IS_OPTIONAL},
-      'hasRows', EXISTS (SELECT FROM unnest(extconfig, extcondition) t (id, condition) JOIN pg_class c ON c.oid = id
-        WHERE CASE WHEN relkind = 'r' AND has_table_privilege(id, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE')
-          THEN query_to_xml(format('SELECT 1 FROM %s %s LIMIT 1', id::regclass, condition), false, true, '')::text <> '' END))
+      'hasRows', ${HAS_ROWS})
     FROM pg_extension e JOIN pg_namespace n ON n.oid = extnamespace ORDER BY extname) AS extensions,
   EXISTS (SELECT FROM pg_namespace WHERE nspname = pg_get_userbyid(datdba)) AS "hasOwnerSchema",
   array(SELECT json_build_object('name', nspname, 'owned', pg_has_role(nspowner, 'USAGE'),

@@ -8,10 +8,12 @@
  * @module
  */
 import { rootCertificates } from "node:tls";
+import type { TrialKind } from "../../../api/backups.ts";
 import type { ServerAddress } from "../../../api/server_list.ts";
 import type { LoginCredentials, TransferProgram } from "../../provider.ts";
 import { effectiveMode, isVerified } from "../../sql/tls.ts";
 import { identifier } from "../statements.ts";
+import { HAS_DATA } from "./fidelity.ts";
 import { encodeGrantees, LIST_GRANTS, REPEAT_GRANTS } from "./grants.ts";
 import { LIST_REVOKES, REPEAT_REVOKES } from "./revokes.ts";
 import { FORCE_AGAIN, type Forcing, REQUIRE_SAFE_BYPASS } from "./row_security.ts";
@@ -131,7 +133,7 @@ dump() {
   use SOURCE
   inspect || return
   # pg_dump takes its snapshot as soon as it has connected, before it waits for any lock.
-  echo "\${EPOCHREALTIME:-$(date +%s)}" > snapshot_time
+  echo "\${EPOCHREALTIME:-$(date +%s)}" > outcome
   pg_dump "$link" --no-password --format=custom --compress=$COMPRESSION --encoding="$ENCODING" --lock-wait-timeout=30s \\
     --no-acl --no-subscriptions --no-security-labels 2> dump.log &
   pid=$!
@@ -151,7 +153,7 @@ restore() {
   ended pg_restore "\${PIPESTATUS[1]}" && grep -avE "$SKIP" contents > wanted || return
   # A single transaction would lock every table and index, and could fill the lock table that all tenants share.
   pg_restore "$link" --no-password --role="$OWNER" --use-list=wanted --no-owner --no-acl --no-tablespaces \\
-    --exit-on-error < <(cat start - 2> /dev/null)
+    $SCHEMA_ONLY --exit-on-error < <(cat start - 2> /dev/null)
   ended pg_restore $?
 }
 
@@ -175,12 +177,12 @@ complete_target() {
 
 ${STREAM_FUNCTIONS}
 
-: > restore.log > snapshot_time
+: > restore.log > outcome
 case $MODE in
   copy) before=$(seal 2> restore.log) && await_start && dump | restore 2> restore.log && complete_target;;
-  backup) open_stream && await_start && upload;;
+  backup) open_stream && await_start && back_up;;
   load) open_stream && before=$(seal 2> restore.log) && touch "$READY_FILE" && download && complete_target;;
-esac && { cat snapshot_time > "$RESULT_FILE"; : > succeeded; exit 0; }
+esac && { cat outcome > "$RESULT_FILE"; : > succeeded; exit 0; }
 
 # A failed dump also fails the restore, so its error comes first. DETAIL and CONTEXT can quote rows.
 cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore: error)' \\
@@ -192,6 +194,8 @@ fi
 code=1
 if streamer_failed; then
   code=75 cause="The program that reaches the bucket ended early or did not start." # EX_TEMPFAIL
+elif filled_disk; then
+  code=74 # EX_IOERR
 elif is_bad_backup; then
   code=65 # EX_DATAERR
 fi
@@ -203,8 +207,8 @@ exit $code`;
 export interface CopyPlan {
   readonly source: Connection | typeof STREAM;
   readonly target: Connection;
-  /** Whether the target is dropped afterward, and so needs no statistics. */
-  readonly isTrial?: boolean;
+  /** Set if the target is dropped afterward, and so needs no statistics. */
+  readonly trial?: TrialKind;
   /**
    * An SQL boolean expression. After it has logged in, the program reads nothing until this is true on the source.
    * It fails after {@linkcode START_TIMEOUT}, or if its session is ended. The search path is `pg_catalog`.
@@ -241,7 +245,7 @@ export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
 
 /** Returns the program that gives a dump to the streamer. It uses gzip, which every `pg_restore` can read. */
 export function backupProgram(plan: DumpPlan, image?: string): TransferProgram {
-  const env = { MODE: "backup", COMPRESSION: "1", ...dumpVariables(plan) };
+  const env = { MODE: "backup", COMPRESSION: "1", HAS_DATA, ...dumpVariables(plan) };
   return { major: plan.source.major, image, command: COMMAND, env };
 }
 
@@ -270,7 +274,10 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
   );
   const skip = [`^[0-9]+; [0-9]+ [0-9]+ ((COMMENT - )?(${kinds}) |(${entries.join("|")}) [^ ]*$)`];
   const finish = [REPEAT_GRANTS, REPEAT_REVOKES, `${FORCE_AGAIN};`];
-  if (plan.forcing !== "none") {
+  if (plan.trial === "Schema") {
+    // A view can compute rows even if no table has any.
+    skip.push(REFRESH_ENTRIES);
+  } else if (plan.forcing !== "none") {
     // A view that is refreshed before the policies apply would show the owner every row.
     skip.push(REFRESH_ENTRIES);
     finish.push(REFRESH_VIEWS);
@@ -281,7 +288,8 @@ function loadVariables(plan: CopyPlan): Record<string, string> {
     SKIP: skip.join("|"),
     GRANTEES: encodeGrantees(grantees),
     FINISH_TARGET: finish.join("\n"),
-    ANALYZE: plan.isTrial ? "" : "ANALYZE",
+    SCHEMA_ONLY: plan.trial === "Schema" ? "--schema-only" : "",
+    ANALYZE: plan.trial ? "" : "ANALYZE",
   };
 }
 

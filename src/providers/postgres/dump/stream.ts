@@ -20,6 +20,9 @@ const SERVER_TROUBLE = [
   "invalid page|is not accepting commands",
 ].join("|");
 
+/** Matches what libpq reports when a server's process ends without a message. */
+const CONNECTION_CUT = "server closed the connection|SSL (SYSCALL )?error|no connection to the server";
+
 /** Part of the program's script. `open_stream` opens the FIFO as descriptor 4, which stays open until the script exits. */
 export const STREAM_FUNCTIONS = `open_stream() {
   (umask 0; mkfifo "$STREAM_DIR/dump") || return
@@ -38,6 +41,14 @@ upload() {
   return 1
 }
 
+# A migration can run meanwhile, so the database must be empty on both sides of the dump's snapshot.
+is_empty() { [ "$(sql SOURCE -c "$HAS_DATA")" = f ]; }
+back_up() {
+  is_empty || { upload; return; }
+  upload || return
+  if is_empty; then echo empty >> outcome; fi
+}
+
 is_cut() { grep -aqE '^pg_restore: error: (could not read from input file|input file is too short)' restore.log; }
 download() {
   # pg_restore can stop reading before the end, which the streamer has yet to authenticate.
@@ -47,6 +58,14 @@ download() {
 }
 
 streamer_failed() { [ $MODE != copy ] && [ ! -e signal.log ] && [ -e abandoned -o -e "$STREAM_DIR/failed" ]; }
+
+filled_disk() {
+  [ $MODE = load ] || return
+  grep -aqE '^(pg_restore: error|ERROR|FATAL|PANIC).*(No space left on device|Disk quota exceeded)' restore.log && return
+  # A server that cannot write its WAL crashes, and tells at most one session why.
+  [ -z "$SCHEMA_ONLY" ] && grep -aqE '${CONNECTION_CUT}' restore.log && ! grep -aq 'administrator command' restore.log &&
+    ! is_sealed && grep -aqE '${CONNECTION_CUT}|Connection refused|system is (in recovery|not yet|starting)' seal.log
+}
 
 # A lock of the database also causes SQL errors, but it breaks the seal.
 is_bad_backup() {

@@ -2,7 +2,9 @@
  * Judges each change that the operator makes in the bucket. It uses none of the operator's rules for expiry.
  *
  * - `backup-complete`: a manifest always has the files of a Job that succeeded, and only a complete load verifies it.
- * - `backup-last`: a database that exists keeps its tenant's newest backup and newest verified one, unless it wants none.
+ * - `backup-last`: a database that exists keeps its tenant's newest backup, newest verified one and newest one with
+ *   rows, unless it wants none.
+ * - `backup-history`: requests never shorten the scheduled history. They neither postpone nor replace a scheduled backup.
  * - `backup-early`: a backup stays for `keep`, unless it is one of more than ten requested ones.
  * - `backup-in-use`: a backup stays while a Job reads it.
  * - `backup-unclaimed`: a backup stays if it has neither a database nor an end marker.
@@ -12,22 +14,42 @@
  */
 import { TAG } from "../../../../src/api/constants.ts";
 import { isSameDatabase } from "../../../../src/api/provider_id.ts";
+import type { ExternalDatabaseStatus } from "../../../../src/api/schema.ts";
+import { isOpen } from "../../../../src/api/transfer.ts";
 import { END_MARKER, FILES } from "../../../../src/backups/layout.ts";
 import type { Manifest, Trial } from "../../../../src/backups/manifest.ts";
 import type { Backend } from "../../../support/transfers/backend.ts";
-import { leftOf } from "../../../support/transfers/storage.ts";
+import { type Data, leftOf } from "../../../support/transfers/storage.ts";
 import type { Coverage } from "../coverage.ts";
 
 const parentOf = (key: string) => key.slice(0, key.lastIndexOf("/"));
 const CONTENTS = [FILES.description, FILES.dump, FILES.privileges];
 
+/** How long a due backup may take to begin on an idle server, in milliseconds. */
+const START_MS = 60_000;
+
+/** Returns whether a resource takes a turn for anything but a requested backup, or has a reason to wait. */
+function mayDelaySchedule(
+  { scheduledTransfer, transfer, conditions = [] }: ExternalDatabaseStatus = {},
+): boolean {
+  return scheduledTransfer !== undefined ||
+    (isOpen(transfer) && (transfer.kind !== "Backup" || transfer.failures > 0)) ||
+    conditions.some(({ status, reason }) =>
+      status !== "True" && !["BackupsDisabled", "BackingUp"].includes(reason)
+    );
+}
+
 export class BackupOracle {
   /** The class's `keep`, unless an operator's clock can be wrong. */
   keepMs: number | undefined;
+  /** Likewise, its `interval`. */
+  intervalMs: number | undefined;
   /** What Jobs that succeeded have done, as `direction folder`. */
   readonly streamed = new Set<string>();
   /** The UIDs of the resources that have ever wanted no backups. */
   readonly #optedOut = new Set<string>();
+  /** When the data of each database's requested backups is from, since anything last could have delayed scheduled work. */
+  readonly #undisturbedRequests = new Map<string, number[]>();
 
   constructor(
     private readonly backend: Pick<Backend, "world" | "storage" | "servers" | "bucket" | "oracle">,
@@ -40,6 +62,7 @@ export class BackupOracle {
     backend.world.store.listen(({ object: { metadata, spec, status }, before }) => {
       if (spec.backupPolicy === "None") this.#optedOut.add(metadata.uid);
       const { kind, phase } = status?.scheduledTransfer ?? {};
+      if ([status, before?.status].some(mayDelaySchedule)) this.#undisturbedRequests.clear();
       if (phase && phase !== before?.status?.scheduledTransfer?.phase) {
         coverage?.add("transfers", `${kind} ${phase}`);
       }
@@ -79,7 +102,12 @@ export class BackupOracle {
         reason("Ready") !== "Available" || reason("Synced") !== "Available" ||
         reason("BackedUp") === "BackupsDisabled"
       ) return [];
-      const isTried = this.#backupsOf(status.providerId ?? "").some((each) => this.#has(each, FILES.trial));
+      const backups = this.#backupsOf(status.providerId ?? "").sort((a, b) =>
+        this.#timeOf(b) - this.#timeOf(a)
+      );
+      if (!backups.some((each) => this.#isScheduled(each))) return `${name} lacks a scheduled backup`;
+      if (!this.#hasRows(backups[0]!) && reason("BackedUp") === "BackedUp") return [];
+      const isTried = backups.some((each) => this.#has(each, FILES.trial));
       const isSettled = ["BackedUp", "TrialFailed"].includes(reason("BackedUp") ?? "") &&
         !status.internal?.trialFailure;
       return isTried && isSettled ? [] : `${name} lacks a backup or its trial (${reason("BackedUp")})`;
@@ -96,8 +124,23 @@ export class BackupOracle {
     }
     if (!key.endsWith(FILES.manifest)) return;
     this.coverage?.add("transfers", `${(value as Manifest).request ? "" : "Scheduled"}Backup committed`);
+    if (!this.#hasRows(folder)) this.coverage?.add("transfers", "empty backup committed");
+    if ((value as Manifest).request && !this.#has(folder, FILES.manifest)) this.#requested(value as Manifest);
     if (this.streamed.has(`upload ${folder}`) && CONTENTS.every((file) => this.#has(folder, file))) return;
     this.fail("backup-complete", `${folder} gets a manifest without a complete upload`);
+  }
+
+  /** Fails if requests go on for longer than an interval, and the idle operator begins no scheduled backup between them. */
+  #requested({ database: { id }, dataTime }: Manifest): void {
+    const isBusy = this.backend.world.store.all().some(({ status }) => mayDelaySchedule(status));
+    if (this.intervalMs === undefined || isBusy) return;
+    const times = [...this.#undisturbedRequests.get(id) ?? [], Date.parse(dataTime)];
+    this.#undisturbedRequests.set(id, times);
+    const dueAt = times[0]! + this.intervalMs + START_MS;
+    // An operator that was down until now serves one request first.
+    if (times.filter((time) => time > dueAt).length > 2) {
+      this.fail("backup-history", `requests have postponed the scheduled backup of ${id}`);
+    }
   }
 
   #deleting(key: string): void {
@@ -106,7 +149,10 @@ export class BackupOracle {
     if (!key.endsWith(FILES.manifest)) return this.fail("backup-complete", `${key} goes before its manifest`);
     this.coverage?.add("transfers", "backup expired");
     const rules = {
-      "backup-last": this.#isLast(folder),
+      "backup-last": this.#isLast(folder, () => true) ||
+        this.#isLast(folder, (each) => this.#isVerified(each)) ||
+        this.#isLast(folder, (each) => this.#hasRows(each)),
+      "backup-history": this.#isLast(folder, (each) => this.#isScheduled(each)),
       "backup-early": this.#isEarly(folder),
       "backup-in-use": this.#isRead(folder),
       "backup-unclaimed": this.#isUnclaimed(folder),
@@ -116,7 +162,8 @@ export class BackupOracle {
     }
   }
 
-  #isLast(folder: string): boolean {
+  /** Returns whether a backup is the newest of a kind, and its database still needs one. */
+  #isLast(folder: string, isOfKind: (folder: string) => boolean): boolean {
     const { id, tags } = this.#manifest(folder).database;
     // A purge cannot reach a lost server: it had only begun there, or it dropped the recovered database.
     const isPurged = (side: string) =>
@@ -130,7 +177,7 @@ export class BackupOracle {
     const newer = this.#backupsOf(id).filter((each) =>
       each !== folder && this.#timeOf(each) >= this.#timeOf(folder)
     );
-    return newer.length === 0 || (this.#isVerified(folder) && !newer.some((each) => this.#isVerified(each)));
+    return isOfKind(folder) && !newer.some(isOfKind);
   }
 
   #isEarly(folder: string): boolean {
@@ -172,6 +219,17 @@ export class BackupOracle {
   #isVerified(folder: string): boolean {
     const trial = this.backend.bucket.objects.get(`${folder}/${FILES.trial}`)?.value as Trial | undefined;
     return trial !== undefined && trial.error === undefined;
+  }
+
+  #isScheduled(folder: string): boolean {
+    return this.#manifest(folder).request === undefined;
+  }
+
+  #hasRows(folder: string): boolean {
+    const dump = this.backend.bucket.objects.get(`${folder}/${FILES.dump}`)?.value as
+      | { data?: Data }
+      | undefined;
+    return dump?.data?.rows.length !== 0;
   }
 
   #timeOf(folder: string): number {

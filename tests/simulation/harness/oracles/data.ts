@@ -44,6 +44,8 @@ function isNamesake({ metadata }: ExternalDatabase, { cloud: { tags } }: Stored)
 }
 
 export class DataOracle {
+  /** How long clients leave a new database empty, in milliseconds. */
+  emptyMs = 0;
   /** The namespaces that a class lets copy the databases of others. */
   readonly granted = new Set<string>();
   /** The transfers that have committed, in order. */
@@ -61,6 +63,8 @@ export class DataOracle {
   readonly #setBack = new Set<string>();
   /** The old databases that a server's backup has put into service again, or that a recovery has replaced. No client finds them. */
   readonly #revived = new Set<Stored>();
+  /** When clients first found each database, by {@linkcode nameOf}. */
+  readonly #foundAt = new Map<string, number>();
   #rows = 0;
 
   constructor(
@@ -94,6 +98,9 @@ export class DataOracle {
       const acknowledged = this.#acknowledged.get(name) ?? [];
       const lost = acknowledged.find((row, index) => rows[index] !== row);
       if (lost !== undefined) return this.fail("lost-rows", `${cloud.id} lacks the acknowledged row ${lost}`);
+      const now = this.world.clock.monotonic();
+      if (!this.#foundAt.has(name)) this.#foundAt.set(name, now);
+      if (rows.length === 0 && now < this.#foundAt.get(name)! + this.emptyMs) continue;
       rows.push(++this.#rows);
       acknowledged.push(this.#rows);
       this.#acknowledged.set(name, acknowledged);

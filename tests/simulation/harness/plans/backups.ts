@@ -35,6 +35,12 @@ export function drawBackups(plan: Plan): Plan {
     });
     if (rng.chance(0.6)) actions.push({ at: at + rng.int(-5_000, 20_000), ...rng.pick(trouble) });
   }
+  if (rng.chance(0.25)) {
+    // More requests than are kept, and more often than the interval.
+    for (let n = 1; n <= 14; n++) {
+      actions.push({ at: Math.floor(n * plan.chaosMs / 16), do: "backUp", name: "saved" });
+    }
+  }
   // To keep a run cheap, most other resources want no backups, and a longer run gets no more rounds.
   const others = plan.actions.map((action): TimedAction =>
     "spec" in action && action.name !== "spare" && rng.chance(0.8)
@@ -46,8 +52,11 @@ export function drawBackups(plan: Plan): Plan {
     ...plan,
     backups: {
       interval: part(3, 5),
-      keep: part(3, 10),
+      keep: part(2, 3),
       verifyInterval: part(1, 3),
+      verifyMaxSizeGb: rng.pick([0, 1]),
+      ...(rng.chance(0.5) && { startTime: "02:00" }),
+      emptyMs: rng.pick([20_000, 2 * MINUTE]),
       latencyMs: rng.pick([0, 50, 2_000]),
     },
     actions: [...others, ...actions].sort((a, b) => a.at - b.at),

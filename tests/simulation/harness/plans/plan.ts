@@ -227,6 +227,10 @@ export interface Plan {
     readonly interval: string;
     readonly keep: string;
     readonly verifyInterval: string;
+    readonly verifyMaxSizeGb?: number;
+    readonly startTime?: string;
+    /** How long a new database stays empty. @default 0 */
+    readonly emptyMs?: number;
     /** How long the bucket takes to respond. */
     readonly latencyMs: number;
   };

@@ -140,17 +140,19 @@ export class PlannedWorld extends World {
     this.#applyClass();
   }
 
-  #setUpBucket({ keep, latencyMs }: NonNullable<Plan["backups"]>): void {
-    const { bucket, backupOracle } = this.transfers!;
+  #setUpBucket({ keep, interval, emptyMs = 0, latencyMs }: NonNullable<Plan["backups"]>): void {
+    const { bucket, backupOracle, oracle } = this.transfers!;
     const hasWrongClock = this.plan.skews !== undefined ||
       this.plan.actions.some((each) => each.do === "skew");
     backupOracle.keepMs = hasWrongClock ? undefined : parseDuration(keep);
+    backupOracle.intervalMs = hasWrongClock ? undefined : parseDuration(interval);
+    oracle.emptyMs = emptyMs;
     bucket.latencyMs = latencyMs;
     this.#classes!.writeSecret("operator", "bucket", { ageIdentity: "key" });
   }
 
   #applyClass(): void {
-    const { latencyMs: _, ...durations } = this.plan.backups ?? {};
+    const { latencyMs: _, emptyMs: _emptyMs, ...durations } = this.plan.backups ?? {};
     const backups = {
       url: "s3://bucket",
       secretRef: { name: "bucket" },
@@ -233,6 +235,7 @@ export class PlannedWorld extends World {
     if (this.transfers) this.transfers.faultRate = 0;
     if (this.plan.backups) {
       this.transfers!.bucket.fault = undefined;
+      this.transfers!.backupOracle.intervalMs = undefined;
       this.#applyClass();
     }
     for (const server of this.transfers?.servers.all ?? []) server.bringBack();

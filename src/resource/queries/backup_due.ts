@@ -1,0 +1,77 @@
+/**
+ * Says when a database's next scheduled backup and its next trial are due, in monotonic milliseconds.
+ *
+ * @module
+ */
+import type { BackupSettings } from "../../api/backups.ts";
+import { timeInBackupId } from "../../backups/layout.ts";
+import { isVerified } from "../../backups/manifest.ts";
+import type { Database } from "../../providers/provider.ts";
+import { LONG_AGO, NEVER, NOW } from "../../util/clock.ts";
+import type { Context } from "../context.ts";
+import { hasPassed } from "../model/backups.ts";
+import type { BackupFacts, TriedBackup } from "./backups.ts";
+import { fromWallTime } from "./deadlines.ts";
+
+/** The wait after a new database's first backup, in milliseconds. Its tables usually arrive within that time. */
+const FIRST_EMPTY_WAIT_MS = 3_600_000;
+
+/** Returns when a backup is due. Requested backups have no effect on that. */
+export function backupDueAt(
+  ctx: Context,
+  { newestScheduled: last, hasScheduledData }: BackupFacts,
+  settings: BackupSettings,
+  database: Database,
+): number {
+  if (last === undefined) return NOW;
+  const { wallNow } = ctx.view;
+  const dataTime = Date.parse(last.dataTime);
+  // Each request for a restore or a move raises the generation, and the backups may then lack the live data.
+  if (last.database.generation !== (database.transfers?.generation ?? 0)) {
+    // While the clock is behind that backup, no other would become the newest, and they would never stop.
+    return dataTime > wallNow ? fromWallTime(ctx, dataTime) : NOW;
+  }
+  // By the clock of its Job's node, a backup can be from just before the time at which it was due.
+  const began = timeInBackupId(last.id);
+  const takenAt = Math.max(dataTime, hasPassed(began, wallNow) ? Date.parse(began) : LONG_AGO);
+  const regularAt = anchored(takenAt + settings.intervalMs, settings.intervalMs, settings);
+  if (last.emptyStreak === undefined || hasScheduledData) return fromWallTime(ctx, regularAt);
+  return fromWallTime(ctx, Math.min(regularAt, takenAt + FIRST_EMPTY_WAIT_MS * 2 ** (last.emptyStreak - 1)));
+}
+
+/** Returns when a trial is due. After a failed one, each new backup gets one, to show whether the cause was cured. */
+export function trialDueAt(ctx: Context, facts: BackupFacts, settings: BackupSettings): number {
+  const { newest, lastTried, lastFullyTried, trialKind } = facts;
+  if (newest === undefined || trialKind === undefined) return NEVER;
+  const { intervalMs, verifyIntervalMs } = settings;
+  const dueAfter = (last: TriedBackup | undefined) => {
+    const isUnproven = last === undefined || !hasPassed(last.trial.time, ctx.view.wallNow) ||
+      (!isVerified(last) && last !== newest);
+    if (isUnproven) return Date.parse(newest.dataTime);
+    return anchored(
+      Date.parse(last.trial.time) + verifyIntervalMs,
+      Math.min(intervalMs, verifyIntervalMs),
+      settings,
+    );
+  };
+  // A schema trial does not postpone a full one.
+  const fullAt = trialKind === "Full" ? dueAfter(lastFullyTried) : NEVER;
+  return fromWallTime(ctx, Math.min(dueAfter(lastTried), fullAt));
+}
+
+/** Returns until when the next trial must wait because one has filled the disk. Nothing that a tenant does ends that wait. */
+export function diskFullWaitEndsAt(
+  ctx: Context,
+  { trialKind }: BackupFacts,
+  settings: BackupSettings,
+): number {
+  const { diskFull } = ctx.object.status?.internal ?? {};
+  if (diskFull === undefined || !hasPassed(diskFull.time, ctx.view.wallNow)) return LONG_AGO;
+  if (diskFull.trial === "Full" && trialKind === "Schema") return LONG_AGO;
+  return fromWallTime(ctx, Date.parse(diskFull.time) + settings.verifyIntervalMs);
+}
+
+/** Rounds a time since the epoch down to a whole number of steps after `startTime`, if the class has that. */
+function anchored(time: number, stepMs: number, { startMs }: BackupSettings): number {
+  return startMs === undefined ? time : startMs + Math.floor((time - startMs) / stepMs) * stepMs;
+}

@@ -1,0 +1,56 @@
+/** Backups of a database that has no data yet, or no longer. @module */
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { copy } from "../../../src/plugin/copy.ts";
+import { HOUR } from "../../support/fleet.ts";
+import { runPlugin } from "../../support/plugin.ts";
+import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
+
+backupTest(
+  "empty backups get no trial, and follow at doubling times",
+  { interval: "5h", keep: "5h" },
+  async (rig) => {
+    const { world, jobs } = rig;
+    rig.dropTables();
+    rig.create();
+    await world.run(SWEEP);
+    const hours = [];
+    for (let hour = 1; hour <= 17; hour++) {
+      const before = jobs.started;
+      await world.run(HOUR);
+      if (jobs.started > before) hours.push(hour);
+    }
+    assertEquals([hours, jobs.started], [[1, 3, 7, 12, 17], 6]);
+    assertEquals([world.condition("orders", "BackedUp"), rig.status().backups!.at(-1)!.empty], [
+      "True/BackedUp",
+      true,
+    ]);
+  },
+);
+
+backupTest("the first backup with data is tried at once, and ends the short waits", {}, async (rig) => {
+  rig.transfers.oracle.emptyMs = SWEEP;
+  rig.jobs.fate = () => ["unloadable", 0];
+  rig.create();
+  await rig.world.run(HOUR + SWEEP);
+  assertEquals(rig.world.condition("orders", "BackedUp"), "False/TrialFailed");
+  await rig.skip(DAY - HOUR);
+  assertEquals(rig.status().backups!.map(({ empty }) => empty), [true, undefined]);
+});
+
+backupTest("empty backups never displace the newest one with data", { verifyInterval: "0s" }, async (rig) => {
+  const { world } = rig;
+  rig.create();
+  await world.run(SWEEP);
+  await rig.ask({ kind: "Backup" });
+  const withData = rig.stored()[1]!;
+  rig.dropTables();
+  await rig.skip(DAY);
+  for (let n = 0; n < 11; n++) await rig.ask({ kind: "Backup" });
+  rig.jobs.fate = (kind) => [kind === "Copy" ? "succeeds" : "fails", 0];
+  await rig.skip(15 * DAY);
+  assertEquals([rig.stored()[0], rig.stored().length], [withData, 3]);
+  assertStringIncludes(
+    await runPlugin(world, copy, "orders opened --from=backup/latest"),
+    `--from=backup/${withData}`,
+  );
+});

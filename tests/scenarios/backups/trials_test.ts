@@ -1,0 +1,97 @@
+/** Which kind of trial a backup gets, and what its result replaces. @module */
+import { assertEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
+import { GIB } from "../../../src/api/quantity.ts";
+import { FILES } from "../../../src/backups/layout.ts";
+import type { Manifest } from "../../../src/backups/manifest.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+
+const FULL = { verifyMaxSizeGb: 1 };
+
+/** Returns the reason of `BackedUp`, and then the trials of the listed backups. */
+function trials({ world, status }: BackupRig): string[] {
+  const results = status().backups!.flatMap(({ trial, verifiedAt }) =>
+    trial === undefined ? [] : `${trial} ${verifiedAt ? "passed" : "failed"}`
+  );
+  return [world.condition("orders", "BackedUp"), ...results];
+}
+
+/** Makes all later backups those of a database of 2 GiB. */
+function grow({ bucket }: BackupRig): void {
+  bucket.listeners.push((verb, key, value) => {
+    if (verb === "write" && key.endsWith(FILES.manifest)) (value as Manifest).database.usedBytes = 2 * GIB;
+  });
+}
+
+backupTest("a class can turn trials off", { verifyInterval: "0s" }, async (rig) => {
+  rig.create();
+  await rig.world.run(SWEEP);
+  assertEquals([trials(rig), rig.jobs.started], [["True/BackedUp"], 1]);
+});
+
+backupTest("a trial loads rows only once the class allows that", {}, async (rig) => {
+  rig.jobs.fate = () => ["badRows", 0];
+  await rig.backedUp();
+  assertEquals(trials(rig), ["True/BackedUp", "Schema passed"]);
+  rig.configure(FULL);
+  await rig.world.run(SWEEP);
+  assertEquals(trials(rig), ["False/TrialFailed", "Full failed"]);
+});
+
+for (const [verifyMaxSizeGb, result] of [[0, "Schema passed"], [2, "Full passed"]] as const) {
+  backupTest(
+    `schema trials replace no full ones until the limit becomes ${verifyMaxSizeGb}`,
+    FULL,
+    async (rig) => {
+      await rig.backedUp();
+      rig.jobs.fate = () => ["badRows", 0];
+      await rig.skip(8 * DAY);
+      grow(rig);
+      rig.jobs.fate = () => ["succeeds", 0];
+      await rig.skip(15 * DAY);
+      assertEquals(trials(rig), ["False/TrialFailed", "Full passed", "Full failed", "Schema passed"]);
+      rig.configure({ verifyMaxSizeGb });
+      await rig.world.run(2 * SWEEP);
+      assertEquals(trials(rig), ["True/BackedUp", result]);
+    },
+  );
+}
+
+backupTest("a lower limit does not overwrite a backup's full trial", { verifyMaxSizeGb: 2 }, async (rig) => {
+  grow(rig);
+  rig.jobs.fate = () => ["badRows", 0];
+  rig.create();
+  await rig.world.run(SWEEP);
+  rig.configure({ ...FULL, verifyInterval: "1m" });
+  await rig.world.run(SWEEP);
+  assertEquals(trials(rig), ["False/TrialFailed", "Full failed"]);
+});
+
+const AFTER_FULL_DISK: Record<string, readonly [(rig: BackupRig) => unknown, string]> = {
+  "verifyInterval has passed": [({ skip }) => skip(DAY), "Full passed"],
+  "verifyInterval is shortened": [({ configure }) => configure({ verifyInterval: "1h" }), "Full passed"],
+  "the limit is lowered": [({ configure }) => configure({ verifyMaxSizeGb: 0 }), "Schema passed"],
+};
+for (const [what, [happen, result]] of Object.entries(AFTER_FULL_DISK)) {
+  backupTest(`no trial follows one that filled the disk until ${what}`, FULL, async (rig) => {
+    const { world, jobs } = rig;
+    jobs.fate = () => ["fillsDisk", 2_000];
+    rig.create();
+    await rig.reach("Trial");
+    jobs.fate = () => ["succeeds", 0];
+    // The next process finds the server down before it sees the Job's result.
+    const server = rig.transfers.servers.of("a")!;
+    server.stop();
+    rig.process.restart();
+    await world.run(SWEEP);
+    server.bringBack();
+    await rig.skip(6 * DAY);
+    world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "now" });
+    await rig.ask({ kind: "Backup" });
+    await world.run(SWEEP);
+    assertEquals([trials(rig), rig.transfers.leftovers()], [["False/TrialFailed"], []]);
+    await happen(rig);
+    await world.run(SWEEP);
+    assertEquals(trials(rig), ["True/BackedUp", result]);
+  });
+}
