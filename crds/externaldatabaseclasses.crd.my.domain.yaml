@@ -135,15 +135,23 @@ spec:
                         - name
                       description: Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and ageIdentity, and optionally AWS_ENDPOINT_URL, AWS_REGION and ca.crt. ageIdentity holds the current encryption key, followed by any older ones. Keep a copy outside the cluster, because no backup can be read without it.
                     interval:
-                      description: "Time between two backups of a database. Default: 24h."
+                      description: "Time between two scheduled backups of a database. Default: 24h."
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$") && 24 * duration(self.replace('d', 'h')).getSeconds() - 23 * duration(self.replace('d', 'ns')).getSeconds() >= 1)
                           message: must be a duration of at least 1s, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
+                    startTime:
+                      description: Time of day in UTC from which the intervals count, such as "02:00". By default, they count from each database's last scheduled backup.
+                      type: string
+                      maxLength: 5
+                      x-kubernetes-validations:
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([01][0-9]|2[0-3]):[0-5][0-9]$"))
+                          message: must be a time in UTC, such as "02:00"
+                          optionalOldSelf: true
                     keep:
-                      description: "How long a backup is kept. A database's newest backup and its newest verified one stay while it exists. Default: 14d."
+                      description: "How long a backup is kept. It must be at least the interval. A database's newest backup and its newest verified one stay while it exists. Default: 14d."
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
@@ -159,13 +167,17 @@ spec:
                           message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
                     verifyMaxSizeGb:
-                      description: "Size in GiB above which a database gets no trial, because a trial needs that much disk. Default: 10."
+                      description: "Size in GiB up to which a trial also loads a database's rows. That needs free disk on its server for the data and the WAL. Other trials load only the schema. Default: 0."
                       type: integer
                       minimum: 0
                       maximum: 65536
                   required:
                     - url
                     - secretRef
+                  x-kubernetes-validations:
+                    - rule: "oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (!(has(self.keep) ? self.keep : '14d').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || !(has(self.interval) ? self.interval : '24h').matches(\"^([0-9]{1,5}[smhd]){1,5}$\") || 24 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'h')).getSeconds() - 23 * duration((has(self.keep) ? self.keep : '14d').replace('d', 'ns')).getSeconds() >= 24 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'h')).getSeconds() - 23 * duration((has(self.interval) ? self.interval : '24h').replace('d', 'ns')).getSeconds())"
+                      message: keep (default 14d) must not be shorter than interval (default 24h). The unit m means minutes, so write 30d for a month
+                      optionalOldSelf: true
                 allowed:
                   description: Limits on the resources that use this class. A resource that exceeds them reports the reason NotAllowed, and its database is not created or changed.
                   type: object

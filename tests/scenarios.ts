@@ -2,6 +2,7 @@
 import "./scenarios/backups/ages_test.ts";
 import "./scenarios/backups/commands_test.ts";
 import "./scenarios/backups/commit_test.ts";
+import "./scenarios/backups/empty_test.ts";
 import "./scenarios/backups/expiry_test.ts";
 import "./scenarios/backups/failures_test.ts";
 import "./scenarios/backups/fairness_test.ts";
@@ -10,6 +11,7 @@ import "./scenarios/backups/requests_test.ts";
 import "./scenarios/backups/schedule_test.ts";
 import "./scenarios/backups/sweep_test.ts";
 import "./scenarios/backups/tenancy_test.ts";
+import "./scenarios/backups/trials_test.ts";
 import "./scenarios/classes/before_provisioning_test.ts";
 import "./scenarios/classes/class_accounts_test.ts";
 import "./scenarios/classes/class_deletion_test.ts";

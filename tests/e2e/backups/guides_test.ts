@@ -82,7 +82,10 @@ Deno.test("the guides to backups work", async (t) => {
 
   await step("turn backups on, and rotate the key", async () => {
     await reader.follow(SET_UP, "Turn backups on");
-    for (const name of ["orders", "spare"]) await settles(name, isVerified);
+    await settles("orders", isVerified);
+    await settles("spare", ({ backups }) => backups?.[0]?.empty);
+    await reader.follow(SET_UP, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
+    await settles("orders", ({ backups }) => backups?.[0]?.trial === "Full");
     await reader.follow(SET_UP, "Rotate the key");
     await reader.follow(SET_UP, "Remove unfinished uploads");
   });

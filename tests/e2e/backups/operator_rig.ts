@@ -2,13 +2,15 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { requestIdOf } from "../../../src/api/transfer.ts";
-import { FILES, newBackupId, seriesOf } from "../../../src/backups/layout.ts";
+import { FILES, newBackupId, seriesOf, timeInBackupId } from "../../../src/backups/layout.ts";
+import { manifestSchema } from "../../../src/backups/manifest.ts";
+import { HOUR } from "../../support/fleet.ts";
 import { processes } from "../../support/jobs.ts";
 import { App, startRig } from "../move/rig.ts";
 import { sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
 import { classReaches, until } from "../support/namespace.ts";
-import { startS3 } from "../support/s3.ts";
+import { openBucket, startS3 } from "../support/s3.ts";
 
 export type World = Awaited<ReturnType<typeof startWorld>>;
 
@@ -19,22 +21,54 @@ export async function startWorld(stack: AsyncDisposableStack) {
   const app = await App.create(rig);
   const { ns } = app;
   const secretRef = { namespace: "default", name: "bucket" };
-  let settings = {};
-  let days = 0;
+  let settings = { keep: "50d", verifyMaxSizeGb: 1, interval: "" };
+  let hours = 1_000;
+  let keys = bucket.secret;
+  const aged = new Set<string>();
+  async function shiftManifest(from: string, to: string, ms: number): Promise<void> {
+    using stack = new DisposableStack();
+    const documents = stack.adopt(await openBucket(bucket.url, keys), (each) => each.close());
+    const signal = AbortSignal.timeout(120_000);
+    const manifest = manifestSchema.parse(await documents.read(from, signal));
+    await documents.write(
+      to,
+      { ...manifest, dataTime: new Date(Date.parse(manifest.dataTime) - ms) },
+      signal,
+    );
+  }
   const world = {
     s3,
     rig,
     bucket,
     app,
     ns,
+    secretRef,
     /** Changes the class's `spec.backups`. Each edit makes the operator list the bucket, and ends every backoff. */
     configure(change: object = {}): Promise<void> {
-      settings = { ...settings, interval: `${++days}d`, ...change };
+      settings = { ...settings, interval: `${++hours}h`, ...change };
       return rig.configure(undefined, { backups: { url: bucket.url, secretRef, ...settings } });
     },
     async useKeys(...identities: string[]): Promise<void> {
-      const stringData = { ...bucket.secret, ageIdentity: identities.join("\n") };
-      await applyAll(rig.kube, [{ apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData }]);
+      keys = { ...bucket.secret, ageIdentity: identities.join("\n") };
+      await applyAll(rig.kube, [{ apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData: keys }]);
+    },
+    /** Makes the data of all backups older than `keep`. No backup becomes due, because their IDs stay. */
+    async age(): Promise<void> {
+      for (const key of await bucket.list()) {
+        if (!key.endsWith(FILES.manifest) || aged.has(key)) continue;
+        aged.add(key);
+        await shiftManifest(key, key, 60 * 24 * HOUR);
+      }
+    },
+    /** Makes a backup one that was taken `ms` earlier, with another ID. The operator must not be running. */
+    async backdate(id: string, ms: number): Promise<void> {
+      const earlier = newBackupId(Date.parse(timeInBackupId(id)) - ms, id);
+      for (const key of (await bucket.list()).filter((each) => each.includes(id))) {
+        const to = key.replace(id, earlier);
+        if (key.endsWith(FILES.manifest)) await shiftManifest(key, to, ms);
+        else await bucket.put(to, await bucket.get(key));
+        await bucket.delete(key);
+      }
     },
     classIs: (expected: string) => classReaches(rig.kube, "shared", "BackupsReady", expected),
     edb: (line: string) => succeeds(app.shell(`kubectl edb ${line}`)),

@@ -4,6 +4,7 @@ import { generateX25519Identity } from "age-encryption";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { END_MARKER, FILES, newBackupId } from "../../../src/backups/layout.ts";
 import { manifestSchema } from "../../../src/backups/manifest.ts";
+import { HOUR } from "../../support/fleet.ts";
 import { processes } from "../../support/jobs.ts";
 import { App, isSleeping } from "../move/rig.ts";
 import { leftovers, sql } from "../postgres/support.ts";
@@ -17,6 +18,33 @@ import { startWorld, type World } from "./operator_rig.ts";
 const STALLED = /stalled-clients\/psql --dbname/;
 const STREAMER = /^\S*deno run .*externaldatabase-streamer-/;
 const OPERATOR = /^\S*deno run .* start --kubeconfig/;
+
+/** Its dump does not load, because the index needs a search path. */
+const SEARCH = `CREATE EXTENSION unaccent;
+  CREATE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT unaccent($1)';
+  CREATE TABLE people (name text); CREATE INDEX ON people (plain(name)); INSERT INTO people VALUES ('Zoë')`;
+
+async function newApplication({ rig, bucket, app, ns, ...w }: World) {
+  await rig.configure(undefined, { backups: { url: bucket.url, secretRef: w.secretRef } });
+  await ns.provision("new", app.spec);
+  const { status } = await ns.reaches("new", "BackedUp", "True/BackedUp");
+  const secret = await app.secret("new-connection");
+  await app.query(SEARCH, secret);
+  await rig.restart(() => w.backdate(status!.backups![0]!.id, HOUR));
+
+  const message = messageOf(await ns.reaches("new", "BackedUp", "False/TrialFailed"), "BackedUp");
+  await app.query(/ALTER FUNCTION .*;/.exec(message)![0].replace("name", "plain"), secret);
+  await w.edb(/"kubectl edb (.*?)"/.exec(message)![1]!);
+  const { backups } = (await ns.reaches("new", "BackedUp", "True/BackedUp")).status!;
+  assertEquals(backups!.map(({ empty, trial, verifiedAt }) => [empty, trial, verifiedAt !== undefined]), [
+    [true, undefined, false],
+    [undefined, "Schema", false],
+    [undefined, "Schema", true],
+  ]);
+  await app.query("DROP TABLE people", secret);
+  await w.edb("restore new --from backup/latest --yes");
+  assertEquals(await app.query("TABLE people", secret), [{ name: "Zoë" }]);
+}
 
 async function firstBackup({ rig, bucket, ns, ...w }: World) {
   const before = await leftovers(rig.from);
@@ -126,7 +154,8 @@ async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
     await until("the trial waits", () => isSleeping(rig.from));
     const answer = await w.ask({ ...intent, generation: checked.generation });
     await ns.waitFor("db", ({ status }) => status?.transfer?.phase === "Filling");
-    await w.configure({ keep: "1s", verifyInterval: "0s" });
+    await w.age();
+    await w.configure({ verifyInterval: "0s" });
     await w.swept();
     assertEquals(await w.stored(), [ids[1], ids.at(-1)]);
     await stack.disposeAsync();
@@ -144,6 +173,7 @@ async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
 
 async function undumpable({ app, ns, ...w }: World) {
   const before = await w.listed();
+  await w.age();
   await app.admin("CREATE TABLE hidden ()");
   await w.configure({ interval: "1s" });
   assertStringIncludes(
@@ -164,6 +194,7 @@ async function undumpable({ app, ns, ...w }: World) {
 }
 
 async function unloadable({ app, bucket, ns, ...w }: World) {
+  const scheduled = (await w.listed()).at(-1)!;
   await app.query(
     `CREATE FUNCTION ok() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN PERFORM FROM orders; RETURN true; END';
     CREATE TABLE checked (n int CHECK (ok())); INSERT INTO checked VALUES (1)`,
@@ -171,6 +202,8 @@ async function unloadable({ app, bucket, ns, ...w }: World) {
   {
     using _ = bucket.deny("DELETE");
     await w.backUp();
+    await w.backUp();
+    await w.age();
     await w.configure({ verifyInterval: "7d" });
     await w.classIs("False/ExpiryFailed");
   }
@@ -179,26 +212,32 @@ async function unloadable({ app, bucket, ns, ...w }: World) {
   const cured = await w.backupAfter(() => w.edb(/"kubectl edb (.*?)"/.exec(message)![1]!));
   await w.verified(cured);
   await w.configure();
-  await w.lists([cured]);
+  await w.lists([scheduled, cured]);
   await w.classIs("True/Available");
 }
 
 async function keys({ bucket, ns, ...w }: World) {
-  const [[old], key] = [await w.listed(), await generateX25519Identity()];
+  await w.age();
+  const [old, key] = [await w.listed(), await generateX25519Identity()];
   const next = await w.backupAfter(() => w.useKeys(key));
   await w.verified(next);
   await w.classIs("False/UnreadableBackups");
   await w.swept();
-  assertEquals([await w.listed(), await w.stored()], [[next], [old, next]]);
-  await w.configure({ keep: "14d" });
+  assertEquals([await w.listed(), await w.stored()], [[next], [...old, next]]);
+  await w.configure({ keep: "90d" });
   await w.useKeys(key, bucket.secret.ageIdentity);
-  await w.lists([old!, next]);
-  await ns.provision("older", { ...w.app.spec, restoreFrom: { database: { name: "db" }, backup: old } });
+  await w.lists([...old, next]);
+  await ns.provision("older", {
+    ...w.app.spec,
+    restoreFrom: { database: { name: "db" }, backup: old[0] },
+    backupPolicy: "None",
+  });
   assertEquals(await w.rows("older"), 2);
 }
 
 async function otherCluster({ bucket, ...w }: World) {
-  const [series, [own]] = [await w.series(), await w.listed()];
+  const [series, ids] = [await w.series(), await w.listed()];
+  const [own] = ids;
   const foreign = newBackupId(0, "foreign");
   const signal = AbortSignal.timeout(120_000);
   using stack = new DisposableStack();
@@ -216,7 +255,7 @@ async function otherCluster({ bucket, ...w }: World) {
   await w.swept();
   await w.classIs("True/Available");
   await (await w.ask({ kind: "Restore", backup: foreign }))("Refused");
-  assertEquals([await w.listed(), await w.stored()], [[own], [foreign, own]]);
+  assertEquals([await w.listed(), await w.stored()], [ids, [foreign, ...ids]]);
   await bucket.delete(`${series}/${foreign}/${FILES.manifest}`);
 }
 
@@ -246,7 +285,8 @@ async function otherTeam({ rig, bucket, ns, ...w }: World) {
     async () => (await rig.kube.kubectl("create", "namespace", ns.name)).code === 0,
   );
   await App.create(rig, { ifExists: "Create", backupPolicy: "None", recoveryWindow: "0s" }, ns);
-  await w.configure({ keep: "1s", verifyInterval: "0s" });
+  await w.age();
+  await w.configure({ keep: "50d", verifyInterval: "0s" });
   const own = await w.backupAfter(() => ns.patch("db", { spec: { backupPolicy: "Scheduled" } }));
   await (await w.ask({ kind: "Restore", backup: ids.at(-1) }))("Refused");
   await w.swept();
@@ -257,7 +297,7 @@ async function otherTeam({ rig, bucket, ns, ...w }: World) {
 async function deletion({ rig, s3, bucket, ns, ...w }: World) {
   const [resource, series] = [await ns.ready("db"), await w.series()];
   await using _ = await w.closeGate();
-  await w.configure({ keep: "14d", verifyInterval: "7d" });
+  await w.configure({ verifyInterval: "7d" });
   await until("the trial waits", () => isSleeping(rig.from));
   const before = await bucket.list(series);
   s3.stop();
@@ -267,7 +307,8 @@ async function deletion({ rig, s3, bucket, ns, ...w }: World) {
   s3.start();
   await until("the purge", async () => (await dataOn(rig.from, resource)).length === 0);
   assertEquals(await bucket.list(series), [...before, `${series}/${END_MARKER}`]);
-  await w.configure({ keep: "1s" });
+  await w.age();
+  await w.configure();
   await until("every object has expired", async () => (await bucket.list(series)).length === 0);
 }
 
@@ -286,6 +327,7 @@ const STEPS = {
   "an outage stops no restore from a copy, and a move ends the backup that follows": outage,
   "a namespace's next team neither reads nor expires its backups": otherTeam,
   "a deletion ends a trial, and only the purge waits for the bucket": deletion,
+  "with the defaults, a new application's tables get a backup and a trial after an hour": newApplication,
 };
 
 Deno.test("backups with an operator", async (t) => {

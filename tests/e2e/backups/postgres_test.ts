@@ -11,7 +11,7 @@ import { GATE } from "../support/local_jobs.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { backingUp, STREAMER, succeeds } from "./provider_rig.ts";
 
-const [BAD_DATA, PEER_FAILED] = [65, 75];
+const [BAD_DATA, DISK_FULL, PEER_FAILED] = [65, 74, 75];
 /** Compressed, it is still larger than a pipe's buffer. */
 const LARGE = "CREATE TABLE large AS SELECT md5(n::text) FROM generate_series(1, 80000) n";
 const DUMPING = "FROM pg_stat_activity WHERE application_name = 'pg_dump' AND query ^@ 'COPY public.large'";
@@ -149,6 +149,89 @@ withLive("a trial finds a dump that cannot be loaded, and gives the cure", async
   await db.sql(advice(message).replace("name", "ok"));
   assertEquals((await db.verify(await db.backUp())).code, 0);
 }, [15, 18]);
+
+withLive("a schema trial writes no rows, but reads the whole dump", async (db, server) => {
+  const reader = await db.addLogin(READER);
+  await db.sql(`${LARGE}; CREATE MATERIALIZED VIEW computed AS SELECT generate_series(1, 9);
+    SELECT lo_from_bytea(77, 'kept'); COMMENT ON LARGE OBJECT 77 IS 'a'; GRANT SELECT ON LARGE OBJECT 77 TO ${reader.user}`);
+  const backup = await db.backUp();
+  await succeeds(await db.startLoad(backup, db.schemaTrial));
+  const [staging] = await sql(server, "SELECT datname FROM pg_database WHERE datname ^@ 'db_staging_'");
+  const filled =
+    "SELECT name FROM unnest('{large,computed,pg_largeobject}'::text[]) name WHERE pg_relation_size(name) > 0";
+  assertEquals(await sql(server, filled, { database: `${staging!.datname}` }), []);
+  const cut = await db.startLoad(
+    backup,
+    db.schemaTrial,
+    'cp "$KEPT/privileges" .; head -c 1M "$KEPT/dump" > dump',
+  );
+  assertEquals((await cut()).code, PEER_FAILED);
+  await db.schemaTrial.discard(CALL);
+}, [15, 18]);
+
+withLive("a backup is empty only if it has nothing but extensions", async (db, server) => {
+  const isEmpty = async (meanwhile?: () => Promise<unknown>) => {
+    const { ended } = await db.startBackup(STREAMER.heldUpload);
+    await meanwhile?.();
+    const { code, message } = await ended();
+    assertEquals(code, 0, message);
+    return message.includes("empty");
+  };
+  await db.sql("DROP TABLE t");
+  await db.admin(`CREATE EXTENSION pgstattuple; CREATE TABLE config (n int); GRANT ALL ON config TO PUBLIC;
+    ALTER EXTENSION pgstattuple ADD TABLE config; INSERT INTO config VALUES (1);
+    UPDATE pg_extension SET extconfig = ARRAY['config'::regclass], extcondition = '{WHERE n > 1}' WHERE extname = 'pgstattuple'`);
+  for (
+    const [add, remove] of [
+      ["CREATE TABLE t ()", "DROP TABLE t"],
+      ["SELECT lo_create(77)", "SELECT lo_unlink(77)"],
+      ["INSERT INTO config VALUES (2)", "DELETE FROM config WHERE n = 2"],
+    ] as const
+  ) {
+    await db.sql(add);
+    assertEquals(await isEmpty(), false, add);
+    await db.sql(remove);
+  }
+  assertEquals(await isEmpty(), true);
+
+  // Only pg_dump reads this catalog, so the migration commits between the two checks.
+  await using stack = new AsyncDisposableStack();
+  stack.use(await hold(server, { database: db.login.database }, "BEGIN; LOCK pg_ts_template"));
+  const migrate = async () => {
+    await until(
+      server,
+      "FROM pg_stat_activity WHERE application_name = 'pg_dump' AND wait_event_type = 'Lock'",
+    );
+    await db.sql("CREATE TABLE t ()");
+    await stack.disposeAsync();
+  };
+  assertEquals(await isEmpty(migrate), false);
+});
+
+Deno.test("a trial tells a full disk or a crash from an ended session", async () => {
+  await using server = await newServer(18);
+  await using provider = providerOn(server.urlOf(OPERATOR));
+  const db = backingUp(server, provider, await newTenant(server, provider));
+  await db.sql(`${GATE}; CREATE FUNCTION fits() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+      IF current_database() ^@ 'db_staging_' THEN RAISE 'could not extend file "a": No space left on device'; END IF;
+      RETURN true; END $$;
+    ALTER TABLE t ADD CHECK (fits())`);
+  const backup = await db.backUp();
+  assertEquals((await db.verify(backup)).code, DISK_FULL);
+  await closeGate(server);
+  for (
+    const [interrupt, expected] of [
+      [() => sql(server, `SELECT pg_terminate_backend(pid) ${GATED}`), 1],
+      [() => server.halt("SIGQUIT"), DISK_FULL],
+    ] as const
+  ) {
+    const ended = await db.startLoad(backup, db.trial);
+    await until(server, GATED);
+    await interrupt();
+    const { code, message } = await ended();
+    assertEquals(code, expected, message);
+  }
+});
 
 withLive("a dump that fails halfway or blocks a TRUNCATE is never complete", async (db, server) => {
   await db.sql(LARGE);

@@ -69,7 +69,8 @@ export function backingUp(server: PostgresServer, provider: PostgresProvider, li
   const db = {
     ...restoring(server, provider, live),
     source: transfers.source(ref),
-    trial: transfers.target({ ...ref, kind: "Trial" }),
+    trial: transfers.target({ ...ref, kind: "Trial", trial: "Full" }),
+    schemaTrial: transfers.target({ ...ref, kind: "Trial", trial: "Schema" }),
     async startBackup(streamer = STREAMER.upload) {
       const { details } = await db.source.open(LOGIN, CALL);
       const { program, description } = await transfers.target(ref).prepare(details, LOGIN, CALL);

@@ -62,6 +62,7 @@ Deno.test("the demo on PostgreSQL, without client programs", async (t) => {
   await step("the samples are real databases, except for the one in the simulated class", async () => {
     await demo.line((line) => line.startsWith("All 3 are Ready"));
     assertMatch(await psql("inventory"), /PostgreSQL 16\./);
+    assertStringIncludes(await psql("inventory", "TABLE products"), "coffee");
     await psql("inventory", "CREATE TABLE t AS SELECT 42 AS answer");
     assertStringIncludes(await psql("inventory", "SELECT answer FROM t"), "42");
     await assertRejects(() => psql("catalog"), Error, "has no connection Secret");

@@ -76,6 +76,7 @@ const PAIRS: [program: Manifest, streamer: Manifest, expected: JobState][] = [
   [exited(0, "1.5"), exited(1, "denied"), { phase: "Failed", message: "denied" }],
   [exited(75, "peer"), RUNNING, { phase: "Running" }],
   [RUNNING, exited(137, ""), { phase: "Failed", message: "SIGKILL" }],
+  [exited(74, "full"), exited(75, "peer"), { phase: "Failed", message: "full", isDiskFull: true }],
   [exited(65, "syntax"), exited(75, "peer"), { phase: "Failed", message: "syntax", isBadData: true }],
   [exited(65, "cut"), exited(1, "outage"), { phase: "Failed", message: "outage" }],
 ];

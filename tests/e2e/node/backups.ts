@@ -28,7 +28,7 @@ export async function backups(kube: Kube, bin: string): Promise<void> {
 
   const secretRef = { namespace: SYSTEM, name: "bucket" };
   await admin.ok("apply -f -", { apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData: secret });
-  await setBackups({ url, secretRef });
+  await setBackups({ url, secretRef, verifyMaxSizeGb: 1 });
   await classReaches(kube, "postgres", "BackupsReady", "True/Available", POD_TIMEOUT_MS);
   const wait = (path: string) =>
     namespace.kubectl(`wait edb/saved --for=jsonpath=${path} --timeout=${POD_TIMEOUT_MS}ms`);

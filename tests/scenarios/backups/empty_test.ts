@@ -45,7 +45,10 @@ backupTest("empty backups never displace the newest one with data", { verifyInte
   const withData = rig.stored()[1]!;
   rig.dropTables();
   await rig.skip(DAY);
-  for (let n = 0; n < 11; n++) await rig.ask({ kind: "Backup" });
+  for (let n = 0; n < 11; n++) {
+    await rig.ask({ kind: "Backup" });
+    await world.run(10_000);
+  }
   rig.jobs.fate = (kind) => [kind === "Copy" ? "succeeds" : "fails", 0];
   await rig.skip(15 * DAY);
   assertEquals([rig.stored()[0], rig.stored().length], [withData, 3]);

@@ -48,6 +48,7 @@ const RECOVERY_STEPS = ["lock", "recovery", "blocked purge", "postponement", "pu
 /** What should happen as often in transfers. */
 const TRANSFER_STEPS = [
   ...TRANSFER_KINDS.flatMap((kind) => [`${kind} committed`, `${kind} Aborting`]),
+  "empty backup committed",
   "backup restored",
   "backup expired",
   "old database reopened",

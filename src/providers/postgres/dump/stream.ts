@@ -64,7 +64,7 @@ filled_disk() {
   grep -aqE '^(pg_restore: error|ERROR|FATAL|PANIC).*(No space left on device|Disk quota exceeded)' restore.log && return
   # A server that cannot write its WAL crashes, and tells at most one session why.
   [ -z "$SCHEMA_ONLY" ] && grep -aqE '${CONNECTION_CUT}' restore.log && ! grep -aq 'administrator command' restore.log &&
-    ! is_sealed && grep -aqE '${CONNECTION_CUT}|Connection refused|system is (in recovery|not yet|starting)' seal.log
+    ! is_sealed && grep -aqE '${CONNECTION_CUT}|Connection refused|system is (in recovery|not yet|starting|shutting)' seal.log
 }
 
 # A lock of the database also causes SQL errors, but it breaks the seal.

@@ -44,7 +44,13 @@ export function drawLosses(plan: Plan): Plan {
     ...(rng.chance(0.7) && { kube: HEALTHY_CLUSTER }),
     cloud: { ...plan.cloud, ...CALM_CLOUD, autogrowAfterMs: 0, minorUpgradeAfterMs: 0 },
     transfers: { servers: ["a", "b", "c"], faultRate: rng.pick([0, 0.05]), jobFaultRate: 0.1, jobMs: 8_000 },
-    backups: { interval: "4m", keep: "5m", verifyInterval: "1h", latencyMs: rng.pick([0, 50, 2_000]) },
+    backups: {
+      interval: "4m",
+      keep: "5m",
+      verifyInterval: "1h",
+      latencyMs: rng.pick([0, 50, 2_000]),
+      emptyMs: rng.pick([0, 20_000]),
+    },
     actions: actions.sort((a, b) => a.at - b.at),
   };
 }

@@ -228,7 +228,7 @@ spec:
                           message: must start with a letter and have only letters, digits, hyphens and colons, such as orders-final
                           optionalOldSelf: true
                 backupPolicy:
-                  description: "Whether the database is backed up, if its class has spec.backups. Scheduled: at the class's interval, and on request. None: never, and all its backups expire. Default: None if restoreFrom is set, else Scheduled."
+                  description: "Whether the database is backed up, if its class has spec.backups. Scheduled: at the class's interval, and on request. None: never, and all its backups expire. Default: Scheduled."
                   type: string
                   enum:
                     - Scheduled
@@ -925,11 +925,23 @@ spec:
                         type: integer
                         minimum: 0
                         description: Size of the compressed dump.
+                      requested:
+                        description: True if a user asked for it.
+                        type: boolean
+                      empty:
+                        description: True if the database was empty. Such a backup gets no trial.
+                        type: boolean
                       purgeAt:
                         description: When it expires. Unset while it is kept however old it is.
                         type: string
                         format: date-time
                         maxLength: 64
+                      trial:
+                        type: string
+                        enum:
+                          - Schema
+                          - Full
+                        description: Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.
                       verifiedAt:
                         description: When a trial last loaded it.
                         type: string
@@ -1056,6 +1068,12 @@ spec:
                         type: string
                         maxLength: 4096
                       x-kubernetes-list-type: atomic
+                    trial:
+                      type: string
+                      enum:
+                        - Schema
+                        - Full
+                      description: Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.
                     next:
                       description: In the phases Aborting and CleaningUp, the phase that follows the cleanup.
                       type: string
@@ -1431,6 +1449,29 @@ spec:
                         - count
                         - time
                         - message
+                    diskFull:
+                      description: The trial that filled the server's disk. It is not repeated before the class's verifyInterval.
+                      type: object
+                      properties:
+                        trial:
+                          type: string
+                          enum:
+                            - Schema
+                            - Full
+                          description: Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.
+                        time:
+                          type: string
+                          format: date-time
+                          description: When it ended.
+                          maxLength: 64
+                      required:
+                        - trial
+                        - time
+                    lastBackupAt:
+                      description: The time of the last backup, if the class no longer has backups.
+                      type: string
+                      format: date-time
+                      maxLength: 64
                     recreateCount:
                       description: Number of consecutive times that the database went missing and was recreated. A higher count delays the next recreation.
                       type: integer
