@@ -62,7 +62,7 @@ Deno.test("a lost server", async (t) => {
 
   await step("ends a trial, and its recovery can be canceled but not repeated", async () => {
     await sql(next, "CREATE ROLE hold");
-    await site.list([next], { backups: { ...site.backups, verifyInterval: "7d" } });
+    await site.list([next], { backups: { ...site.backups, verifyInterval: "7d", verifyMaxSizeGb: 1 } });
     await until("the trial waits", () => isSleeping(next));
     await site.replace(next);
     const { status } = await site.awaitsRecovery("db");
@@ -104,7 +104,7 @@ Deno.test("a lost server", async (t) => {
     const spec = { className: "shared", version: "15" };
     await site.list([old]);
     await ns.provision("deleted", spec);
-    await ns.waitFor("deleted", ({ status }) => status?.backups?.[0]?.verifiedAt !== undefined);
+    await ns.waitFor("deleted", ({ status }) => status?.backups !== undefined);
     await site.query("deleted", "CREATE TABLE late AS SELECT 1 AS n");
     await succeeds(rig.shell(`kubectl delete externaldatabase deleted -n ${ns.name}`));
     await site.list([next]);

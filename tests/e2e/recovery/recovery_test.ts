@@ -64,7 +64,12 @@ Deno.test("a recovery", async (t) => {
     await site.followAdvice("moved");
     await assertRows(site, ["moved", "moved/app"], old);
     assertEquals(await credentials(site, ["moved", "moved/app"]), before);
-    await ns.provision("spare", { ...BASE, version: "18", restoreFrom: { database: { name: "moved" } } });
+    await ns.provision("spare", {
+      ...BASE,
+      version: "18",
+      backupPolicy: "None",
+      restoreFrom: { database: { name: "moved" } },
+    });
   });
 
   await step("is refused while the server is only unreachable", async () => {
