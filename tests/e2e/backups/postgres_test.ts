@@ -213,7 +213,7 @@ Deno.test("a trial tells a full disk or a crash from an ended session", async ()
   await using provider = providerOn(server.urlOf(OPERATOR));
   const db = backingUp(server, provider, await newTenant(server, provider));
   await db.sql(`${GATE}; CREATE FUNCTION fits() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
-      IF current_database() ^@ 'db_staging_' THEN RAISE 'could not extend file "a": No space left on device'; END IF;
+      IF current_database() ^@ 'db_staging_' THEN RAISE 'could not extend file "a": wrote only 4096 of 8192 bytes'; END IF;
       RETURN true; END $$;
     ALTER TABLE t ADD CHECK (fits())`);
   const backup = await db.backUp();

@@ -61,7 +61,7 @@ streamer_failed() { [ $MODE != copy ] && [ ! -e signal.log ] && [ -e abandoned -
 
 filled_disk() {
   [ $MODE = load ] || return
-  grep -aqE '^(pg_restore: error|ERROR|FATAL|PANIC).*(No space left on device|Disk quota exceeded)' restore.log && return
+  grep -aqE '^(pg_restore: error|ERROR|FATAL|PANIC).*(could not extend file|No space left on device|Disk quota exceeded)' restore.log && return
   # A server that cannot write its WAL crashes, and tells at most one session why.
   [ -z "$SCHEMA_ONLY" ] && grep -aqE '${CONNECTION_CUT}' restore.log && ! grep -aq 'administrator command' restore.log &&
     ! is_sealed && grep -aqE '${CONNECTION_CUT}|Connection refused|system is (in recovery|not yet|starting|shutting)' seal.log
