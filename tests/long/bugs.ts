@@ -24,6 +24,7 @@ const PLANS = "tests/simulation/transfers_test.ts";
 const BACKUP_PLANS = "tests/simulation/backups_test.ts";
 const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
 const EMPTY_BACKUPS = "tests/scenarios/backups/empty_test.ts";
+const TRIALS = "tests/scenarios/backups/trials_test.ts";
 const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
 const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
 const LOST_CLUSTER = "tests/scenarios/recovery/lost_cluster_test.ts";
@@ -794,6 +795,41 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/resource/model/backups.ts",
     edit: ["kept.push(sorted.find(wasScheduled));", ""],
     test: [BACKUP_PLANS, "pauses after"],
+  },
+  "a schema trial clears a failed full trial": {
+    file: "src/resource/model/backups.ts",
+    edit: ["kept.push(current.find(hadFullTrial));", ""],
+    test: [TRIALS, "becomes 0"],
+  },
+  "a schema trial releases the last backup whose rows were loaded": {
+    file: "src/resource/model/backups.ts",
+    edit: ["kept.push(sorted.filter(hadFullTrial).find(isVerified));", ""],
+    test: [TRIALS, "becomes 0"],
+  },
+  "a schema trial overwrites a full trial": {
+    file: "src/resource/model/backups.ts",
+    edit: ["hadFullTrial(backup) ? undefined : ", ""],
+    test: [TRIALS, "lower limit"],
+  },
+  "a trial that filled the disk is repeated": {
+    file: "src/resource/queries/backup_due.ts",
+    edit: ["diskFull === undefined ||", "true ||"],
+    test: [TRIALS, "has passed"],
+  },
+  "backups from before a recovery expire without a trial": {
+    file: "src/resource/model/backups.ts",
+    edit: [" || unreplaced.has(backup)", ""],
+    test: [LOST_SERVER, "before a recovery"],
+  },
+  "a recovery falls back to an empty backup": {
+    file: "src/api/restore_points.ts",
+    edit: ["!backup?.empty", "true"],
+    test: [LOST_SERVER, "none has data"],
+  },
+  "a recovery guesses that an empty backup was a mistake": {
+    file: "src/resource/queries/restore_points.ts",
+    edit: ["points[0]?.backup?.empty", "false"],
+    test: [LOST_SERVER, "older one is not"],
   },
   "the newest verified backup expires (backup-last)": {
     file: "src/resource/model/backups.ts",

@@ -157,7 +157,7 @@ async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
     await w.age();
     await w.configure({ verifyInterval: "0s" });
     await w.swept();
-    assertEquals(await w.stored(), [ids[1], ids.at(-1)]);
+    assertEquals(await w.stored(), [ids[1], ...ids.slice(-2)]);
     await stack.disposeAsync();
     await answer("Complete");
   });
