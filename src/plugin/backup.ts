@@ -29,9 +29,8 @@ export async function backup(invocation: Invocation): Promise<void> {
 /** Returns the IDs of the requested backups. Until its removal, a displaced one is listed as expiring at its own time. */
 function requestedBackups({ status }: ExternalDatabase): string[] {
   const { backups = [] } = status ?? {};
-  return backups.filter(({ requested, purgeAt, dataTime }) => requested && purgeAt !== dataTime).map((
-    { id },
-  ) => id);
+  const kept = backups.filter(({ requested, purgeAt, dataTime }) => requested && purgeAt !== dataTime);
+  return kept.map(({ id }) => id);
 }
 
 async function request(invocation: Invocation, database: ExternalDatabase): Promise<ExternalDatabase> {

@@ -162,9 +162,8 @@ function userRows(database: ExternalDatabase, now: number): string[][] {
 function pointCells(
   { name, kind, dataTime, purgeAt = "<kept>", unready, backup, isOfEarlierDatabase }: RestorePoint,
 ): string[] {
-  const note = [unready, isOfEarlierDatabase && "earlier database", backup?.requested && "requested"].filter(
-    Boolean,
-  ).join(", ");
+  const remarks = [unready, isOfEarlierDatabase && "earlier database", backup?.requested && "requested"];
+  const note = remarks.filter(Boolean).join(", ");
   const times = [dataTime, purgeAt].map((time) => time.replace(/\.\d+Z$/, "Z"));
   return [name, note === "" ? kind : `${kind} (${note})`, ...times];
 }

@@ -114,12 +114,15 @@ export interface TransferProgram {
   /**
    * Holds no secret. The program creates `$READY_FILE` once it has logged in to both ends. On failure, it writes the
    * cause to `$RESULT_FILE`. On success, it writes there when it read the source, in seconds since the Unix epoch.
-   * A backup adds the line `empty` if the database was empty.
+   * A backup adds the line {@linkcode WAS_EMPTY} if the database was empty.
    */
   readonly command: readonly string[];
   /** Environment variables, including both passwords. Never logged. */
   readonly env: Readonly<Record<string, string>>;
 }
+
+/** A line in the result of a {@linkcode TransferProgram} that has backed up an empty database. */
+export const WAS_EMPTY = "empty";
 
 /** Everything besides the data that a transfer loses or changes. Each notice is complete sentences. */
 export interface Differences {

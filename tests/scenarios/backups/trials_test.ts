@@ -4,6 +4,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { GIB } from "../../../src/api/quantity.ts";
 import { FILES } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
+import { KubeError } from "../../../src/kube/port.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 const FULL = { verifyMaxSizeGb: 1 };
@@ -95,3 +96,11 @@ for (const [what, [happen, result]] of Object.entries(AFTER_FULL_DISK)) {
     assertEquals(trials(rig), ["True/BackedUp", result]);
   });
 }
+
+backupTest("a trial whose Job cannot be read does not block a deletion", {}, async (rig) => {
+  rig.create();
+  await rig.reach("Trial");
+  rig.jobs.get = () => Promise.reject(new KubeError("forbidden", "The operator cannot get Jobs"));
+  await rig.world.delete("orders", SWEEP, 1_000);
+  assertEquals(rig.transfers.leftovers(), []);
+});

@@ -7,6 +7,7 @@ import type { TrialKind } from "../../../src/api/backups.ts";
 import type { JobRequest, Jobs, JobState } from "../../../src/kube/jobs_port.ts";
 import { describeExit, LOGGING_IN } from "../../../src/kube/job_messages.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { WAS_EMPTY } from "../../../src/providers/capabilities/transfers.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import type { Backend, Connection } from "./backend.ts";
 import type { Stream } from "./bucket.ts";
@@ -172,7 +173,7 @@ export class SimulatedJobs implements Jobs {
     const isEmpty = data.rows.length === 0;
     const dump = fate === "unloadable" && !isEmpty ? {} : { data: filled, hasBadRows: fate === "badRows" };
     const streamerResult = JSON.stringify(bucket.upload(stream, dump));
-    return { phase: "Succeeded", message: isEmpty ? `${message}empty\n` : message, streamerResult };
+    return { phase: "Succeeded", message: isEmpty ? `${message}${WAS_EMPTY}\n` : message, streamerResult };
   }
 
   /** Returns a snapshot of the source, unless that is a backup that cannot be loaded. */

@@ -17,6 +17,7 @@ import {
   type Trial,
 } from "../../../backups/manifest.ts";
 import type { JobRequest, JobState } from "../../../kube/jobs_port.ts";
+import { WAS_EMPTY } from "../../../providers/capabilities/transfers.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
@@ -111,7 +112,7 @@ export async function commitBackup(
       throw new OperationError("rejected", "The bucket lacks a part of what the Job uploaded.");
     }
     const { database } = await readDescription(catalog, folder, signal);
-    const isEmpty = job.message?.split("\n").includes("empty");
+    const isEmpty = job.message?.split("\n").includes(WAS_EMPTY);
     const emptyBefore = backupFacts(run.stores.context())?.newestScheduled?.emptyStreak ?? 0;
     const manifest: Manifest = {
       format: 1,

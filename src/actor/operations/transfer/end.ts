@@ -52,7 +52,10 @@ export async function abortTransfer(run: OperationRun): Promise<void> {
       run,
       transfer,
       isListed ? { phase: "Finishing" } : { phase: "CleaningUp", next, message },
-      await diskFullStatus(run, transfer),
+      await diskFullStatus(run, transfer).catch((error: unknown) => {
+        if (!mayGiveUp(run, transfer, "abortTransfer")) throw error;
+        return warn(run, transfer, "Job", error);
+      }),
     );
   }
   const decider = deciderOf(refOf(run, transfer));
@@ -169,18 +172,26 @@ async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promi
     [`login and incomplete data in ${quote(target)}`]: () =>
       isGone(ctx.view, target) ? undefined : onTarget(run, transfer, (end, options) => end.discard(options)),
   };
-  const mayGiveUp = isAbandoned(ctx) || Math.abs(env.clock.now() - phaseTime(transfer)) > CLEANUP_MS;
   const errors: unknown[] = [];
   for (const [what, step] of Object.entries(steps)) {
     await Promise.try<unknown, []>(step).catch((error: unknown) => {
       if (isAbsent(error)) return;
-      // An earlier failure shows that the time was not only spent waiting.
-      const hasTried = isAbandoned(ctx) || ctx.backoff.failures.cleanUpTransfer !== undefined;
-      if (mayGiveUp && hasTried) warn(run, transfer, what, error);
+      if (mayGiveUp(run, transfer, "cleanUpTransfer")) warn(run, transfer, what, error);
       else errors.push(error);
     });
   }
   if (errors.length > 0) throw errors[0];
+}
+
+/** Returns whether a step that fails has held up the end of its transfer for long enough. */
+function mayGiveUp(
+  { env, ctx }: OperationRun,
+  transfer: OpenTransfer,
+  operation: "abortTransfer" | "cleanUpTransfer",
+): boolean {
+  // An earlier failure shows that the time was not only spent waiting.
+  const hasTried = ctx.backoff.failures[operation] !== undefined;
+  return isAbandoned(ctx) || (hasTried && Math.abs(env.clock.now() - phaseTime(transfer)) > CLEANUP_MS);
 }
 
 function completion({ ctx }: OperationRun, transfer: OpenTransfer): string {

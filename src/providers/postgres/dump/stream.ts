@@ -6,6 +6,7 @@
  *
  * @module
  */
+import { WAS_EMPTY } from "../../capabilities/transfers.ts";
 
 /** How long the program waits for the streamer, whose image may still have to be pulled. */
 const OPEN_SECONDS = 600;
@@ -46,7 +47,7 @@ is_empty() { [ "$(sql SOURCE -c "$HAS_DATA")" = f ]; }
 back_up() {
   is_empty || { upload; return; }
   upload || return
-  if is_empty; then echo empty >> outcome; fi
+  if is_empty; then echo ${WAS_EMPTY} >> outcome; fi
 }
 
 is_cut() { grep -aqE '^pg_restore: error: (could not read from input file|input file is too short)' restore.log; }
