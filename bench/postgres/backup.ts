@@ -1,7 +1,7 @@
 /**
  * Measures backups against MinIO, with the image's bundle and local Jobs.
  *
- * - `speed [MEGABYTES]` compares a backup and a restore with the bare programs.
+ * - `speed [MEGABYTES]` compares a backup and a restore with `pg_dump | age | aws s3 cp` and its reverse.
  * - `memory [MEGABYTES]` reports the uploader's peak memory for a dump of that size.
  * - `round [DATABASES]` backs up many small databases, and counts the bucket's requests afterward.
  * - `recovery [MEGABYTES] [DATABASES]` compares `kubectl edb recover` with as many bare loads at once.
@@ -9,6 +9,7 @@
  * @module
  */
 import { delay } from "@std/async";
+import { identityToRecipient } from "age-encryption";
 // @ts-types="@types/pg"
 import pg from "pg";
 import { streamerFlags } from "../../src/kube/streamer_flags.ts";
@@ -17,6 +18,7 @@ import { OPERATOR, sql } from "../../tests/e2e/postgres/support.ts";
 import { applyAll } from "../../tests/e2e/support/helm.ts";
 import { INSTALLATIONS } from "../../tests/e2e/support/local_jobs.ts";
 import { CLASSES, request } from "../../tests/e2e/support/namespace.ts";
+import type { PostgresServer } from "../../tests/e2e/support/postgres.ts";
 import { runOrThrow } from "../../tests/e2e/support/process.ts";
 import { openBucket, startS3 } from "../../tests/e2e/support/s3.ts";
 import { eventually } from "../../tests/support/eventually.ts";
@@ -59,33 +61,24 @@ async function speed(megabytes: number): Promise<string[][]> {
   const size = await fill(pool, megabytes).finally(() => pool.end());
   await turnOnBackups(rig, directSecret, { verifyInterval: "0s" });
 
-  const file = `${rig.kube.dir}/dump`;
   const samples = { Backup: [] as number[][], Restore: [] as number[][] };
   for (let n = 0; n < SAMPLES; n++) {
     // A scheduled backup runs at the start and after each restore.
     await rig.until("db", () => backupsOf(rig, "db").length > 2 * n);
-    const bareDump = await bare("pg_dump", "--format=custom", "--compress=1", `--file=${file}`, uri);
-    await rig.provision(`bare-${n}`, { backupPolicy: "None" });
-    const bareLoad = await bare(
-      "pg_restore",
-      "--no-owner",
-      "--no-acl",
-      "-d",
-      await rig.uri(`bare-${n}`),
-      file,
-    );
-    await rig.delete(`bare-${n}`);
-    samples.Backup.push([await seconds(() => edb("backup", "db")), bareDump]);
+    const dumpTime = await seconds(() => bareBackup(uri));
+    const loadTime = await seconds(() => bareRestore(rig.server, "bare"));
+    await sql(rig.server, "DROP DATABASE bare");
+    samples.Backup.push([await seconds(() => edb("backup", "db")), dumpTime]);
     samples.Restore.push([
       await seconds(() => edb("restore", "db", "--from=backup/latest", "--yes")),
-      bareLoad,
+      loadTime,
     ]);
   }
   const rows = Object.entries(samples).map(([label, pairs]) => {
     const median = (n: number) => pairs.map((pair) => pair[n]!).sort((a, b) => a - b)[SAMPLES >> 1]!;
     return [label, ...[median(0), median(1), median(0) / median(1)].map((value) => value.toFixed(2))];
   });
-  return [[size, "kubectl edb, s", "Bare program, s", "Ratio"], ...rows];
+  return [[size, "kubectl edb, s", "Bare programs, s", "Ratio"], ...rows];
 }
 
 /** The dump arrives as fast as the uploader reads it, which is the worst case. */
@@ -155,41 +148,59 @@ async function recovery(megabytes: number): Promise<string[][]> {
     const pool = new pg.Pool({ connectionString: await rig.uri(name) });
     size = await fill(pool, megabytes).finally(() => pool.end());
   }
-  const file = `${rig.kube.dir}/dump`;
-  await bare("pg_dump", "--format=custom", "--compress=1", `--file=${file}`, await rig.uri("db-0"));
+  await bareBackup(await rig.uri("db-0"));
   await turnOnBackups(rig, directSecret, { verifyInterval: "0s" });
   for (const name of names) await rig.until(name, () => backupsOf(rig, name).length > 0);
   await rig.server.halt();
 
-  const bareTime = await bareLoads(file, names);
+  const bareTime = await bareLoads(names);
   await applyDefaultClass(rig.kube, stack.use(await serverInRam(MAJOR)).urlOf(OPERATOR));
   for (const name of names) {
     await rig.until(name, () => rig.resources.get(name)?.status?.recoveryPoint !== undefined);
   }
   const time = await seconds(() => edb("recover", "postgres", "--yes"));
   return [
-    ["Databases", "kubectl edb recover, s", "Bare pg_restore, s", "Ratio"],
+    ["Databases", "kubectl edb recover, s", "Bare programs, s", "Ratio"],
     [`${names.length} of ${size}`, ...[time, bareTime, time / bareTime].map((value) => value.toFixed(2))],
   ];
 }
 
 /** Returns the seconds that it takes to create these databases on a new server, and to load a dump into each. */
-async function bareLoads(file: string, names: readonly string[]): Promise<number> {
+async function bareLoads(names: readonly string[]): Promise<number> {
   await using server = await serverInRam(MAJOR);
   const queue = names.values();
   const work = async () => {
-    for (const database of queue) {
-      await sql(server, `CREATE DATABASE "${database}"`);
-      await bare("pg_restore", "--no-owner", "--no-acl", "-d", server.urlOf({ database }), file);
-    }
+    for (const database of queue) await bareRestore(server, database);
   };
   return await seconds(() => Promise.all(Array.from({ length: JOBS_PER_SERVER.perNamespace }, work)));
 }
 
-function bare(program: string, ...args: string[]): Promise<number> {
-  return seconds(() =>
-    runOrThrow(`${INSTALLATIONS}/${MAJOR}/bin/${program}`, args, { timeoutMs: TIMEOUT_MS })
+function bareBackup(uri: string): Promise<string> {
+  return pipeline(
+    'pg_dump --format=custom --compress=zstd:1 "$URI" | age -r "$RECIPIENT" | aws s3 cp - "$OBJECT"',
+    uri,
   );
+}
+
+async function bareRestore(server: PostgresServer, database: string): Promise<void> {
+  await sql(server, `CREATE DATABASE "${database}"`);
+  await pipeline(
+    'aws s3 cp "$OBJECT" - | age -d -i <(echo "$ageIdentity") | pg_restore --no-owner --no-acl -d "$URI"',
+    server.urlOf({ database }),
+  );
+  await sql(server, "ANALYZE", { database });
+}
+
+async function pipeline(script: string, URI: string): Promise<string> {
+  const env = {
+    ...directSecret,
+    AWS_REGION: "us-east-1",
+    PATH: `${INSTALLATIONS}/${MAJOR}/bin:${Deno.env.get("PATH")}`,
+    OBJECT: `s3://${bucket.name}/bare.age`,
+    RECIPIENT: await identityToRecipient(directSecret.ageIdentity),
+    URI,
+  };
+  return await runOrThrow("bash", ["-o", "pipefail", "-c", script], { env, timeoutMs: TIMEOUT_MS });
 }
 
 async function turnOnBackups({ kube }: PostgresRig, stringData: object, settings = {}): Promise<void> {
