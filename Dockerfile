@@ -25,7 +25,7 @@ EXPOSE 8080
 # --ignore-env makes unlisted variables appear unset instead of failing, because some libraries read the whole environment.
 # The V8 flags make the garbage collector run earlier, which lowers peak memory.
 ENTRYPOINT ["deno", "run", "--cached-only", "--no-prompt", "--v8-flags=--heap-growing-percent=30,--max-semi-space-size=16", \
-  "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE", "--ignore-env", \
+  "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE,HTTP_PROXY,HTTPS_PROXY,ALL_PROXY,NO_PROXY,http_proxy,https_proxy,all_proxy,no_proxy", "--ignore-env", \
   "--allow-read=/app/dist,/home/nonroot,/var/run/secrets/kubernetes.io/serviceaccount,/var/run/secrets/eks.amazonaws.com/serviceaccount,/var/run/secrets/pods.eks.amazonaws.com/serviceaccount,/etc/externaldatabase", \
   "--allow-net", \
   "main.ts"]

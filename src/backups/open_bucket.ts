@@ -21,11 +21,25 @@ export const noBuckets: OpenBucket = () =>
       "Set the Helm value copies.enabled, or start the operator with --copy-namespace or --local-jobs.",
   );
 
-/** Returns an {@linkcode OpenBucket} that loads its libraries on first use. */
-export function bucketOpener({ localJobs, copyNamespace, copyPod }: JobFlags, clock: Clock): OpenBucket {
+/** The variables with which Deno chooses a proxy. They can hold a password. */
+const PROXY_VARIABLES = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"]
+  .flatMap((name) => [name, name.toLowerCase()]);
+
+/**
+ * Returns an {@linkcode OpenBucket} that loads its libraries on first use.
+ *
+ * @param env Reads the operator's environment, whose proxy settings each streamer gets.
+ */
+export function bucketOpener(
+  { localJobs, copyNamespace, copyPod }: JobFlags,
+  clock: Clock,
+  env: (name: string) => string | undefined = () => undefined,
+): OpenBucket {
   const open: OpenBucket = async (url, secret) => {
     const { openEncryptedBucket } = await import("./encryption/bucket.ts");
-    return await openEncryptedBucket(url, secret, clock);
+    const bucket = await openEncryptedBucket(url, secret, clock);
+    const proxy = Object.fromEntries(PROXY_VARIABLES.filter(env).map((name) => [name, env(name)!]));
+    return { ...bucket, streamerEnv: (task) => ({ ...proxy, ...bucket.streamerEnv(task) }) };
   };
   if (localJobs) return open;
   if (copyNamespace === undefined) return noBuckets;

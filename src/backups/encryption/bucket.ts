@@ -10,6 +10,7 @@ import { openStore } from "../store/open.ts";
 import type { StreamerConfig } from "../streamer/streamer.ts";
 import { openDocument, sealDocument } from "./documents.ts";
 import { parseKeys } from "./keys.ts";
+import { noRetry } from "../store/retry.ts";
 
 const MAX_KEY_CHARACTERS = MAX_OBJECTS * 200;
 
@@ -21,7 +22,7 @@ export async function openEncryptedBucket(
 ): Promise<Bucket> {
   const location = locationOf(url, secret);
   const keys = await parseKeys(secret.ageIdentity);
-  const store = await openStore(location, clock, 1);
+  const store = await openStore(location, clock, noRetry);
   return {
     list: (folder, signal) => collect(store.list(folder, signal)),
     read: async (key, signal) => openDocument(key, (await store.get(key, signal)).body, keys),

@@ -7,10 +7,11 @@ import type { Clock } from "../../util/clock.ts";
 import { FolderStore } from "./folder.ts";
 import type { Location } from "./location.ts";
 import type { Store } from "./store.ts";
+import type { Retry } from "./retry.ts";
 
-/** Opens a store that tries each request up to `maxAttempts` times. Only S3 loads the AWS SDK. */
-export async function openStore(location: Location, clock: Clock, maxAttempts: number): Promise<Store> {
+/** Opens a store. Only S3 loads the AWS SDK. */
+export async function openStore(location: Location, clock: Clock, retry: Retry): Promise<Store> {
   if (location.kind === "folder") return new FolderStore(location.path);
   const { S3Store } = await import("./s3.ts");
-  return new S3Store(location, clock, maxAttempts);
+  return new S3Store(location, clock, retry);
 }

@@ -18,9 +18,12 @@ import type { Clock } from "../../util/clock.ts";
 import type { ListedObject } from "../bucket.ts";
 import { FILES } from "../layout.ts";
 import type { S3Location } from "./location.ts";
-import { createS3Client } from "./s3_client.ts";
+import { createS3Client, isTransient } from "./s3_client.ts";
 import { explainS3Error } from "./s3_errors.ts";
 import { absent, guardReads, type Store, type StoredObject } from "./store.ts";
+import type { Retry } from "./retry.ts";
+
+type Bytes = ReadableStream<Uint8Array>;
 
 /** The limits of S3. */
 const MAX_PARTS = 10_000;
@@ -30,8 +33,8 @@ const MIN_PART_BYTES = 5 * 2 ** 20;
 export class S3Store implements Store {
   readonly #client: S3Client;
 
-  constructor(private readonly location: S3Location, clock: Clock, maxAttempts: number) {
-    this.#client = createS3Client(location, clock, maxAttempts);
+  constructor(private readonly location: S3Location, clock: Clock, private readonly retry: Retry) {
+    this.#client = createS3Client(location, clock, retry);
   }
 
   async *list(folder: string, abortSignal: AbortSignal): AsyncIterable<ListedObject> {
@@ -59,7 +62,16 @@ export class S3Store implements Store {
     const command = new GetObjectCommand(this.#object(key));
     const found = await request(() => this.#client.send(command, { abortSignal }).catch(ignore("NoSuchKey")));
     if (found === undefined) throw absent(key);
-    return { bytes: found.ContentLength, body: guardReads(found.Body as ReadableStream, request) };
+    const readFrom = async (offset: number) => {
+      const rest = new GetObjectCommand({ ...this.#object(key), Range: `bytes=${offset}-` });
+      const { Body, ContentRange } = await this.#client.send(rest, { abortSignal });
+      if (ContentRange?.startsWith(`bytes ${offset}-`)) return Body as Bytes;
+      // Other bytes would make a good backup look damaged.
+      await (Body as Bytes).cancel();
+      throw new Error("the download was interrupted, and the server cannot resume it");
+    };
+    const body = resuming(found.Body as Bytes, readFrom, this.retry);
+    return { bytes: found.ContentLength, body: guardReads(body, request) };
   }
 
   async put(key: string, Body: Uint8Array, abortSignal: AbortSignal): Promise<void> {
@@ -112,6 +124,30 @@ export class S3Store implements Store {
   #request<T>(action: string, work: () => Promise<T>): Promise<T> {
     return work().catch((error) => Promise.reject(explainS3Error(error, this.location.bucket, action)));
   }
+}
+
+/** Returns a stream that goes on with `readFrom` where a read has failed. It does not read ahead. */
+function resuming(first: Bytes, readFrom: (offset: number) => Promise<Bytes>, retry: Retry): Bytes {
+  let reader: ReadableStreamDefaultReader<Uint8Array> | undefined = first.getReader();
+  let offset = 0;
+  const read = async () => {
+    reader ??= (await readFrom(offset)).getReader();
+    try {
+      return await reader.read();
+    } catch (error) {
+      reader = undefined;
+      throw error;
+    }
+  };
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await retry(read, isTransient);
+      if (done) return controller.close();
+      offset += value.length;
+      controller.enqueue(value);
+    },
+    cancel: (reason) => reader?.cancel(reason),
+  }, { highWaterMark: 0 });
 }
 
 function ignore(code: string): (error: Error) => undefined {

@@ -10,6 +10,7 @@ import type { Clock } from "../../util/clock.ts";
 import { withDeadline } from "../../util/wait.ts";
 import type { S3Location } from "./location.ts";
 import { guardReads } from "./store.ts";
+import type { Retry } from "./retry.ts";
 
 /** How long the server can be silent. */
 const STALL_MS = 60_000;
@@ -25,20 +26,32 @@ interface SdkRequest {
   readonly body?: string | Uint8Array<ArrayBuffer>;
 }
 
+interface SdkError extends Error {
+  readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean };
+}
+
 /** A request got no complete response. */
-export class ConnectionError extends Error {
-  /** Lets the SDK use its remaining attempts. */
-  readonly $retryable = {};
+export class ConnectionError extends Error {}
+
+const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504];
+/** S3 can send these with the status 400, or even 200. */
+const TRANSIENT_CODES = ["RequestTimeout", "IncompleteBody", "InternalError", "SlowDown"];
+
+/** Returns whether a request that failed with this error may succeed if it is repeated. */
+export function isTransient(error: unknown): boolean {
+  const { name, $metadata: { httpStatusCode = 0, clockSkewCorrected = false } = {} } = error as SdkError;
+  return error instanceof ConnectionError || clockSkewCorrected ||
+    TRANSIENT_STATUSES.includes(httpStatusCode) || TRANSIENT_CODES.includes(name);
 }
 
 /** Creates a client, without a request. */
-export function createS3Client(location: S3Location, clock: Clock, maxAttempts: number): S3Client {
+export function createS3Client(location: S3Location, clock: Clock, retry: Retry): S3Client {
   const { endpoint, region, credentials, ca } = location;
   const client = new S3Client({
     ...(endpoint !== undefined && { endpoint, forcePathStyle: true }),
     region,
     credentials: { ...credentials },
-    maxAttempts,
+    maxAttempts: 1, // The SDK's retries are limited by their number, and not by time.
     requestHandler: createHandler(ca, clock) as never,
     expectContinueHeader: false,
     // Many other servers lack the newer checksums of AWS.
@@ -61,9 +74,16 @@ export function createS3Client(location: S3Location, clock: Clock, maxAttempts: 
   // A bucket with Object Lock refuses an upload without a checksum, and every server knows this one.
   client.middlewareStack.add((next) => (args) => {
     const { method, headers, body = "" } = args.request as SdkRequest;
-    if (method === "PUT") headers["content-md5"] = createHash("md5").update(body).digest("base64");
+    if (method === "PUT") {
+      headers["content-md5"] = createHash("md5").update(body).digest("base64");
+      // The signature covers that header, which saves hashing each dump a second time.
+      headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD";
+    }
     return next(args);
   }, { step: "build" });
+  client.middlewareStack.add((next) => (args) => retry(() => next(args), isTransient), {
+    step: "initialize",
+  });
   return client;
 }
 

@@ -6,6 +6,7 @@
 import type { ProgramExit } from "../../kube/job_outcome.ts";
 import { EXIT_BAD_DATA, EXIT_PEER_FAILED } from "../../kube/jobs_port.ts";
 import type { Clock } from "../../util/clock.ts";
+import type { Random } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
 import { BucketError, type StreamTask } from "../bucket.ts";
 import { decryptStream, encryptStream } from "../encryption/streams.ts";
@@ -13,6 +14,7 @@ import { FILES } from "../layout.ts";
 import type { DumpDigests } from "../manifest.ts";
 import type { Location } from "../store/location.ts";
 import { openStore } from "../store/open.ts";
+import { retryThroughOutage } from "../store/retry.ts";
 import type { Store } from "../store/store.ts";
 import { PeerError, SharedFolder } from "./shared_folder.ts";
 
@@ -22,8 +24,6 @@ type Download = Extract<StreamTask, { direction: "download" }> & { readonly iden
 /** The value of `STREAM_CONFIG`. An upload has no key that decrypts or signs. */
 export type StreamerConfig = (Upload | Download) & { readonly location: Location };
 
-/** One failed request should not waste hours of work. */
-const MAX_ATTEMPTS = 4;
 /** A dump can be larger than its database, because it holds binary and compressed values as text. */
 const MAX_GROWTH = 2;
 
@@ -32,10 +32,11 @@ export async function runStreamer(
   config: StreamerConfig,
   folder: string,
   clock: Clock,
+  random: Random,
 ): Promise<ProgramExit> {
   const shared = new SharedFolder(folder, clock);
   const work = async () => {
-    const store = await openStore(config.location, clock, MAX_ATTEMPTS);
+    const store = await openStore(config.location, clock, retryThroughOutage(clock, random));
     await shared.waitForPeer();
     if (config.direction === "upload") return JSON.stringify(await upload(config, store, shared));
     await download(config, store, shared);

@@ -112,7 +112,7 @@ async function serveDemo(
     config: await loadClusterConfig({ clock, kubeconfig, env: () => undefined }),
     classes: {
       ownNamespace: "default",
-      openBucket: bucketOpener({ localJobs: true }, clock),
+      openBucket: bucketOpener({ localJobs: true }, clock, (name) => Deno.env.get(name)),
       // Simulated classes share the cloud that `demo console` changes.
       createProvider: (request) =>
         request.provider === "simulated" ? simulated : createProvider(request, providerOptions),

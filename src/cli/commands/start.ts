@@ -36,7 +36,7 @@ export async function runStart(options: StartOptions, environment: HostEnvironme
     provider: await createShorthandProvider(options.shorthand, providerOptions),
     classes: {
       ownNamespace,
-      openBucket: bucketOpener(options, clock),
+      openBucket: bucketOpener(options, clock, (name) => Deno.env.get(name)),
       createProvider: (request) => createProvider(request, providerOptions),
     },
     lease: options.leaderElect

@@ -5,11 +5,13 @@
  */
 import { runStreamer } from "../../backups/streamer/streamer.ts";
 import { systemClock } from "../../util/clock.ts";
+import { systemRandom } from "../../util/random.ts";
 
 /** Runs the streamer and returns its exit code. */
 export async function runStream(): Promise<number> {
   const config = JSON.parse(variable("STREAM_CONFIG"));
-  const { exitCode, message = "" } = await runStreamer(config, variable("STREAM_DIR"), systemClock);
+  const folder = variable("STREAM_DIR");
+  const { exitCode, message = "" } = await runStreamer(config, folder, systemClock, systemRandom);
   await Deno.writeTextFile(variable("RESULT_FILE"), message);
   return exitCode;
 }

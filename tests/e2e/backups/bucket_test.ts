@@ -169,14 +169,28 @@ Deno.test("a bucket in S3", async (t) => {
     await assertFails(bucket.delete("new.age", signal), "unavailable", "s3:DeleteObject");
   });
 
-  await t.step("an outage has one message, and is not bad data", async () => {
+  await t.step("a streamer uses the operator's proxy", async () => {
+    // MinIO also serves a request that is meant for a proxy. Nothing listens on the endpoint.
+    const env = (name: string) => name === "HTTP_PROXY" ? s3.directEndpoint : undefined;
+    const unreachable = { ...secret, AWS_ENDPOINT_URL: "http://127.0.0.1:2" };
+    const proxied = await bucketOpener({ localJobs: true }, systemClock, env)(url, unreachable);
+    const { phase, message } = await download(digests, proxied).finally(proxied.close);
+    assertEquals(phase, "Succeeded", message);
+  });
+
+  await t.step("a streamer waits out an outage", async () => {
     s3.stop();
-    const expected = await assertFails(bucket.list("", signal), "unavailable");
-    const { phase, isBadData, message } = await download(digests);
-    assertEquals([phase, isBadData], ["Failed", undefined]);
-    assertStringIncludes(message!, expected);
+    await assertFails(bucket.list("", signal), "unavailable");
+    const [before, downloading] = [storage.requests.length, download(digests)];
+    await eventually("five requests fail", () => storage.requests.length >= before + 5, 180_000, 50);
     s3.start();
-    await bucket.list("", signal);
+    assertEquals((await downloading).phase, "Succeeded");
+  });
+
+  await t.step("a refused download is not bad data", async () => {
+    using _ = storage.deny("GET");
+    const { phase, isBadData } = await download(digests);
+    assertEquals([phase, isBadData], ["Failed", undefined]);
   });
 });
 

@@ -83,7 +83,7 @@ export class TestCluster {
   async restart({ callTimeout = "8s" } = {}): Promise<void> {
     await this.operator?.end();
     const permissions = [
-      "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE",
+      "--allow-env=EDB_*,AWS_*,KUBERNETES_SERVICE_HOST,KUBERNETES_SERVICE_PORT,KUBECONFIG,HOME,POD_NAME,POD_NAMESPACE,HTTP_PROXY,HTTPS_PROXY,ALL_PROXY,NO_PROXY,http_proxy,https_proxy,all_proxy,no_proxy",
       "--ignore-env",
       `--allow-read=${this.dir}`,
       "--allow-net=127.0.0.1,0.0.0.0",

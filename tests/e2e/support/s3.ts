@@ -61,8 +61,8 @@ export async function startS3(hostname = "127.0.0.1", port = 0) {
     endpoint: proxy.url,
     /** The address of MinIO itself, without faults or a record of requests. */
     directEndpoint: `http://${address}`,
-    /** Begins an outage, which breaks every connection to `endpoint`. */
-    stop: () => proxy.setDown(true),
+    /** Begins an outage, which breaks every connection to `endpoint`. With `status`, new ones get that response. */
+    stop: (status?: number) => proxy.setDown(true, status),
     /** Ends the outage. */
     start: () => proxy.setDown(false),
     async newBucket() {
@@ -117,10 +117,15 @@ interface Traffic {
 async function startProxy(hostname: string, port: number, target: string) {
   const buckets = new Map<string, Traffic>();
   let isDown = false;
+  let outageStatus: number | undefined;
   const server = createServer({ keepAliveTimeout: 0, requestTimeout: 0 }, (incoming, outgoing) => {
     const { method = "", url = "", headers } = incoming;
     const traffic = buckets.get(url.split(/[/?]/)[1]!);
     traffic?.requests.push(`${method} ${url}`);
+    if (outageStatus !== undefined) {
+      outgoing.statusCode = outageStatus;
+      return void incoming.on("end", () => outgoing.end("no healthy upstream")).resume();
+    }
     if (isDown) return void outgoing.destroy();
     if (traffic?.denied.has(method)) {
       const deny = () => outgoing.writeHead(403).end("<Error><Code>AccessDenied</Code></Error>");
@@ -137,7 +142,8 @@ async function startProxy(hostname: string, port: number, target: string) {
   return {
     url: `http://${hostname}:${(server.address() as { port: number }).port}`,
     buckets,
-    setDown(value: boolean) {
+    setDown(value: boolean, status?: number) {
+      outageStatus = status;
       isDown = value;
       if (isDown) server.closeAllConnections();
     },

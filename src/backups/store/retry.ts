@@ -1,0 +1,35 @@
+/**
+ * Lets a Job wait out an outage of its bucket, so that one does not waste hours of work.
+ *
+ * @module
+ */
+import { backoffMs } from "../../util/backoff.ts";
+import type { Clock } from "../../util/clock.ts";
+import type { Random } from "../../util/random.ts";
+import { sleep } from "../../util/wait.ts";
+
+/** How long a request is repeated after its first failure, in milliseconds: a minute's outage, and a margin. */
+const PATIENCE_MS = 90_000;
+const BACKOFF = { baseMs: 200, capMs: 5_000 };
+
+/** Runs `work`, and may repeat it after a transient error. Rejects with the last error. */
+export type Retry = <T>(work: () => Promise<T>, isTransient: (error: unknown) => boolean) => Promise<T>;
+
+/** For the operator, which has its own backoffs. */
+export const noRetry: Retry = (work) => work();
+
+/** Returns a {@linkcode Retry} that gives up after {@linkcode PATIENCE_MS}. */
+export function retryThroughOutage(clock: Clock, random: Random): Retry {
+  return async (work, isTransient) => {
+    let deadline: number | undefined;
+    for (let attempt = 0;; attempt++) {
+      try {
+        return await work();
+      } catch (error) {
+        deadline ??= clock.monotonic() + PATIENCE_MS;
+        if (!isTransient(error) || clock.monotonic() >= deadline) throw error;
+        await sleep(clock, backoffMs(BACKOFF, attempt, random));
+      }
+    }
+  };
+}
