@@ -256,6 +256,9 @@ const internalStatusSchema = z.object({
   provisioningFailures: z.int32().min(0).optional().describe(
     "Number of consecutive databases that failed before becoming available.",
   ),
+  canceledBackups: z.int32().min(1).optional().describe(
+    "How often the scheduled backup that is due has given way to other work.",
+  ),
   backupFailure: scheduledFailureSchema.optional().describe(
     "The scheduled backups that have failed in a row.",
   ),

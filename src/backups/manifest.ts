@@ -39,8 +39,14 @@ const database = z.object({
   isRecreated: z.boolean().optional(),
 });
 
+/** See `LoadObstacle`. */
+const obstacle = z.object({ message: z.string().max(1_024), needsAdministrator: z.boolean() }).optional();
+
+/** See `Prepared.prerequisites`. */
+const prerequisites = z.string().max(64).optional();
+
 /** Schema of a description. The provider validates its `details`. */
-export const descriptionSchema = z.object({ database, details: z.unknown() });
+export const descriptionSchema = z.object({ database, obstacle, prerequisites, details: z.unknown() });
 
 /** What is written before a backup's Job starts. It is separate from the manifest, because every start reads those. */
 export type BackupDescription = z.infer<typeof descriptionSchema>;
@@ -49,6 +55,8 @@ export type BackupDescription = z.infer<typeof descriptionSchema>;
 export const manifestSchema = z.object({
   format: z.literal(1),
   database,
+  obstacle,
+  prerequisites,
   /** The moment that the data is from. */
   dataTime: time,
   /** The ID of the user's request, unless the backup was scheduled. */

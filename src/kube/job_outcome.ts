@@ -4,7 +4,13 @@
  * @module
  */
 import { describeExit } from "./job_messages.ts";
-import { EXIT_BAD_DATA, EXIT_DISK_FULL, EXIT_PEER_FAILED, type JobState } from "./jobs_port.ts";
+import {
+  EXIT_BAD_DATA,
+  EXIT_DISK_FULL,
+  EXIT_GAVE_WAY,
+  EXIT_PEER_FAILED,
+  type JobState,
+} from "./jobs_port.ts";
 
 /** How a program ended. */
 export interface ProgramExit {
@@ -39,6 +45,7 @@ export function outcomeOf<Exit extends ProgramExit>(
   return {
     phase: "Failed",
     message: describe(cause),
+    ...(cause.exitCode === EXIT_GAVE_WAY && { gaveWay: true }),
     ...(cause.exitCode === EXIT_BAD_DATA && { isBadData: true }),
     ...(cause.exitCode === EXIT_DISK_FULL && { isDiskFull: true }),
   };

@@ -16,7 +16,7 @@ export const podSettingsSchema = z.strictObject({
   /** The operator's own image, which runs the streamer. Backups need it. */
   streamerImage: z.string().min(1),
   streamerPullPolicy: z.enum(["Always", "IfNotPresent", "Never"]),
-  /** Names of Secrets in the Jobs' namespace. */
+  /** Names of Secrets in the Jobs' namespace. Those that do not exist are left out. */
   pullSecrets: z.array(z.string()),
   podLabels: labelMap,
   podAnnotations: labelMap,
@@ -34,6 +34,9 @@ export type PodSettings = z.infer<typeof podSettingsSchema>;
 
 /** The exit code of a program whose input is damaged or cannot be loaded: `EX_DATAERR` of sysexits.h. */
 export const EXIT_BAD_DATA = 65;
+
+/** The exit code of a dump that ended itself to let other sessions have their locks: `EX_UNAVAILABLE`. */
+export const EXIT_GAVE_WAY = 69;
 
 /** The exit code of a program whose load has filled the server's disk, or may have: `EX_IOERR`. */
 export const EXIT_DISK_FULL = 74;
@@ -68,16 +71,25 @@ export interface JobRequest {
    * the folder `STREAM_DIR`, and neither has the other's variables. The Job succeeds only if both do.
    */
   readonly streamerEnv?: Readonly<Record<string, string>> | undefined;
+  /** Whether the program waits for the operator after it has created `READY_FILE`. */
+  readonly waitsWhenReady?: boolean | undefined;
   /** The Job fails after this time. */
   readonly deadlineSeconds: number;
 }
 
 /** The progress of a Job. */
 export interface JobState {
-  /** `Pending` lasts until `READY_FILE` exists. A Job whose pod was deleted or lost has `Failed`. */
+  /**
+   * `Pending` lasts at least until the programs have started and, with `waitsWhenReady`, until `READY_FILE` exists.
+   * A Job whose pod was deleted or lost has `Failed`.
+   */
   readonly phase: "Pending" | "Running" | "Succeeded" | "Failed";
   /** Why the Job is pending or has failed, or the `RESULT_FILE` of one that succeeded. Untrusted text. */
   readonly message?: string | undefined;
+  /** Set if something keeps a pending Job from starting, such as a quota, a lack of nodes or a missing image. */
+  readonly isBlocked?: boolean | undefined;
+  /** Set if the Job failed with {@linkcode EXIT_GAVE_WAY}. */
+  readonly gaveWay?: boolean | undefined;
   /** The `RESULT_FILE` of the streamer of a Job that succeeded. */
   readonly streamerResult?: string | undefined;
   /** Set if the Job failed because of its input, so that another attempt would fail too. See {@linkcode EXIT_BAD_DATA}. */

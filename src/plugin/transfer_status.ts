@@ -46,7 +46,10 @@ export function acceptedIntent(database: ExternalDatabase): TransferIntent | und
 export function progressOf(database: ExternalDatabase): string {
   const synced = currentCondition(database, "Synced");
   const isRelevant = synced?.status === "Unknown" || PROGRESS_REASONS.includes(synced?.reason ?? "");
-  const step = synced && isRelevant ? synced.message : "Waiting for the operator.";
+  const awaited = database.status?.scheduledTransfer?.kind === "ScheduledBackup"
+    ? "a scheduled backup to end"
+    : "the operator";
+  const step = synced && isRelevant ? synced.message : `Waiting for ${awaited}.`;
   return isClosedByMove(database) ? `${step} Applications cannot connect.` : step;
 }
 

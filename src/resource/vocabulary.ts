@@ -135,6 +135,8 @@ export const REASONS = {
   BackupFailed: ["BackedUp"],
   BackupOverdue: ["BackedUp"],
   TrialFailed: ["BackedUp"],
+  NotRestorable: ["BackedUp"],
+  NeedsAdministrator: ["BackedUp"],
   BucketUnavailable: ["BackedUp"],
   BackupsDisabled: ["BackedUp"],
 } as const satisfies Record<string, readonly ConditionType[]>;

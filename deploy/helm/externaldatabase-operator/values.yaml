@@ -55,7 +55,7 @@ copies:
   # Needs bash, psql, pg_dump and pg_restore. {major} stands for the major version of the new database.
   # Defaults to docker.io/library/postgres:{major}. A class's parameter copyImage takes precedence.
   image: ""
-  # Names of Secrets that hold registry credentials. Create them in the Jobs' namespace.
+  # Names of Secrets that hold registry credentials, besides image.pullSecrets. Jobs use those that exist in their namespace.
   # The Jobs of backups also pull the operator's image.
   pullSecrets: []
   # The Jobs' pods do not inherit the operator's settings of the same names.

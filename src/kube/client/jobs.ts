@@ -44,6 +44,8 @@ const STREAMER_RESULT_FILE = "/termination-log";
 /** The names of the containers. */
 const PROGRAM = "copy";
 const STREAMER = "streamer";
+/** The reasons for which a healthy container waits. */
+const STARTING_REASONS = ["ContainerCreating", "PodInitializing"];
 const RESOURCES = { requests: { cpu: "100m", memory: "128Mi" }, limits: { memory: "1Gi" } };
 
 /** Creates a client for the Jobs in `namespace`. */
@@ -59,7 +61,13 @@ export function createJobs(transport: Transport, namespace: string, pod: PodSett
     async start(request, options) {
       const call = sender(request.name, options);
       const target = { namespace, fieldManager: OPERATOR_NAME };
-      const job = { ...target, body: jobFor(request, pod) };
+      // The kubelet warns of a missing pull Secret even if it needs none.
+      const pullSecrets: string[] = [];
+      for (const name of pod.pullSecrets ?? []) {
+        const read = (via: Via) => core.readNamespacedSecret({ namespace, name }, via);
+        if (await mayExist(call("get", "Reading a pull Secret of", read))) pullSecrets.push(name);
+      }
+      const job = { ...target, body: jobFor(request, { ...pod, pullSecrets }) };
       const created = await call("create", "Creating", (via) => batch.createNamespacedJob(job, via));
       for (const body of secretsFor(request, uidOf(created))) {
         const secret = { ...target, body };
@@ -84,10 +92,10 @@ export function createJobs(transport: Transport, namespace: string, pod: PodSett
       const fieldSelector = `involvedObject.uid=${uidOf(job)},reason=FailedCreate`;
       const list = (via: Via) => core.listNamespacedEvent({ namespace, fieldSelector, limit: 16 }, via);
       const events = await call("list", "Reading the Events of", list);
-      return {
-        phase: "Pending",
-        message: events.items.at(-1)?.message ?? "Kubernetes has not created the pod yet",
-      };
+      const refusal = events.items.at(-1)?.message;
+      return refusal
+        ? blocked(refusal)
+        : { phase: "Pending", message: "Kubernetes has not created the pod yet" };
     },
     async delete(name, options) {
       // By default, Kubernetes orphans the dependents of a Job.
@@ -96,6 +104,16 @@ export function createJobs(transport: Transport, namespace: string, pod: PodSett
       await sender(name, options)("delete", "Deleting", work).catch(ignoreNotFound);
     },
   };
+}
+
+/** Returns whether a read has found its object, or lacks the permission to tell. */
+async function mayExist(read: Promise<unknown>): Promise<boolean> {
+  try {
+    return await read.catch(ignoreNotFound) !== undefined;
+  } catch (error) {
+    if (error instanceof KubeError && error.kind === "forbidden") return true;
+    throw error;
+  }
 }
 
 function uidOf({ metadata }: V1Job): string {
@@ -167,7 +185,14 @@ function jobFor(request: JobRequest, pod: PodSettings): V1Job {
 }
 
 function programFor(request: JobRequest, defaultImage: string): V1Container {
-  const { name, image = defaultImage, major, command, deadlineSeconds } = request;
+  const { name, image = defaultImage, major, command, deadlineSeconds, waitsWhenReady } = request;
+  // Each failed probe is a Warning. So this one waits, and only a program that cannot end before it gets one.
+  // Unlike a readiness probe, it stops after its first success, so a busy pod never looks pending again.
+  const startupProbe = {
+    exec: { command: ["bash", "-c", `until [ -e ${READY_FILE} ]; do sleep 0.1; done`] },
+    periodSeconds: 1,
+    timeoutSeconds: deadlineSeconds,
+  };
   return {
     name: PROGRAM,
     image: image.replaceAll("{major}", String(major)),
@@ -175,13 +200,7 @@ function programFor(request: JobRequest, defaultImage: string): V1Container {
     command: command.map((argument) => argument.split("$").join("$$")),
     env: [{ name: "READY_FILE", value: READY_FILE }, { name: "RESULT_FILE", value: RESULT_FILE }],
     envFrom: [{ secretRef: { name } }],
-    // Unlike a readiness probe, this stops after its first success, so a busy pod never looks pending again.
-    startupProbe: {
-      exec: { command: ["bash", "-c", `test -e ${READY_FILE}`] },
-      periodSeconds: 1,
-      timeoutSeconds: 5,
-      failureThreshold: deadlineSeconds,
-    },
+    ...(waitsWhenReady && { startupProbe }),
     volumeMounts: [{ name: "tmp", mountPath: "/tmp" }],
   };
 }
@@ -233,20 +252,26 @@ function stateOf({ spec, status: job = {} }: V1Job, pod: V1Pod | undefined): Job
 }
 
 function progressOf(pod: V1Pod): JobState {
+  const obstacle = obstacleOf(pod);
+  if (obstacle !== undefined) return blocked(obstacle);
   const { state: { running, terminated, waiting } = {}, started } = containerOf(pod, PROGRAM) ?? {};
-  if (!running && !terminated) return { phase: "Pending", message: describe(waiting) ?? whyNotOnNode(pod) };
-  const obstacle = describe(containerOf(pod, STREAMER)?.state?.waiting);
-  if (obstacle) {
-    return { phase: "Pending", message: `The container ${STREAMER} has not started: ${obstacle}` };
-  }
-  return started || terminated ? { phase: "Running" } : { phase: "Pending", message: LOGGING_IN };
+  const step = describe(waiting ?? containerOf(pod, STREAMER)?.state?.waiting);
+  if (step !== undefined) return { phase: "Pending", message: step };
+  if (started || terminated) return { phase: "Running" };
+  return { phase: "Pending", message: running ? LOGGING_IN : "No node has started the pod yet" };
 }
 
-function whyNotOnNode(pod: V1Pod): string {
-  const unscheduled = pod.status?.conditions?.find(({ type, status }) =>
+function blocked(message: string): JobState {
+  return { phase: "Pending", message, isBlocked: true };
+}
+
+function obstacleOf({ status }: V1Pod): string | undefined {
+  const unscheduled = status?.conditions?.find(({ type, status }) =>
     type === "PodScheduled" && status === "False"
   );
-  return describe(unscheduled) ?? "No node has started the pod yet";
+  const stuck = status?.containerStatuses?.map(({ state }) => state?.waiting)
+    .find((waiting) => waiting?.reason && !STARTING_REASONS.includes(waiting.reason));
+  return describe(unscheduled ?? stuck);
 }
 
 function containerOf(pod: V1Pod | undefined, container: string): V1ContainerStatus | undefined {

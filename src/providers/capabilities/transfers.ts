@@ -58,6 +58,8 @@ export interface TransferRef {
   readonly trial?: TrialKind | undefined;
   /** Set for `check` and `prepare` of a recovery. */
   readonly recovery?: RecoveryPlan | undefined;
+  /** Whether a backup's dump ends as soon as other sessions have repeatedly waited for its locks. */
+  readonly givesWay?: boolean | undefined;
   /** The end of a move whose server is gone. `finish` and `discard` then do what they can on the other. */
   readonly gone?: "source" | "target" | undefined;
 }
@@ -124,6 +126,17 @@ export interface TransferProgram {
 /** A line in the result of a {@linkcode TransferProgram} that has backed up an empty database. */
 export const WAS_EMPTY = "empty";
 
+/** A line in the result of a {@linkcode TransferProgram} whose target lacks some of the planner's statistics. */
+export const UNANALYZED = "unanalyzed";
+
+/** What is known to stop the load of a complete dump. */
+export interface LoadObstacle {
+  /** The cause and the fix. */
+  readonly message: string;
+  /** Whether the operator can never load it. Otherwise, a change to the class or the server can cure it. */
+  readonly needsAdministrator: boolean;
+}
+
 /** Everything besides the data that a transfer loses or changes. Each notice is complete sentences. */
 export interface Differences {
   readonly notices: readonly string[];
@@ -141,6 +154,10 @@ export interface Prepared extends Differences {
   readonly program?: TransferProgram | undefined;
   /** Only for a backup: the JSON value to keep beside its dump. It holds no password and no verifier. */
   readonly description?: unknown;
+  /** Only for a backup. */
+  readonly obstacle?: LoadObstacle | undefined;
+  /** Only for a backup: a checksum of what its load needs from the class, which only a trial can check. */
+  readonly prerequisites?: string | undefined;
 }
 
 /** Whether a transfer can still commit (`open`), has committed, or never will (`aborted`). */

@@ -152,3 +152,6 @@ export function requireNotMoved(database: Database): void {
     throw new ProviderError("rejected", `The database has moved to ${id}`, { code: "Moved" });
   }
 }
+
+/** The length of a refusal that has SQL statements. With the sentences around it, it still fits into a condition. */
+export const MAX_ADVICE = 920;

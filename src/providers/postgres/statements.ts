@@ -22,7 +22,7 @@ export const RECORDS = `${STORE}.records`;
 
 /** Names that have a meaning to PostgreSQL, `pg_hba.conf`, PgBouncer or a cloud service. */
 export const SYSTEM_NAME =
-  /^(postgres|template[01]|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
+  /^(postgres|template[01]|template_edb|pg_.*|all|sameuser|samerole|samegroup|replication|pgbouncer|rdsadmin|cloudsqladmin|azure_(sys|maintenance))$/;
 
 /** Quotes an identifier. Throws if it contains a NUL character. */
 export function identifier(name: string): string {
@@ -177,19 +177,28 @@ export function createDatabase(
   owner: string,
   major: number,
   template = "template0",
-  { encoding, locale, collation }: Locale = {},
+  locale: Locale = {},
 ): string {
+  const create = `CREATE DATABASE ${identifier(name)} OWNER ${identifier(owner)}`;
+  return [
+    create,
+    `TEMPLATE ${identifier(template)}`,
+    ...localeOptions(major, locale),
+    "ALLOW_CONNECTIONS false",
+  ].join(" ");
+}
+
+/** Returns the options of CREATE DATABASE for a locale. */
+export function localeOptions(major: number, { encoding, locale, collation }: Locale): string[] {
   // A server whose default provider is ICU would ignore LC_COLLATE.
   const provider = major >= 15 && collation !== undefined ? "libc" : undefined;
-  const options = Object.entries({
+  return Object.entries({
     ENCODING: encoding,
     LC_CTYPE: locale,
     LC_COLLATE: collation,
     LOCALE_PROVIDER: provider,
   })
-    .flatMap(([option, value]) => value === undefined ? [] : `${option} ${literal(value)} `);
-  return `CREATE DATABASE ${identifier(name)} OWNER ${identifier(owner)} ` +
-    `TEMPLATE ${identifier(template)} ${options.join("")}ALLOW_CONNECTIONS false`;
+    .flatMap(([option, value]) => value === undefined ? [] : `${option} ${literal(value)}`);
 }
 
 /**

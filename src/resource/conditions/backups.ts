@@ -12,6 +12,7 @@ import { diskFullWaitEndsAt } from "../queries/backup_due.ts";
 import { lastBackupAt } from "../queries/backup_times.ts";
 import { type BackupFacts, backupFacts, whyUnwanted } from "../queries/backups.ts";
 import { backupOverdueAt } from "../queries/schedule.ts";
+import { blockedJob, loadObstacle } from "./backup_obstacles.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
 
 /** Returns `BackedUp`, if the class has backups or the database has had them. */
@@ -37,6 +38,8 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
   const facts = backupFacts(ctx);
   if (facts === undefined) return stored ?? pending;
   const { newest } = facts;
+  const blocked = blockedJob(ctx);
+  if (blocked !== undefined) return blocked;
   const failure = object.status?.internal?.backupFailure;
   if (failure !== undefined) {
     return no("BackupFailed", `${failure.message} The operator tries again. ${last(newest)}`);
@@ -46,6 +49,8 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
     const cause = "A backup needs an available database, and a turn on its server. See the other conditions.";
     return no("BackupOverdue", `${last(newest)} ${cause}`);
   }
+  const obstacle = loadObstacle(ctx, facts);
+  if (obstacle !== undefined) return obstacle;
   if (!hasData(newest)) return yes(newest, emptiness(facts));
   return trialProblem(ctx, facts, backups.settings) ?? yes(newest, proof(facts, backups.settings));
 }

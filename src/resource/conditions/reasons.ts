@@ -442,6 +442,21 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator: "Keeps the newest verified backup, and tries each new backup until one loads.",
     user: "Correct the cause in the live database, and take another backup.",
   },
+  NotRestorable: {
+    actionBy: "user",
+    means:
+      "The last backup is complete, but the class cannot load it, for example because it has no template with an extension.",
+    operator: "Goes on taking backups, and repeats the trial of the last one.",
+    user: "Ask an administrator to follow the message.",
+  },
+  NeedsAdministrator: {
+    actionBy: "user",
+    means:
+      "The last backup is complete, but has objects that only an administrator can create, such as a foreign server.",
+    operator: "Goes on taking backups, but neither tries nor restores those that have such objects.",
+    user:
+      "Nothing, if you need these objects. To get the data back, ask an administrator to load the backup by hand.",
+  },
   BucketUnavailable: {
     actionBy: "user",
     means: "The class's bucket cannot be reached, or refuses the operator. The database keeps working.",

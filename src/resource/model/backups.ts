@@ -127,6 +127,7 @@ export function hasFullTrials({ verifyIntervalMs, verifyMaxBytes }: BackupSettin
 /** Returns the kind of trial that a backup can get, if any. */
 export function trialKindOf(backup: Backup, settings: BackupSettings): TrialKind | undefined {
   if (settings.verifyIntervalMs === 0 || !hasData(backup)) return undefined;
+  if (backup.obstacle?.needsAdministrator) return undefined;
   if (!hasFullTrials(settings)) return "Schema";
   if (backup.database.usedBytes <= settings.verifyMaxBytes) return "Full";
   // The limit was lowered. A backup has only one result, and that of a full trial must stay.

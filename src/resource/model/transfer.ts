@@ -73,6 +73,14 @@ export function mayRetry({ kind, failures }: AcceptedTransfer, failure: AttemptF
   return failure === "interrupted" || (failure === "failed" && kind === "Copy");
 }
 
+/** How often one due backup gives way to short lock waits or to a requested backup. */
+const MAX_CANCELED_BACKUPS = 3;
+
+/** Returns whether the scheduled backup that is due still gives way to those. Without a limit, it might never finish. */
+export function backupGivesWay({ status }: ExternalDatabase): boolean {
+  return (status?.internal?.canceledBackups ?? 0) < MAX_CANCELED_BACKUPS;
+}
+
 /** Returns whether the source's writers are stopped before it is read. */
 export function stopsWriters(kind: TransferKind): boolean {
   return kind === "Move";

@@ -16,6 +16,9 @@ import { fromWallTime } from "./deadlines.ts";
 /** The wait after a new database's first backup, in milliseconds. Its tables usually arrive within that time. */
 const FIRST_EMPTY_WAIT_MS = 3_600_000;
 
+/** How long a dump that has given way leaves to a migration's other statements, in milliseconds, for each time. */
+const MIGRATION_WAIT_MS = 30_000;
+
 /** Returns when a backup is due. Requested backups have no effect on that. */
 export function backupDueAt(
   ctx: Context,
@@ -39,11 +42,20 @@ export function backupDueAt(
   return fromWallTime(ctx, Math.min(regularAt, takenAt + FIRST_EMPTY_WAIT_MS * 2 ** (last.emptyStreak - 1)));
 }
 
+/** Returns until when the next backup must wait because a dump has given way to lock waits. */
+export function migrationWaitEndsAt({ object, backoff }: Context, { intervalMs }: BackupSettings): number {
+  const times = object.status?.internal?.canceledBackups ?? 0;
+  return times === 0 ? LONG_AGO : backoff.gaveWayAt + Math.min(times * MIGRATION_WAIT_MS, intervalMs);
+}
+
 /** Returns when a trial is due. After a failed one, each new backup gets one, to show whether the cause was cured. */
 export function trialDueAt(ctx: Context, facts: BackupFacts, settings: BackupSettings): number {
   const { newest, lastTried, lastFullyTried, trialKind } = facts;
   if (newest === undefined || trialKind === undefined) return NEVER;
   const { intervalMs, verifyIntervalMs } = settings;
+  // An earlier trial says nothing about a backup that needs more from the class.
+  const needsMore = newest.obstacle !== undefined || newest.prerequisites !== lastTried?.prerequisites;
+  if (needsMore && newest.trial === undefined) return fromWallTime(ctx, Date.parse(newest.dataTime));
   const dueAfter = (last: TriedBackup | undefined) => {
     const isUnproven = last === undefined || !hasPassed(last.trial.time, ctx.view.wallNow) ||
       (!isVerified(last) && last !== newest);

@@ -8,7 +8,7 @@ import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
 import { isTerminating } from "../model/resource.ts";
 import { specOf } from "../model/spec.ts";
-import { whyUnwanted } from "./backups.ts";
+import { backupFacts, whyUnwanted } from "./backups.ts";
 
 /** Times in RFC 3339 format. One is undefined if it has never happened to the resource's current database. */
 export interface BackupTimes {
@@ -37,7 +37,7 @@ export function backupTimes(ctx: Context): BackupTimes | undefined {
     ),
     emptyAt: own.findLast(({ empty }) => empty)?.dataTime,
     getsTrials: isExpected && backups.settings.verifyIntervalMs > 0 && !specOf(object).paused &&
-      !own.at(-1)?.empty,
+      !own.at(-1)?.empty && !backupFacts(ctx)?.newest?.obstacle?.needsAdministrator,
   };
 }
 

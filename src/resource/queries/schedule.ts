@@ -12,7 +12,7 @@ import { hasPassed } from "../model/backups.ts";
 import { ownership } from "../model/ownership.ts";
 import { RETRY_MS } from "../model/transfer.ts";
 import { isTurnFree, scheduledTurn, type Turn } from "../model/turns.ts";
-import { backupDueAt, diskFullWaitEndsAt, trialDueAt } from "./backup_due.ts";
+import { backupDueAt, diskFullWaitEndsAt, migrationWaitEndsAt, trialDueAt } from "./backup_due.ts";
 import { backupFacts, whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
 import { presentDatabase } from "./observation.ts";
@@ -76,7 +76,11 @@ function scheduleOf(ctx: Context): Scheduled[] {
     const at = dueAt === NEVER ? NEVER : retryAt(ctx, kind, backups.settings) ?? dueAt;
     return { kind, at: Math.max(at, notBefore) };
   };
-  const backup = plan("ScheduledBackup", backupDueAt(ctx, facts, backups.settings, database));
+  const backup = plan(
+    "ScheduledBackup",
+    backupDueAt(ctx, facts, backups.settings, database),
+    migrationWaitEndsAt(ctx, backups.settings),
+  );
   const trial = plan(
     "Trial",
     trialDueAt(ctx, facts, backups.settings),

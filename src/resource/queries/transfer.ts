@@ -24,6 +24,7 @@ import { ownership } from "../model/ownership.ts";
 import { isEdited, isTerminating, reconcileDue } from "../model/resource.ts";
 import { isObserveOnly, specOf } from "../model/spec.ts";
 import {
+  backupGivesWay,
   COMMIT_PATIENCE_MS,
   currentRequestId,
   isUnanswered,
@@ -152,9 +153,11 @@ export function refusalOf(ctx: Context): string | undefined {
     return `The annotation ${ANNOTATION.transfer} is not a valid request. Only kubectl edb should set it. ` +
       `To remove it, run "kubectl edb cancel ${object.metadata.name} -n ${object.metadata.namespace}".`;
   }
-  if (Math.abs(view.wallNow - Date.parse(request.time)) >= REQUEST_EXPIRY_MS) {
+  // A backup replaces no data, and may have waited for a scheduled one.
+  const expiryMs = request.kind === "Backup" ? JOB_DEADLINE_MS : REQUEST_EXPIRY_MS;
+  if (Math.abs(view.wallNow - Date.parse(request.time)) >= expiryMs) {
     return `The request from ${request.time} has expired, because a request lasts ` +
-      `${formatDuration(REQUEST_EXPIRY_MS)}. If you have just made it, correct your computer's clock.`;
+      `${formatDuration(expiryMs)}. If you have just made it, correct your computer's clock.`;
   }
   const bucketProblem = request.kind === "Backup" ? view.backups?.problem : undefined;
   return obstacleTo(ctx, request.kind, request.providerId) ?? bucketProblem;
@@ -175,12 +178,17 @@ export function interruptionOf(ctx: Context, transfer: OpenTransfer): Interrupti
 function cancellationOf(ctx: Context, { kind, request, source, target }: OpenTransfer): string | undefined {
   if (isTerminating(ctx.object)) return "The resource was deleted.";
   if (isScheduled(kind)) {
-    return isUnanswered(ctx.object) ? "A request comes first." : obstacleTo(ctx, kind, target);
+    return requestComesFirst(ctx.object, kind) ? "A request comes first." : obstacleTo(ctx, kind, target);
   }
   const isWithdrawn = kind === "Copy" ? !wantsCopy(ctx.object) : currentRequestId(ctx.object) !== request;
   if (isWithdrawn) return "The request was withdrawn.";
   if (kind === "Recovery") return obstacleTo(ctx, kind, requestOf(ctx.object)?.providerId);
   return obstacleTo(ctx, kind, kind === "Move" ? source.providerId : target);
+}
+
+function requestComesFirst(object: ExternalDatabase, scheduled: TransferKind): boolean {
+  if (!isUnanswered(object)) return false;
+  return scheduled === "Trial" || requestOf(object)?.kind !== "Backup" || backupGivesWay(object);
 }
 
 /**

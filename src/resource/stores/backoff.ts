@@ -65,6 +65,8 @@ export class Backoff {
   acceptedUpdates = 0;
   /** Number of deletes of this database that the provider accepted since a user last changed the resource. */
   acceptedDeletes = 0;
+  /** When a scheduled dump last gave way to lock waits. */
+  gaveWayAt = LONG_AGO;
   /** When the last of the {@linkcode PACING_STEPS} started. */
   transferStepAt = LONG_AGO;
   #resetSinceStart = false;
@@ -91,6 +93,11 @@ export class Backoff {
     this.#started++;
     if (PACING_STEPS.has(operation)) this.transferStepAt = now;
     this.#resetSinceStart = false;
+  }
+
+  /** Records that a scheduled dump has given way to lock waits. */
+  noteGivingWay(now: number): void {
+    this.gaveWayAt = now;
   }
 
   clear(operation: Operation): void {

@@ -7,11 +7,13 @@ import { newCopy } from "../postgres/copies.ts";
 import { newImport } from "../postgres/restores.ts";
 import { leftovers, newServer, OPERATOR, providerOn, sql, STORE } from "../postgres/support.ts";
 import { hold, newTenant, onSharedServer, outcome, PASSWORD } from "../postgres/tenants.ts";
-import { GATE } from "../support/local_jobs.ts";
+import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
-import { backingUp, STREAMER, succeeds } from "./provider_rig.ts";
+import { runOrThrow } from "../support/process.ts";
+import { assertRefused } from "../support/refusals.ts";
+import { backingUp, type Kept, STREAMER, succeeds } from "./provider_rig.ts";
 
-const [BAD_DATA, DISK_FULL, PEER_FAILED] = [65, 74, 75];
+const [BAD_DATA, GAVE_WAY, DISK_FULL, PEER_FAILED] = [65, 69, 74, 75];
 /** Compressed, it is still larger than a pipe's buffer. */
 const LARGE = "CREATE TABLE large AS SELECT md5(n::text) FROM generate_series(1, 80000) n";
 const DUMPING = "FROM pg_stat_activity WHERE application_name = 'pg_dump' AND query ^@ 'COPY public.large'";
@@ -123,7 +125,70 @@ withLive("a backup has the rows that forced row-level security hides", async (db
   await db.restoreBackup(backup);
   assertEquals(await db.rows({ database: db.login.database }), [1, 2]);
   assertEquals([await db.rows(), await db.sql("TABLE v")], [[1], [{ n: 1 }]]);
+});
+
+withLive("no backup asks to suspend forced row-level security", async (db) => {
+  await db.sql("ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY");
+  const { message } = await failure(db.backUp());
+  assertMatch(message, /\b16\b/);
+  assertNotMatch(message, /NO FORCE/);
+}, [15]);
+
+withLive("unreadable tables are refused, with the statements that cure that", async (db) => {
+  await db.admin(`CREATE SCHEMA "Audit"; CREATE VIEW private AS SELECT 1;
+    DO $$ BEGIN FOR n IN 1..20 LOOP EXECUTE format('CREATE TABLE "Audit".t%s (id serial)', n); END LOOP; END $$;
+    INSERT INTO "Audit".t1 VALUES (7); ALTER TABLE "Audit".t1 ENABLE ROW LEVEL SECURITY`);
+  await db.admin(advice((await failure(db.backUp())).message));
+  assertEquals(await db.sql("SELECT has_table_privilege('private', 'SELECT') AS leaks"), [{ leaks: false }]);
+  await db.admin(advice((await failure(db.backUp())).message));
+  await db.restoreBackup(await db.backUp());
+  assertEquals(await db.sql('TABLE "Audit".t1'), [{ id: 7 }]);
 }, [15, 18]);
+
+withLive(
+  "a scheduled dump gives way to a migration's second try, unless it must finish",
+  async (db, server) => {
+    await db.sql(LARGE);
+    const migrates = async (timeout: string) =>
+      await outcome(server, db.login, `SET lock_timeout = '${timeout}'; ALTER TABLE t ADD added int`) ===
+        "ok";
+    for (const givesWay of [false, true]) {
+      const { ended } = await db.startBackup(STREAMER.heldUpload, givesWay);
+      await until(server, DUMPING);
+      await until(
+        server,
+        "FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND query ~ 'pg_blocking_pids'",
+      );
+      const tries = [await migrates("1s"), await migrates(givesWay ? "4s" : "1s")];
+      assertEquals([tries, (await ended()).code], [[false, givesWay], givesWay ? GAVE_WAY : 0]);
+    }
+    await db.source.close(CALL);
+  },
+  [15, 18],
+);
+
+withLive("a backup uses zstd if its client programs have that", async (db, server) => {
+  const clients = `${INSTALLATIONS}/18/bin`;
+  const header = ({ folder }: Kept) => runOrThrow(`${clients}/pg_restore`, ["--list", `${folder}/dump`]);
+  const backup = await db.backUp();
+  assertMatch(await header(backup), /Compression: zstd/);
+
+  const withoutZstd = {
+    pg_dump:
+      'case "$*" in *zstd*) echo "pg_dump: error: invalid compression specification" >&2; exit 1;; esac',
+    pg_restore:
+      'echo "pg_restore: warning: archive is compressed, but this installation does not support compression" >&2',
+  };
+  await Deno.mkdir(`${server.dir}/clients`);
+  using _ = { [Symbol.dispose]: () => Deno.removeSync(`${server.dir}/clients`, { recursive: true }) };
+  for (const [name, line] of Object.entries(withoutZstd)) {
+    const script = `#!/bin/sh\n${line}\nexec ${clients}/${name} "$@"`;
+    await Deno.writeTextFile(`${server.dir}/clients/${name}`, script, { mode: 0o755 });
+  }
+  assertMatch(await header(await db.backUp()), /Compression: gzip/);
+  const { code, message } = await db.verify(backup);
+  assertEquals([code, message.includes("zstd")], [1, true], message);
+});
 
 withLive("hundreds of tables keep their users' privileges", async (db) => {
   await db.addLogin(WRITER);
@@ -383,12 +448,51 @@ withLive("a hostile description is refused", async (db, server, provider) => {
   assertEquals((await failure(db.startLoad(extension("cycle", false), copy.target()))).code, "CannotCopy");
 });
 
-withLive("a user whose large objects stop the backups can cure that", async (db, server) => {
-  const writer = await db.addLogin(WRITER);
-  await sql(server, "SELECT lo_from_bytea(77, 'kept')", writer);
-  await sql(server, advice((await failure(db.backUp())).message), writer);
-  await db.restoreBackup(await db.backUp());
-  assertEquals(await db.sql("SELECT encode(lo_get(77), 'escape') AS data"), [{ data: "kept" }]);
+withLive(
+  "a user's large objects are backed up, and stay readable for it alone",
+  async (db, server, provider) => {
+    const [writer, reader] = [await db.addLogin(WRITER), await db.addLogin(READER)];
+    await db.addLogin(ALTERNATE);
+    await db.sql(LARGE);
+    await sql(server, "SELECT lo_from_bytea(77, 'kept')", writer);
+    const backup = await db.startBackup(STREAMER.heldUpload);
+    await until(server, DUMPING);
+    await provider.logins.disable(db.id, { logins: [ALTERNATE], endSessions: true }, CALL);
+    await succeeds(backup.ended);
+    await db.source.close(CALL);
+    await db.restoreBackup(backup);
+    assertEquals(await sql(server, "SELECT encode(lo_get(77), 'escape') AS data", writer), [{
+      data: "kept",
+    }]);
+    await assertRefused(sql(server, "SELECT lo_get(77)", reader), "no privilege");
+  },
+  [15, 18],
+);
+
+withLive(
+  "a backup never acts as a user with an administrator's role, who can share its large objects",
+  async (db, server) => {
+    const writer = await db.addLogin(WRITER);
+    await db.admin(`GRANT pg_read_server_files TO ${writer.user}`);
+    await sql(server, "SELECT lo_from_bytea(77, 'kept')", writer);
+    await sql(server, advice((await failure(db.backUp())).message), writer);
+    await db.backUp();
+  },
+);
+
+withLive("a template with another locale is known to stop a load", async (db, server) => {
+  await db.admin("CREATE EXTENSION pgstattuple");
+  await sql(
+    server,
+    "CREATE DATABASE latin TEMPLATE template0 ENCODING LATIN1 LOCALE 'C' IS_TEMPLATE true ALLOW_CONNECTIONS false",
+  );
+  await using provider = providerOn(server.urlOf(OPERATOR), { template: "latin" });
+  const withTemplate = backingUp(server, provider, db);
+  const backup = await withTemplate.backUp();
+  assertMatch(backup.obstacle!.message, /UTF8/);
+  assertEquals((await failure(withTemplate.verify(backup))).message, backup.obstacle!.message);
+  await sql(server, "ALTER DATABASE latin IS_TEMPLATE false");
+  await sql(server, "DROP DATABASE latin");
 });
 
 withLive(

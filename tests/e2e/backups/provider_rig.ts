@@ -4,6 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
+import type { LoadObstacle } from "../../../src/providers/capabilities/transfers.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import type { Target, TransferProgram, TransferRef } from "../../../src/providers/provider.ts";
 import { CALL } from "../../support/provider_calls.ts";
@@ -24,6 +25,7 @@ export const STREAMER = {
 export interface Kept {
   readonly folder: string;
   readonly description: unknown;
+  readonly obstacle?: LoadObstacle | undefined;
 }
 
 /** Starts a program and its streamer. Returns the function that waits for both. */
@@ -31,7 +33,8 @@ function start({ command, env, major }: TransferProgram, streamer: string, { fol
   const cwd = Deno.makeTempDirSync({ dir: folder });
   const common = { cwd, stdout: "null", stderr: "null" } as const;
   const files = { STREAM_DIR: cwd, TMPDIR: cwd, READY_FILE: `${cwd}/ready`, RESULT_FILE: `${cwd}/result` };
-  const PATH = `${INSTALLATIONS}/${Math.max(major, 15)}/bin:${Deno.env.get("PATH")}`;
+  // A test can put its own client programs into the server's folder `clients`.
+  const PATH = `${folder}/../clients:${INSTALLATIONS}/${Math.max(major, 15)}/bin:${Deno.env.get("PATH")}`;
   const program = new Deno.Command("timeout", {
     ...common,
     args: ["300", ...command],
@@ -71,11 +74,12 @@ export function backingUp(server: PostgresServer, provider: PostgresProvider, li
     source: transfers.source(ref),
     trial: transfers.target({ ...ref, kind: "Trial", trial: "Full" }),
     schemaTrial: transfers.target({ ...ref, kind: "Trial", trial: "Schema" }),
-    async startBackup(streamer = STREAMER.upload) {
+    async startBackup(streamer = STREAMER.upload, givesWay = false) {
       const { details } = await db.source.open(LOGIN, CALL);
-      const { program, description } = await transfers.target(ref).prepare(details, LOGIN, CALL);
+      const target = transfers.target({ ...ref, givesWay });
+      const { program, description, obstacle } = await target.prepare(details, LOGIN, CALL);
       const folder = await Deno.makeTempDir({ dir: server.dir });
-      const kept: Kept = { folder, description: JSON.parse(JSON.stringify(description)) };
+      const kept: Kept = { folder, obstacle, description: JSON.parse(JSON.stringify(description)) };
       return { ...kept, ended: start(program!, streamer, kept) };
     },
     async backUp(): Promise<Kept> {

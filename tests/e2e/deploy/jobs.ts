@@ -14,6 +14,7 @@ import { accountKubeconfig } from "../support/account.ts";
 import { CHART, exampleValues, findKind, type Manifest, renderChart } from "../support/helm.ts";
 import { COPIES, NAME, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
+import { request as sendJson } from "../support/namespace.ts";
 import { post } from "./support.ts";
 
 const CORE = `/api/v1/namespaces/${COPIES}`;
@@ -39,10 +40,13 @@ const container = (state: Manifest, started = false) => ({
   }],
 });
 
+type Phase = JobState["phase"] | "Blocked";
+
 /** The status of a pod, the phase that it means, and the part of the status that the message must pass on. */
-const PODS: [status: Manifest, phase: JobState["phase"], cause?: string][] = [
-  [{ conditions: [{ type: "PodScheduled", status: "False", message: "0/3 nodes" }] }, "Pending", "0/3 nodes"],
-  [container({ waiting: { reason: "ErrImagePull", message: "no such tag" } }), "Pending", "no such tag"],
+const PODS: [status: Manifest, phase: Phase, cause?: string][] = [
+  [{ conditions: [{ type: "PodScheduled", status: "False", message: "0/3 nodes" }] }, "Blocked", "0/3 nodes"],
+  [container({ waiting: { reason: "ErrImagePull", message: "no such tag" } }), "Blocked", "no such tag"],
+  [container({ waiting: { reason: "ContainerCreating" } }), "Pending"],
   [container({ running: {} }), "Pending", "logging in"],
   [container({ running: {} }, true), "Running"],
   [container({ terminated: { exitCode: 0 } }), "Succeeded"],
@@ -70,7 +74,11 @@ const RUNNING = { running: {} };
 
 /** The states of a program and its streamer, and what they mean. The message is a part of the actual one. */
 const PAIRS: [program: Manifest, streamer: Manifest, expected: JobState][] = [
-  [RUNNING, { waiting: { reason: "ErrImagePull" } }, { phase: "Pending", message: "ErrImagePull" }],
+  [RUNNING, { waiting: { reason: "ErrImagePull" } }, {
+    phase: "Pending",
+    message: "ErrImagePull",
+    isBlocked: true,
+  }],
   [exited(0, "1.5"), RUNNING, { phase: "Running" }],
   [exited(0, "1.5"), exited(0, "{}"), { phase: "Succeeded", message: "1.5", streamerResult: "{}" }],
   [exited(0, "1.5"), exited(1, "denied"), { phase: "Failed", message: "denied" }],
@@ -112,9 +120,9 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     const pod = podSettings(env.find(({ name }: Manifest) => name === "EDB_COPY_POD").value);
     return createJobs(operator.transport, COPIES, pod);
   };
-  const assertState = async (name: string, phase: JobState["phase"], cause = "") => {
+  const assertState = async (name: string, phase: Phase, cause = "") => {
     const state = await jobs.get(name, options);
-    assertEquals(state?.phase, phase, name);
+    assertEquals(state?.isBlocked ? "Blocked" : state?.phase, phase, name);
     assertStringIncludes(state?.message ?? "", cause);
     if (phase === "Pending") assert(state?.message, `${name} does not say why it is pending`);
   };
@@ -127,7 +135,10 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
       spec.containers[0].env.map(({ name, value }: Manifest) => [name, value]),
     );
     assertEquals(files.RESULT_FILE, spec.containers[0].terminationMessagePath);
-    assertStringIncludes(spec.containers[0].startupProbe.exec.command.join(" "), files.READY_FILE);
+    assertEquals(spec.containers[0].startupProbe, undefined);
+    await jobs.start({ ...request("move"), waitsWhenReady: true }, options);
+    const [{ startupProbe }] = (await podFor("move")).spec.containers;
+    assertStringIncludes(startupProbe.exec.command.join(" "), files.READY_FILE);
     assertEquals(spec.containers[0].command, ["sh", "-c", "echo $$(PASSWORD) $$$$ $$PASSWORD"]);
     const { data } = await send(`${CORE}/secrets/${spec.containers[0].envFrom[0].secretRef.name}`);
     assertEquals(data, { PASSWORD: new TextEncoder().encode(request("").env.PASSWORD).toBase64() });
@@ -163,6 +174,35 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
       }
     },
   );
+
+  await t.step("a pod gets those of the operator's pull Secrets that exist in its namespace", async () => {
+    const flag = "--set=image.pullSecrets={present,absent}";
+    const role = (await renderChart(flag)).find(({ kind, metadata }) =>
+      kind === "Role" && metadata.namespace === COPIES
+    )!;
+    const path = `/apis/rbac.authorization.k8s.io/v1/namespaces/${COPIES}/roles/${role.metadata.name}`;
+    const { rules } = await send(path);
+    await sendJson(kube, "PATCH", path, { rules: role.rules });
+    await post(kube, `${CORE}/secrets`, { metadata: { name: "present" } });
+    const mayRead = [
+      "auth",
+      "can-i",
+      "get",
+      "secret/absent",
+      "-n",
+      COPIES,
+      `--as=system:serviceaccount:${SYSTEM}:${NAME}`,
+    ];
+    await eventually(
+      "the role applies",
+      async () => (await kube.kubectl(...mayRead)).code === 0,
+      30_000,
+      100,
+    );
+    await (await jobsOfChart(flag, "--set-json=copies.pullSecrets=[]")).start(request("private"), options);
+    assertEquals((await podFor("private")).spec.imagePullSecrets, [{ name: "present" }]);
+    await sendJson(kube, "PATCH", path, { rules });
+  });
 
   await t.step("a class's image takes precedence over the chart's", async () => {
     await (await jobsOfChart()).start({ ...request("own-image"), image: "mirror/pg:{major}-x" }, options);
@@ -258,7 +298,7 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
       reason: "FailedCreate",
       message: "exceeded quota",
     });
-    await assertState("refused", "Pending", "exceeded quota");
+    await assertState("refused", "Blocked", "exceeded quota");
     const conditions = [{ type: "FailureTarget", status: "True", reason: "DeadlineExceeded" }];
     await setStatus(`${JOBS}/refused`, { conditions });
     await assertState("refused", "Failed", "DeadlineExceeded");

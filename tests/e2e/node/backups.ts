@@ -8,6 +8,7 @@ import { COPIES, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { classReaches, Namespace, until } from "../support/namespace.ts";
+import { messageOf } from "../support/operator.ts";
 import { run } from "../support/process.ts";
 import { startS3 } from "../support/s3.ts";
 import { POD_TIMEOUT_MS, S3_ADDRESS } from "./cluster.ts";
@@ -28,8 +29,15 @@ export async function backups(kube: Kube, bin: string): Promise<void> {
 
   const secretRef = { namespace: SYSTEM, name: "bucket" };
   await admin.ok("apply -f -", { apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData: secret });
+  await admin.ok(`create quota cpu -n ${COPIES} --hard=limits.cpu=4`);
+  await admin.ok(`wait quota/cpu -n ${COPIES} --for=jsonpath={.status.hard}`);
+  await admin.ok(`delete events --all -n ${COPIES}`);
   await setBackups({ url, secretRef, verifyMaxSizeGb: 1 });
   await classReaches(kube, "postgres", "BackupsReady", "True/Available", POD_TIMEOUT_MS);
+  const blocked = await namespace.reaches("saved", "BackedUp", "False/BackupFailed");
+  assertStringIncludes(messageOf(blocked, "BackedUp"), "limits.cpu");
+  assertEquals(blocked.status!.scheduledTransfer?.phase, "Starting");
+  await admin.ok(`delete quota cpu -n ${COPIES}`);
   const wait = (path: string) =>
     namespace.kubectl(`wait edb/saved --for=jsonpath=${path} --timeout=${POD_TIMEOUT_MS}ms`);
   await wait("{.status.scheduledTransfer.kind}=Trial");
@@ -55,5 +63,9 @@ export async function backups(kube: Kube, bin: string): Promise<void> {
   await namespace.deleteAll();
   const isClean = async () => await admin.ok(`get jobs,pods,secrets -n ${COPIES} -o name`) === "";
   await until("no Job, pod or Secret is left", isClean, POD_TIMEOUT_MS);
+  assertEquals(
+    await admin.ok(`get events -n ${COPIES} --field-selector=type=Warning,reason!=FailedCreate`),
+    "",
+  );
   await setBackups(null);
 }

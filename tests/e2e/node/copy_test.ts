@@ -179,10 +179,12 @@ Deno.test("copies on a real node", async (t) => {
   await step("the guide to moving upgrades the database and keeps its Secret", async () => {
     const rows = await query("orders-connection", "TABLE shop.totals");
     await admin.ok(`apply -f ${ROOT}examples/quickstart/app.yaml`);
+    await admin.ok(`delete events --all -n ${JOBS}`);
     const page = "docs/tasks/administrator/move-databases.md";
     await follow(page, (await readSection(page, "Move one database")).replace("=18", "=17"));
     const facts = "SELECT current_setting('server_version_num')::int / 10000, items FROM shop.totals";
     assertEquals(await query("orders-connection", facts), `17|${rows}`);
+    assertEquals(await admin.ok(`get events -n ${JOBS} --field-selector=type=Warning`), "");
     await namespace.ready("orders");
   });
 

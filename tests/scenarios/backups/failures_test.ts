@@ -181,3 +181,20 @@ backupTest("a resource whose class is invalid does not pass for backed up", {}, 
   rig.configure({});
   await rig.world.reaches("orders", "BackedUp", "True/BackedUp");
 });
+
+for (const [kind, reason] of [["ScheduledBackup", "BackupFailed"], ["Trial", "TrialFailed"]] as const) {
+  backupTest(`the Job of a ${kind} that cannot start gives its cause at once`, {}, async (rig) => {
+    rig.jobs.fate = (each) => [each === kind ? "pending" : "succeeds", 0];
+    rig.create();
+    await rig.reach(kind, "Starting");
+    await rig.world.reaches("orders", "BackedUp", `False/${reason}`, 5_000);
+    assertStringIncludes(rig.world.message("orders", "BackedUp"), "ImagePullBackOff");
+  });
+}
+
+backupTest("a Job that is only slow to start is no failure", {}, async (rig) => {
+  rig.jobs.pendingMs = 2 * MINUTE;
+  rig.create();
+  await rig.world.run(MINUTE);
+  assertEquals(rig.world.condition("orders", "BackedUp"), "Unknown/BackupPending");
+});

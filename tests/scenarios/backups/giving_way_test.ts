@@ -6,8 +6,8 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { databaseOf, MINUTE } from "../../support/fleet.ts";
-import { restoreOf } from "../../support/transfers/requests.ts";
-import { type BackupRig, backupTest, SWEEP } from "./backup_rig.ts";
+import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
+import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 /** Each of these ends within a minute, while the scheduled Job would take five. */
 const WORK: Record<string, (rig: BackupRig) => Promise<void>> = {
@@ -89,3 +89,45 @@ backupTest("after a move, the Secret gets its new address before the next backup
   assertNotEquals(secret(), before);
   assertEquals(atStart, secret());
 });
+
+backupTest("each due backup gives way to lock waits three times, and that is no failure", {
+  verifyInterval: "0s",
+}, async (rig) => {
+  const { world, jobs } = rig;
+  jobs.fate = () => ["blocks", 2_000];
+  rig.create();
+  await rig.reach("ScheduledBackup");
+  await world.run(MINUTE / 3);
+  assertEquals(
+    [jobs.started, rig.status().scheduledTransfer],
+    [1, undefined],
+    "the migration gets some time",
+  );
+  await world.run(SWEEP);
+  assertEquals([jobs.started, rig.stored().length], [4, 1]);
+  await rig.skip(DAY);
+  assertEquals([jobs.started, rig.stored().length], [8, 2]);
+  assertEquals(world.events.filter(({ type }) => type === "Warning"), []);
+});
+
+for (const kind of ["Backup", "Move"] as const) {
+  const outcome = kind === "Backup" ? "a fourth waits for it" : "a move still comes first";
+  backupTest(`a scheduled dump gives way to three requested backups, and ${outcome}`, {
+    verifyInterval: "0s",
+  }, async (rig) => {
+    const { world, jobs } = rig;
+    jobs.fate = (each) => ["succeeds", each === "ScheduledBackup" ? 20 * MINUTE : 0];
+    rig.create();
+    for (const count of [1, 2, 3]) {
+      await rig.reach("ScheduledBackup");
+      assertEquals([await rig.ask({ kind: "Backup" }), rig.stored().length], ["Complete", count]);
+    }
+    await rig.reach("ScheduledBackup");
+    requestTransfer(rig.transfers, "orders", { kind });
+    await world.waitFor(() => rig.status().transferHistory!.length === 4, 30 * MINUTE, 1_000);
+    assertEquals([rig.status().transfer!.phase, rig.stored().length], [
+      "Complete",
+      kind === "Backup" ? 5 : 3,
+    ]);
+  });
+}

@@ -31,12 +31,14 @@ export function backupSource(description: unknown): Source<undefined> {
 export function backupTarget(_: Backend, transfer: TransferRef): Target<undefined, Connection> {
   return {
     ...DECIDED_BY_BUCKET,
-    prepare: (source) =>
-      Promise.resolve({
-        program: programOf(transfer, source, undefined),
+    prepare(source) {
+      const program = programOf(transfer, source, undefined);
+      return Promise.resolve({
+        program: { ...program, env: { ...program.env, GIVES_WAY: `${transfer.givesWay}` } },
         notices: [],
         description: DESCRIPTION,
-      }),
+      });
+    },
   };
 }
 

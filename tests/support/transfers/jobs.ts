@@ -17,6 +17,7 @@ import { type Data, emptyData, isUp, pointIn, SOURCE_BYTES } from "./storage.ts"
  * How a Job ends. `lost` loads the data, but its node fails before Kubernetes learns that. `killed` and `fails` end
  * halfway. `pending` never gets its image. `unloadable` succeeds, but a backup that it writes cannot be loaded.
  * With `badRows`, only its schema can. `fillsDisk` ends a load halfway.
+ * `blocks` makes a migration wait again and again.
  */
 export type JobFate =
   | "succeeds"
@@ -27,7 +28,8 @@ export type JobFate =
   | "pending"
   | "unloadable"
   | "badRows"
-  | "fillsDisk";
+  | "fillsDisk"
+  | "blocks";
 
 interface Program {
   readonly kind: string;
@@ -108,6 +110,7 @@ export class SimulatedJobs implements Jobs {
     this.existing.set(name, {
       phase: "Pending",
       message: fate === "pending" ? "ImagePullBackOff" : LOGGING_IN,
+      isBlocked: fate === "pending",
       uid,
     });
     if (fate === "pending") return;
@@ -116,6 +119,7 @@ export class SimulatedJobs implements Jobs {
     const program = { kind, fate, ms, stream, ...JSON.parse(env["ENDS"]!) };
     const result = await this.#execute(program, () => report({ phase: "Running" }));
     if (result.phase === "Failed") return report(result);
+    if (fate === "blocks" && env["GIVES_WAY"] === "true") return report({ phase: "Failed", gaveWay: true });
     if (fate === "vanishes") return void this.existing.delete(name);
     if (fate === "lost") return report({ phase: "Failed" });
     if (stream) backupOracle.streamed.add(`${stream.direction} ${stream.folder}`);

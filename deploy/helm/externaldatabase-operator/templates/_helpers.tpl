@@ -25,6 +25,7 @@
 {{- range $key, $value := omit .Values.copies "enabled" "namespace" -}}
 {{- if $value }}{{ $_ := set $pod $key $value }}{{ end -}}
 {{- end -}}
+{{- with concat .Values.copies.pullSecrets .Values.image.pullSecrets | uniq }}{{ $_ := set $pod "pullSecrets" . }}{{ end -}}
 {{- toJson $pod -}}
 {{- end -}}
 

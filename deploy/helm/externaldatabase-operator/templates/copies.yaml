@@ -46,6 +46,13 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
+  {{- with (include "edb.copyPod" . | fromJson).pullSecrets }}
+  # A pod names only the pull Secrets that exist here.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: {{ toJson . }}
+    verbs: [get]
+  {{- end }}
   # The pod and the Events tell why a Job is pending or has failed.
   - apiGroups: [""]
     resources: [pods]

@@ -17,7 +17,7 @@ import {
   type Trial,
 } from "../../../backups/manifest.ts";
 import type { JobRequest, JobState } from "../../../kube/jobs_port.ts";
-import { WAS_EMPTY } from "../../../providers/capabilities/transfers.ts";
+import { type Prepared, WAS_EMPTY } from "../../../providers/capabilities/transfers.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
@@ -67,7 +67,7 @@ export function openBackup(
 export function beginBackup(
   run: OperationRun,
   transfer: OpenTransfer,
-  details: unknown,
+  { description: details, obstacle, prerequisites }: Prepared,
   usedBytes: number,
 ): Promise<StreamerEnv> {
   const database = presentDatabase(run.stores.context());
@@ -86,6 +86,8 @@ export function beginBackup(
   const description: BackupDescription = {
     database: { id, engine, version, tags, usedBytes, generation, ...(recreatedAt && { isRecreated: true }) },
     details,
+    prerequisites,
+    obstacle: obstacle && { ...obstacle, message: oneLine(obstacle.message) },
   };
   const folder = folderOf(run, transfer);
   return run.env.backups.use(async (catalog) => {
@@ -111,7 +113,7 @@ export async function commitBackup(
     if (!hasFiles({ digests }, (name) => objects.find(({ key }) => key === `${folder}/${FILES[name]}`))) {
       throw new OperationError("rejected", "The bucket lacks a part of what the Job uploaded.");
     }
-    const { database } = await readDescription(catalog, folder, signal);
+    const { database, obstacle, prerequisites } = await readDescription(catalog, folder, signal);
     const isEmpty = job.message?.split("\n").includes(WAS_EMPTY);
     const emptyBefore = backupFacts(run.stores.context())?.newestScheduled?.emptyStreak ?? 0;
     const manifest: Manifest = {
@@ -119,6 +121,8 @@ export async function commitBackup(
       database,
       dataTime,
       digests,
+      obstacle,
+      prerequisites,
       ...(kind === "Backup" && { request }),
       ...(isEmpty && { emptyStreak: emptyBefore + 1 }),
     };

@@ -17,6 +17,7 @@ import type { Context } from "../../../resource/context.ts";
 import { ownership } from "../../../resource/model/ownership.ts";
 import { currentRequestId } from "../../../resource/model/transfer.ts";
 import { isGone } from "../../../resource/queries/loss.ts";
+import { backupGivesWay } from "../../../resource/model/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
 import type { View } from "../../../resource/view.ts";
 import { contextFor, type OperationRun } from "../../env.ts";
@@ -44,6 +45,7 @@ export function refOf(
     target,
     trial,
     recovery,
+    givesWay: kind === "ScheduledBackup" && backupGivesWay(ctx.object),
     gone: kind === "Move" ? goneEnd(ctx.view, id, target) : undefined,
   };
 }

@@ -145,7 +145,14 @@ async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: Ended
     Failed: { count: (earlier?.count ?? 0) + 1, time, message: oneLine(ended.message ?? "") },
   }[ended.phase];
   const hadRoom = ended.phase === "Complete" && kind === "Trial";
-  const internal = { [FAILURE_FIELD[kind]]: failure, ...(hadRoom && { diskFull: undefined }) };
+  const canceled = object.status?.internal?.canceledBackups;
+  const canceledBackups =
+    { Complete: undefined, Canceled: (canceled ?? 0) + 1, Failed: canceled }[ended.phase];
+  const internal = {
+    [FAILURE_FIELD[kind]]: failure,
+    ...(hadRoom && { diskFull: undefined }),
+    ...(kind === "ScheduledBackup" && { canceledBackups }),
+  };
   const change = { scheduledTransfer: undefined, internal };
   precondition("resourceExists", await new StatusWriter(run).patch(object, change));
   if (ended.phase === "Failed") emitResult(run, ended);

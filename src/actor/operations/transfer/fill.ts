@@ -4,6 +4,8 @@
  * @module
  */
 import { isScheduled, type OpenTransfer } from "../../../api/transfer.ts";
+import type { JobState } from "../../../kube/jobs_port.ts";
+import { UNANALYZED } from "../../../providers/capabilities/transfers.ts";
 import { ProviderError } from "../../../providers/provider.ts";
 import { formatDuration } from "../../../util/format_duration.ts";
 import { JOB_START_MS, phaseTime, stopsWriters } from "../../../resource/model/transfer.ts";
@@ -35,6 +37,7 @@ export async function watchJob(run: OperationRun): Promise<void> {
         "The Job was deleted, or was lost in a restart",
       );
     case "Failed":
+      if (job.gaveWay) return await giveWay(run, transfer);
       // A dump that cannot be loaded is the very result that a trial looks for.
       if (transfer.kind === "Trial" && job.isBadData) {
         return void await advance(run, transfer, { phase: "Committing" });
@@ -49,9 +52,10 @@ export async function watchJob(run: OperationRun): Promise<void> {
       return void await advance(run, transfer, {
         phase: "Committing",
         dataTime: transfer.dataTime ?? snapshotTime(run, transfer, job.message),
+        notices: [...resultNotices(job), ...transfer.notices ?? []],
       });
     case "Pending":
-      return isStarting ? await awaitStart(run, transfer, job.message) : await reportProgress(run, transfer);
+      return isStarting ? await awaitStart(run, transfer, job) : await reportProgress(run, transfer);
     case "Running":
       if (!isStarting) return await reportProgress(run, transfer);
       return void await advance(run, transfer, {
@@ -60,13 +64,29 @@ export async function watchJob(run: OperationRun): Promise<void> {
   }
 }
 
+async function giveWay(run: OperationRun, transfer: OpenTransfer): Promise<void> {
+  run.stores.backoff.noteGivingWay(run.env.clock.monotonic());
+  const message = "The dump gave way to sessions that waited for its locks.";
+  await advance(run, transfer, { phase: "Aborting", next: "Canceled", message });
+}
+
+function resultNotices({ message = "" }: JobState): string[] {
+  if (!message.split("\n").includes(UNANALYZED)) return [];
+  return [
+    "Collecting the statistics failed or took over a minute, so queries can be slow until autovacuum has done it. " +
+    "To do it now, run this as the database's main user: ANALYZE;",
+  ];
+}
+
 async function awaitStart(
   run: OperationRun,
   transfer: OpenTransfer,
-  message: string | undefined,
+  { message, isBlocked }: JobState,
 ): Promise<void> {
   if (Math.abs(run.env.clock.now() - phaseTime(transfer)) <= JOB_START_MS) {
-    await advance(run, transfer, { phase: "Starting", message });
+    // Nobody follows the steps of scheduled work, so its message is only ever an obstacle, which `BackedUp` reports.
+    const isShown = isBlocked || !isScheduled(transfer.kind);
+    await advance(run, transfer, { phase: "Starting", message: isShown ? message : undefined });
     if (run.ctx.cache.invalid) await readUnlessLost(run);
     return;
   }

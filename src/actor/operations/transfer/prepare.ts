@@ -7,7 +7,7 @@ import { isBackup, type OpenTransfer } from "../../../api/transfer.ts";
 import { newBackupId } from "../../../backups/layout.ts";
 import { ProviderError, type TemporaryLogin } from "../../../providers/provider.ts";
 import { incarnationOf } from "../../../resource/model/resource.ts";
-import { JOB_DEADLINE_MS, jobDeadlineMs, requestOf } from "../../../resource/model/transfer.ts";
+import { JOB_DEADLINE_MS, jobDeadlineMs, requestOf, stopsWriters } from "../../../resource/model/transfer.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { interruptionOf, transferOf } from "../../../resource/queries/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
@@ -45,6 +45,7 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
         name: jobName(transfer),
         resource: keyOf(ctx.object),
         deadlineSeconds: jobDeadlineMs(transfer.kind, prepared.sourceBytes) / 1_000,
+        waitsWhenReady: stopsWriters(transfer.kind),
         streamerEnv: prepared.streamerEnv,
       };
       await jobsOf(run).start({ ...prepared.program, ...job }, { signal });
@@ -123,7 +124,7 @@ async function openEnds(run: OperationRun, ends: Ends, transfer: OpenTransfer) {
     (on) => on.target((target, o) => target.prepare(details, newLogin(), o)),
   );
   const streamerEnv = isBackup(transfer.kind)
-    ? await beginBackup(run, transfer, prepared.description, bytes)
+    ? await beginBackup(run, transfer, prepared, bytes)
     : ends.backup?.streamerEnv;
   return { ...prepared, streamerEnv, sourceBytes: bytes };
 }

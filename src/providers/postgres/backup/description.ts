@@ -94,6 +94,7 @@ const schema = z.object({
     policies: mentions,
     publications: list(z.object({ name, all: z.boolean(), schemas: list(name) }), 100),
   }),
+  privileged: list(text, 4),
   types: list(text, 3),
   users: list(text, 100),
   settings: z.object({

@@ -3,23 +3,27 @@
  *
  * @module
  */
+import type { LoadObstacle } from "../../capabilities/transfers.ts";
 import type { Source, TransferRef } from "../../provider.ts";
 import type { Description } from "../dump/description.ts";
+import { listed } from "../dump/fidelity.ts";
 import { type Connection, STREAM } from "../dump/program.ts";
 import { type Blueprint, readBlueprint } from "../move/source.ts";
-import { restoreWarnings } from "../transfer/checks.ts";
+import { grantRole } from "../statements.ts";
+import { cannotRestore } from "../transfer/checks.ts";
+import { knownExtensionProblem } from "../transfer/extensions.ts";
 import { closeSource, type OpenedDatabase } from "../transfer/source.ts";
 import { requireState, type Step, type Steps } from "../transfer/step.ts";
 import { admit } from "../transfer/temporary_login.ts";
 import { regainRoles } from "../users/altered_users.ts";
-import { requireConfinedIfNew } from "../users/users.ts";
+import { copyLoginName, ownRoles, requireConfinedIfNew, usersWithObjects } from "../users/users.ts";
 import { parseDescription } from "./description.ts";
 
 /** A database that has a temporary login for its backup. */
 export interface OpenedForBackup {
   readonly description: Blueprint;
   readonly connection: Connection;
-  readonly restoreWarnings: readonly string[];
+  readonly obstacle: LoadObstacle | undefined;
 }
 
 /** Returns the source that reads the resource's own database, whoever else uses that. */
@@ -33,7 +37,7 @@ export function ownDatabase(
     await regainRoles(session, found);
     await requireConfinedIfNew(session, found);
     // A description that a restore would refuse must fail the backup instead.
-    const description = parseDescription(await readBlueprint(session, found, "restored database"));
+    const description = parseDescription(await readBlueprint(session, found, "backup"));
     return { found, description };
   };
   return {
@@ -47,11 +51,12 @@ export function ownDatabase(
         await closeSource(step, owner);
         const { found, description } = await inspect(step);
         const { contents, forcing } = description;
-        const { template } = step.server.parameters;
+        const grants = usersWithObjects(found, await ownRoles(step.session, found.key))
+          .map((user) => grantRole(user, copyLoginName(found.key, owner)));
         const details = {
           description,
-          restoreWarnings: await restoreWarnings(step.session, found, contents, template),
-          connection: await admit(step, found, owner, { ...login, forcing }),
+          obstacle: await obstacleOf(step, description),
+          connection: await admit(step, found, owner, { ...login, forcing }, ...grants),
         };
         return { bytes: contents.bytes, details };
       }),
@@ -59,12 +64,27 @@ export function ownDatabase(
   };
 }
 
+async function obstacleOf(step: Step, description: Description): Promise<LoadObstacle | undefined> {
+  if (description.privileged.length > 0) {
+    return { message: loadByHand(description), needsAdministrator: true };
+  }
+  const message = await knownExtensionProblem(step, description);
+  return message === undefined ? undefined : { message, needsAdministrator: false };
+}
+
+function loadByHand({ privileged }: Description): string {
+  return `Only an administrator can create ${listed(privileged)}. To get the data back, ask one to follow ` +
+    "docs/tasks/administrator/set-up-backups.md#restore-without-the-operator.";
+}
+
 /** Implements `Transfers.backupSource`. */
 export function backupSource(description: unknown): Source<Description, OpenedDatabase> {
   const open = () =>
-    Promise.resolve(description).then(parseDescription).then((described) => ({
-      bytes: described.contents.bytes,
-      details: { ...described, backup: true, connection: STREAM, restoreWarnings: [] } as const,
-    }));
+    Promise.try(() => {
+      const described = parseDescription(description);
+      if (described.privileged.length > 0) throw cannotRestore(loadByHand(described));
+      const details = { ...described, backup: true, connection: STREAM, restoreWarnings: [] } as const;
+      return { bytes: described.contents.bytes, details };
+    });
   return { describe: open, open, close: () => Promise.resolve() };
 }

@@ -9,6 +9,7 @@ import { newSiblingName } from "../catalog/siblings.ts";
 import { backupProgram, copyProgram } from "../dump/program.ts";
 import { grantConnect } from "../statements.ts";
 import { requireLoadable } from "../transfer/checks.ts";
+import { templateChecksum } from "../transfer/extensions.ts";
 import type { OpenedDatabase } from "../transfer/source.ts";
 import { makeStaging, removeStaging } from "../transfer/staging.ts";
 import { requireState, type Step, type Steps } from "../transfer/step.ts";
@@ -27,16 +28,22 @@ const UNRECORDED: Omit<Target, "prepare" | "discard"> = {
 };
 
 /** Returns the target of a backup. */
-export function backupTarget({ read }: Steps, { target: id }: TransferRef): Target<unknown, OpenedForBackup> {
+export function backupTarget(
+  { read }: Steps,
+  { target: id, givesWay }: TransferRef,
+): Target<unknown, OpenedForBackup> {
   return {
     ...UNRECORDED,
-    prepare: ({ description, connection: source, restoreWarnings }, _, options) =>
+    prepare: ({ description, connection: source, obstacle }, _, options) =>
       read(id, options, ({ server }) => {
         const { contents: { encoding }, forcing, notices, loadNotices } = description;
+        const warnings = obstacle ? [`The operator cannot load this backup. ${obstacle.message}`] : [];
         return Promise.resolve({
-          program: backupProgram({ source, encoding, forcing }, server.parameters.copyImage),
+          program: backupProgram({ source, encoding, forcing, givesWay }, server.parameters.copyImage),
           description,
-          notices: [...notices, ...loadNotices, ...restoreWarnings],
+          obstacle,
+          prerequisites: templateChecksum(description.contents, server.parameters.template),
+          notices: [...warnings, ...notices, ...loadNotices],
         });
       }),
     discard: () => Promise.resolve(),

@@ -19,7 +19,7 @@ import { cannotCopy, compare, contentsOf, wantsTemplate } from "../dump/fidelity
 import { copyProgram } from "../dump/program.ts";
 import { setSettings, trySettings } from "../dump/settings.ts";
 import { completeSteps } from "../lifecycle/create.ts";
-import { installExtensions } from "../lifecycle/extensions.ts";
+import { readExtensions } from "../lifecycle/extensions.ts";
 import { copyLoginName, ownRoles } from "../users/users.ts";
 import { drop } from "../lifecycle/drop.ts";
 import {
@@ -186,7 +186,7 @@ async function commit({ session, read }: Step, { owner, attempt }: TransferRef):
   found = await read();
   await resetAccess(session, found);
   await revokeGrants(session, found, record.copy.sameNamespace === true);
-  const extensions = await installExtensions(session, found, []);
+  const extensions = await visit(session, found, readExtensions);
   const [stamp, stamping] = raiseStamp(found, STEP.newOwner);
   const [next, grants] = admitRoles(
     found,

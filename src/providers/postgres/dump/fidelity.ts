@@ -10,13 +10,14 @@ import { printable } from "../../classify.ts";
 import { type Differences, ProviderError } from "../../provider.ts";
 import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
+import { MAX_ADVICE } from "../errors.ts";
 import { GRANTS } from "./grants.ts";
 import type { Session } from "../session.ts";
 import { identifier } from "../statements.ts";
 
 /** Returns the error for a copy that cannot be made. */
 export function cannotCopy(why: string): ProviderError {
-  return new ProviderError("rejected", why, { code: "CannotCopy" });
+  return new ProviderError("rejected", why, { code: "CannotCopy", maxLength: MAX_ADVICE });
 }
 
 /** SQL that is true for an object that `pg_dump` dumps itself, and not as part of an extension or another object. */
@@ -27,21 +28,40 @@ export const dumped = (catalog: string) =>
 const RELATIONS = `pg_class o WHERE ${dumped("pg_class")} AND relpersistence <> 't'`;
 const DATABASE = "(SELECT oid FROM pg_database WHERE datname = current_database())";
 
+/** What a dump is for. A `copy`, which includes a move, is loaded at once. A `backup` recurs, and nobody attends it. */
+export type Purpose = "copy" | "backup";
+
 /** What a notice calls the target. */
 export type Noun = "copy" | "restored database" | "moved database";
 
 /** A query for the names of objects, and the text about the first few of them. */
 type Finding = readonly [query: string, describe: (names: string, noun: Noun) => string];
 
+/** An administrator runs this in a tenant's database, so no name in it may resolve to one of the tenant's objects. */
+const GRANT_READING =
+  "DO $$DECLARE t pg_catalog.regclass; s pg_catalog.regnamespace; BEGIN SET LOCAL search_path=''; " +
+  "FOR t, s IN SELECT c.oid, relnamespace FROM pg_class c, pg_database WHERE datname = current_database() " +
+  "AND c.oid >= 16384 AND relkind IN ('r','p','S') AND relpersistence <> 't' " +
+  "AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e') " +
+  "AND NOT (has_table_privilege(datdba, c.oid, 'SELECT') AND has_schema_privilege(datdba, relnamespace, 'USAGE')) " +
+  "LOOP EXECUTE format('GRANT USAGE ON SCHEMA %s TO %3$s; GRANT SELECT ON %2$s TO %3$s', s, t, 'pg_database_owner'); " +
+  "END LOOP; END$$";
+
+/** What prevents a complete dump. */
 const REFUSALS: readonly Finding[] = [[
   `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
     AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))`,
-  (names) => `The source's owner cannot read ${names}. Make it their owner, or grant it SELECT and USAGE.`,
+  (names) =>
+    `The source's owner cannot read ${
+      printable(names, 150)
+    }. A dump needs all tables, also those that are created later. ` +
+    askToRun(GRANT_READING, "in that database, if its owner may read them"),
 ], [
   "SELECT oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT 1 " +
   "FROM aclexplode(lomacl) WHERE privilege_type = 'SELECT' AND (grantee = 0 OR pg_has_role(grantee, 'USAGE')))",
   (names) =>
-    `The source's owner cannot read the large objects ${names}. Run this as the user that created them: ` +
+    `The source's owner cannot read the large objects ${names}. Create new ones as the main user. ` +
+    "Run this as the user that created them: " +
     "DO $$ DECLARE id oid; BEGIN FOR id IN SELECT oid FROM pg_largeobject_metadata WHERE pg_has_role(lomowner, 'USAGE') " +
     "LOOP EXECUTE format('GRANT SELECT ON LARGE OBJECT %s TO pg_database_owner', id); END LOOP; END $$;",
 ], [
@@ -60,14 +80,23 @@ const REFUSALS: readonly Finding[] = [[
   WHERE d.deptype = 'e' AND s.deptype = 'o' AND dbid = ${DATABASE} AND trusted AND superuser AND pg_has_role(s.refobjid, 'USAGE')`,
   (names) =>
     `A dump omits what was added to an extension: ${names}. Detach that with ALTER EXTENSION … DROP.`,
-], [
-  `SELECT oid::regproc::text FROM pg_proc o WHERE ${dumped("pg_proc")} AND prokind <> 'a'
-    AND prolang IN (SELECT oid FROM pg_language WHERE NOT lanpltrusted)
-  UNION ALL SELECT srvname::text FROM pg_foreign_server o WHERE ${dumped("pg_foreign_server")}`,
-  (names) =>
-    `Only an administrator can create the functions or foreign servers ${names}. ` +
-    "Drop them, or ask an administrator to copy the database.",
 ]];
+
+/** Selects the objects that the owner can dump, but not create. */
+const PRIVILEGED = [
+  `SELECT tableoid, oid FROM pg_proc o WHERE ${dumped("pg_proc")} AND prokind <> 'a'
+    AND (proleakproof OR prolang IN (SELECT oid FROM pg_language WHERE NOT lanpltrusted))`,
+  ...["pg_foreign_server", "pg_foreign_data_wrapper", "pg_opfamily", "pg_ts_parser", "pg_ts_template"]
+    .map((catalog) => `SELECT tableoid, oid FROM ${catalog} o WHERE ${dumped(catalog)}`),
+].join(" UNION ALL ");
+
+/** Names the first few objects of the session's database that only an administrator can create. */
+export async function privilegedObjects(inner: Session): Promise<string[]> {
+  const rows = await inner.query<{ name: string }>(
+    `SELECT left(pg_describe_object(catalog, id, 0), 200) AS name FROM (${PRIVILEGED}) q (catalog, id) LIMIT 4`,
+  );
+  return rows.map(({ name }) => name);
+}
 
 /** $1 lists the roles that the operator manages for the source. The copy gets its own. */
 const NOTICES: readonly Finding[] = [[
@@ -89,6 +118,11 @@ const NOTICES: readonly Finding[] = [[
     UNION SELECT proowner FROM pg_proc o WHERE ${dumped("pg_proc")}) o (owner)
   WHERE pg_get_userbyid(owner) <> ALL($1::text[])`,
   (names, noun) => `The objects of the roles ${names} belong to the database's owner in the ${noun}.`,
+], [
+  `SELECT DISTINCT lomowner::regrole FROM pg_largeobject_metadata
+    WHERE lomowner <> (SELECT datdba FROM pg_database WHERE oid = ${DATABASE})`,
+  (names, noun) =>
+    `The large objects of ${names} belong to the database's owner in the ${noun}, so only the owner can delete them.`,
 ], [
   `SELECT 'subscription ' || subname FROM pg_subscription WHERE subdbid = ${DATABASE}
   UNION ALL SELECT 'event trigger ' || evtname FROM pg_event_trigger o WHERE ${dumped("pg_event_trigger")}
@@ -178,7 +212,7 @@ export async function contentsOf(inner: Session): Promise<Contents> {
 }
 
 /**
- * Returns what every copy of the session's database lacks. Throws `rejected` if it cannot be copied.
+ * Returns what every copy of the session's database lacks. Throws `rejected` if it cannot be dumped.
  *
  * @param roles The database's owner, and then its other roles.
  */
@@ -225,7 +259,7 @@ export function wantsTemplate(source: Contents, target: Contents): boolean {
 }
 
 /** Returns the statements that install the missing extensions, each after those that it requires. */
-function installStatements(source: Contents, target: Contents): string[] {
+export function installStatements(source: Contents, target: Contents): string[] {
   const statements = new Set<string>();
   const visited = new Set<string>(); // A backup's description could have a cycle.
   const install = ({ name, schema, requires }: Extension) => {
@@ -239,10 +273,19 @@ function installStatements(source: Contents, target: Contents): string[] {
     }
     // Not every extension can be moved to another schema.
     if (present !== undefined) statements.add(`DROP EXTENSION IF EXISTS ${identifier(name)} CASCADE`);
-    statements.add(`CREATE EXTENSION ${identifier(name)} SCHEMA ${quoted}`);
+    statements.add(`CREATE EXTENSION IF NOT EXISTS ${identifier(name)} SCHEMA ${quoted}`);
   };
   missingExtensions(source, target).forEach(install);
   return [...statements];
+}
+
+/** Returns the message for as many statements as fit into a refusal. The next attempt asks for the others. */
+export function withWholeStatements(
+  statements: readonly string[],
+  describe: (statements: readonly string[]) => string,
+): string {
+  const messages = statements.map((_, n) => describe(statements.slice(0, n + 1)));
+  return messages.findLast((text) => text.length <= MAX_ADVICE) ?? messages[0]!;
 }
 
 /** Returns how to restore a source into the empty target. Throws `rejected` if the target cannot hold it. */
@@ -254,17 +297,21 @@ export function compare(
 ): { readonly skip: readonly string[] } & Differences {
   const create = installStatements(source, target);
   if (create.length > 0) {
-    const messages = create.map((_, n) =>
-      "The owner cannot install the source's extensions. " +
-      "With them in the class's template, copies and restores need no administrator. " +
-      askToRun(create.slice(0, n + 1).join("; "), `in database ${database}`)
+    throw cannotCopy(
+      withWholeStatements(create, (statements) =>
+        "The owner cannot install the source's extensions. " +
+        "With them in the class's template, copies and restores need no administrator. " +
+        askToRun(statements.join("; "), `in database ${database}`)),
     );
-    // An error cuts a long message. The next attempt asks for the statements that do not fit.
-    throw cannotCopy(messages.findLast((text) => cannotCopy(text).message === text) ?? messages[0]!);
   }
   const skip: string[] = [];
   const notices = (["encoding", "locale"] as const).filter((key) => source[key] !== target[key])
     .map((key) => `The ${noun} has the ${key} ${target[key]}, and its source has ${source[key]}.`);
+  const gained = target.extensions.map(({ name }) => name)
+    .filter((name) => !source.extensions.some((each) => each.name === name));
+  if (gained.length > 0) {
+    notices.push(`The ${noun} gains the extensions ${gained.join(", ")} from its template.`);
+  }
   const omitted = omittedExtensions(source, target);
   skip.push(...omitted.flatMap(({ name }) => [`EXTENSION - ${name}`, `COMMENT - EXTENSION ${name}`]));
   notices.push(

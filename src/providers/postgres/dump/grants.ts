@@ -10,7 +10,8 @@ const DATABASE_OWNER = "(SELECT datdba FROM pg_database WHERE datname = current_
 
 /**
  * Selects everything that can have privileges, with the parts of its `GRANT` statement. `defaults` are the
- * privileges of `PUBLIC` that nobody had to grant.
+ * privileges of `PUBLIC` that nobody had to grant. Any user can create a large object, which the target gives to its
+ * owner, so the creator's own privileges count as a grant.
  */
 const OBJECTS = `(SELECT *,
   encode(sha256(convert_to(regexp_replace(prefix || name || col, '"([a-z_]+)"', E'\\\\1', 'g'), 'UTF8')), 'hex') AS key FROM (
@@ -29,7 +30,8 @@ const OBJECTS = `(SELECT *,
     WHERE oid >= 16384
   UNION ALL SELECT '', 'TYPE ' || oid::regtype, '', typowner, typacl, '{USAGE}', tableoid, oid FROM pg_type
     WHERE oid >= 16384
-  UNION ALL SELECT '', 'LARGE OBJECT ' || oid, '', lomowner, lomacl, '{}', tableoid, oid FROM pg_largeobject_metadata
+  UNION ALL SELECT '', 'LARGE OBJECT ' || oid, '', ${DATABASE_OWNER}, coalesce(lomacl, acldefault('L', lomowner)),
+    '{}', tableoid, oid FROM pg_largeobject_metadata
   UNION ALL SELECT format('ALTER DEFAULT PRIVILEGES %s ', 'IN SCHEMA ' || nullif(scope, 0)::regnamespace), kind, '',
     ${DATABASE_OWNER}, defaclacl,
     CASE WHEN scope = 0 AND code IN ('f', 'T') THEN '{EXECUTE, USAGE}'::text[] ELSE '{}' END, 0, 0

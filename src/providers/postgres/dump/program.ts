@@ -10,6 +10,7 @@
 import { rootCertificates } from "node:tls";
 import type { TrialKind } from "../../../api/backups.ts";
 import type { ServerAddress } from "../../../api/server_list.ts";
+import { UNANALYZED } from "../../capabilities/transfers.ts";
 import type { LoginCredentials, TransferProgram } from "../../provider.ts";
 import { effectiveMode, isVerified } from "../../sql/tls.ts";
 import { identifier } from "../statements.ts";
@@ -50,6 +51,8 @@ export function routeTo(address: ServerAddress): Pick<Connection, "host" | "port
 /** With these, both ends of a connection give up on a silent peer after a minute. */
 const KEEPALIVES = ["keepalives_idle=10", "keepalives_interval=10", "keepalives_count=5"];
 const TCP_TIMEOUT = "tcp_user_timeout=60000";
+/** While its bucket is down, a backup stops reading, and Linux counts that as silence. */
+const BACKUP_TCP_TIMEOUT = "tcp_user_timeout=300000";
 
 /** These override `ALTER DATABASE … SET` and `ALTER ROLE … SET`. `pg_dump` sets the output formats itself. */
 const SETTINGS = [
@@ -70,19 +73,32 @@ const SETTINGS = [
   "lc_monetary=C", // The text of a money value depends on it.
 ];
 
-/** Runs on the source for as long as the dump has a session, so it also works if the pod is cut off or frozen. */
-const WATCHDOG = `DO $$ DECLARE dump int[]; BEGIN LOOP
+/**
+ * Runs on the source for as long as the dump has a session, so it also works if the pod is cut off or frozen.
+ *
+ * A migration with a short `lock_timeout` never waits for long, but tries again. With `givesWay`, the watchdog
+ * therefore ends the dump during the second wait that it sees, and prints `gave_way`.
+ */
+const watchdog = (givesWay: boolean) =>
+  `SET copy.outcome = '';
+DO $$ DECLARE dump int[]; waits timestamptz[]; first_wait timestamptz; BEGIN LOOP
   PERFORM pg_stat_clear_snapshot();
   dump := array(SELECT pid FROM pg_stat_activity WHERE usename = session_user AND application_name = 'pg_dump');
   EXIT WHEN dump = '{}';
-  IF EXISTS (SELECT 1 FROM pg_locks WHERE CASE WHEN waitstart < clock_timestamp() - interval '${BLOCKING_SECONDS} s'
-      THEN pg_blocking_pids(pid) && dump END) THEN
+  waits := array(SELECT waitstart FROM pg_locks
+    WHERE CASE WHEN waitstart IS NOT NULL THEN pg_blocking_pids(pid) && dump END);
+  first_wait := coalesce(first_wait, waits[1]);
+  IF ${givesWay} AND first_wait <> ANY(waits) THEN
+    PERFORM pg_terminate_backend(pid), set_config('copy.outcome', 'gave_way', false) FROM unnest(dump) pid;
+    EXIT;
+  ELSIF clock_timestamp() - interval '${BLOCKING_SECONDS} s' > ANY(waits) THEN
     PERFORM pg_terminate_backend(pid) FROM unnest(dump) pid;
     RAISE 'The dump was ended because it blocked another session of the source for ${BLOCKING_SECONDS} seconds. '
       'Run migrations and other statements that lock whole tables at another time, or replace TRUNCATE with DELETE.';
   END IF;
-  PERFORM pg_sleep(0.25);
-END LOOP; END $$`;
+  PERFORM pg_sleep(0.1);
+END LOOP; END $$;
+SHOW copy.outcome`;
 
 /**
  * Input for a `psql` that has logged in to the source. Each try is a transaction of its own, so it sees the current
@@ -129,16 +145,29 @@ await_start() {
 # The list is taken on both sides of the dump's snapshot, so that it covers what a migration adds or drops meanwhile.
 inspect() { sql SOURCE -v ON_ERROR_STOP=1 -c "$CHECK_SOURCE" -c "$LIST_KEYS" >> keys 2> dump.log; }
 
+gave_way() { grep -qs gave_way watchdog.out; }
+
+# pg_dump checks its options before it connects. Each version takes a bare number as the level of gzip.
+compression() {
+  [ $MODE = backup ] || { echo 0; return; }
+  case $([ "$MAY_USE_ZSTD" = true ] && pg_dump --format=custom --compress=zstd:1 --host=/no-server 2>&1) in
+    */no-server*) echo zstd:1;;
+    *) echo 1;;
+  esac
+}
+# pg_restore only warns of this until it needs the rows.
+lacks_compression() { grep -aqE '^pg_restore: (warning: archive is compressed|error: cannot restore from compressed)' restore.log; }
+
 dump() {
   use SOURCE
   inspect || return
   # pg_dump takes its snapshot as soon as it has connected, before it waits for any lock.
   echo "\${EPOCHREALTIME:-$(date +%s)}" > outcome
-  pg_dump "$link" --no-password --format=custom --compress=$COMPRESSION --encoding="$ENCODING" --lock-wait-timeout=30s \\
+  pg_dump "$link" --no-password --format=custom --compress=$(compression) --encoding="$ENCODING" --lock-wait-timeout=30s \\
     --no-acl --no-subscriptions --no-security-labels 2> dump.log &
   pid=$!
   while kill -0 $pid 2> /dev/null; do
-    sql SOURCE -v VERBOSITY=terse -c "$WATCHDOG" > /dev/null 2> watchdog.log ||
+    sql SOURCE -v VERBOSITY=terse -c "$WATCHDOG" > watchdog.out 2> watchdog.log && ! gave_way ||
       { kill $pid 2> /dev/null; return 1; }
     sleep 0.1
   done
@@ -150,7 +179,7 @@ restore() {
   use TARGET
   # Read the table of contents from the start of the stream. tee saves each block before it passes it on.
   tee /dev/fd/3 3>&1 > start 2> /dev/null | pg_restore --list > contents
-  ended pg_restore "\${PIPESTATUS[1]}" && grep -avE "$SKIP" contents > wanted || return
+  ended pg_restore "\${PIPESTATUS[1]}" && ! lacks_compression && grep -avE "$SKIP" contents > wanted || return
   # A single transaction would lock every table and index, and could fill the lock table that all tenants share.
   pg_restore "$link" --no-password --role="$OWNER" --use-list=wanted --no-owner --no-acl --no-tablespaces \\
     $SCHEMA_ONLY --exit-on-error < <(cat start - 2> /dev/null)
@@ -169,7 +198,9 @@ complete_target() {
   finish 2> restore.log || return
   # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
   [ -z "$ANALYZE" ] || sql TARGET -c 'SET statement_timeout = 60000' -c "$ANALYZE"
-  [ $? -le 1 ] && is_sealed && return
+  analyzed=$?
+  [ $analyzed = 0 ] || printf '\\n%s\\n' ${UNANALYZED} >> outcome
+  [ $analyzed -le 1 ] && is_sealed && return
   echo "ERROR: The access to the new database changed or was lost during the restore." \\
     "Remove any code from the source that alters roles or the database." | cat - seal.log > restore.log
   return 1
@@ -192,7 +223,12 @@ if grep -aq '^pg_restore: error.* does not exist' restore.log && grep -aq '^CONT
   cause="$cause In the source, run this with that function's name: ALTER FUNCTION name SET search_path FROM CURRENT;"
 fi
 code=1
-if streamer_failed; then
+if gave_way; then
+  code=69 # EX_UNAVAILABLE
+elif lacks_compression; then
+  cause="This pg_restore was built without the backup's compression. Ask an administrator for client programs with zstd"
+  cause="$cause and gzip, such as those of the official image."
+elif streamer_failed; then
   code=75 cause="The program that reaches the bucket ended early or did not start." # EX_TEMPFAIL
 elif filled_disk; then
   code=74 # EX_IOERR
@@ -230,7 +266,11 @@ export interface CopyPlan {
   } | undefined;
 }
 
-type DumpPlan = Pick<CopyPlan, "encoding" | "forcing" | "mayStart"> & { readonly source: Connection };
+type DumpPlan = Pick<CopyPlan, "encoding" | "forcing" | "mayStart"> & {
+  readonly source: Connection;
+  /** See {@linkcode watchdog}. */
+  readonly givesWay?: boolean | undefined;
+};
 
 const COMMAND = ["bash", "-c", SCRIPT];
 
@@ -239,23 +279,32 @@ export function copyProgram(plan: CopyPlan, image?: string): TransferProgram {
   const { source, target: { major } } = plan;
   const input: Record<string, string> = source === STREAM
     ? { MODE: "load" }
-    : { MODE: "copy", COMPRESSION: "0", ...dumpVariables({ ...plan, source }) };
+    : { MODE: "copy", ...dumpVariables({ ...plan, source }) };
   return { major, image, command: COMMAND, env: { ...input, ...loadVariables(plan) } };
 }
 
-/** Returns the program that gives a dump to the streamer. It uses gzip, which every `pg_restore` can read. */
+/** Returns the program that gives a dump to the streamer. It uses zstd where it can, and otherwise gzip. */
 export function backupProgram(plan: DumpPlan, image?: string): TransferProgram {
-  const env = { MODE: "backup", COMPRESSION: "1", HAS_DATA, ...dumpVariables(plan) };
+  const dump = dumpVariables(plan);
+  const env = {
+    ...dump,
+    MODE: "backup",
+    HAS_DATA,
+    MAY_USE_ZSTD: String(plan.source.major >= 16),
+    SOURCE_OPTIONS: `${dump.SOURCE_OPTIONS} -c ${BACKUP_TCP_TIMEOUT}`,
+  };
   return { major: plan.source.major, image, command: COMMAND, env };
 }
 
-function dumpVariables({ source, encoding, forcing, mayStart = "" }: DumpPlan): Record<string, string> {
+function dumpVariables(
+  { source, encoding, forcing, mayStart = "", givesWay = false }: DumpPlan,
+): Record<string, string> {
   return {
     ...variables("SOURCE", source),
     ENCODING: encoding,
     MAY_START: mayStart,
     AWAIT_START,
-    WATCHDOG,
+    WATCHDOG: watchdog(givesWay),
     CHECK_SOURCE: REQUIRE_SAFE_BYPASS,
     LIST_KEYS: [LIST_REVOKES, LIST_GRANTS, ...(forcing === "none" ? [] : [LIST_VIEWS])].join(" UNION ALL "),
   };

@@ -14,7 +14,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
 import { identifier, literal } from "../statements.ts";
-import { cannotCopy, dumped, listed } from "./fidelity.ts";
+import { cannotCopy, dumped, listed, type Purpose, withWholeStatements } from "./fidelity.ts";
 
 /** Marks a table whose forcing is suspended. A policy without an expression has no effect, and a dump carries it. */
 const MARK = "edb_force";
@@ -74,44 +74,61 @@ export async function checkRowSecurity(
   session: Session,
   inner: Session,
   found: CatalogEntry,
+  purpose: Purpose,
 ): Promise<{ forcing: Forcing; notices: string[] }> {
   const findings = (await inner.query<Findings>(FINDINGS))[0]!;
   const { others, forced, suspended } = findings;
   if (others.length > 0) {
-    throw cannotCopy(
-      `Row-level security hides rows of ${
-        listed(others)
-      } from the source's owner, because another role owns ` +
-        "that. If the source's owner may see all rows, ask an administrator to make it the owner.",
-    );
+    const cause = `Row-level security hides rows of ${listed(others)} from the source's owner, ` +
+      "because another role owns that. ";
+    const how = "in that database, if its owner may see and change all rows";
+    throw cannotCopy(withWholeStatements(
+      others.map((table) => `ALTER TABLE ${printable(table, 1_024)} OWNER TO ${identifier(found.owner)}`),
+      (statements) => cause + askToRun(statements.join("; "), how),
+    ));
   }
   const notices = suspended.length === 0 ? [] : [
     "Forced row-level security is suspended in the source, and the target gets it back. If the source stays in use, " +
     `run this afterward as the owner of ${printable(found.name, 63)}: ${FORCE_AGAIN};`,
   ];
   if (forced.length === 0) return { forcing: suspended.length > 0 ? "suspended" : "none", notices };
-  await requireBypass(session, found, findings);
+  await requireBypass(session, found, findings, purpose);
   return { forcing: "forced", notices };
 }
 
 /** Throws `rejected` unless the operator can safely give `BYPASSRLS` to a login. */
-async function requireBypass(session: Session, found: CatalogEntry, { forced, hazards }: Findings) {
+async function requireBypass(
+  session: Session,
+  found: CatalogEntry,
+  { forced, hazards }: Findings,
+  purpose: Purpose,
+) {
   const { row, database } = found;
   const name = printable(found.name, 63);
-  // The owner cannot connect to what a move has left behind. With the longest names, this just fits into an error.
-  const fix = isLeftBehind(database)
+  // The owner cannot connect to what a move has left behind.
+  const suspension = isLeftBehind(database)
     ? `The forcing must be suspended, and the target gets it back. ${
       askToRun(SUSPEND, `in database ${name}`)
     }`
     : "Stop the applications that rely on the forcing. The target gets it back. " +
       `As the owner of ${name}, suspend it: ${SUSPEND};`;
-  const askToSuspend = (cause: string) => cannotCopy(`${cause} ${fix}`);
+  // For backups, the forcing would have to stay suspended, and the application would see the hidden rows.
+  const refusal = (cause: string, lastingFix: string) =>
+    cannotCopy(`${cause} ${purpose === "backup" ? lastingFix : suspension}`);
   const { major } = versionOf(row.version);
   if (major < 16) {
     const table = printable(forced[0]!, 30);
-    throw askToSuspend(`PostgreSQL ${major} cannot dump ${table}, which forces row-level security.`);
+    throw refusal(
+      `PostgreSQL ${major} cannot dump ${table}, which forces row-level security.`,
+      "Ask an administrator to move the database to version 16 or later.",
+    );
   }
-  if (hazards.length > 0) throw askToSuspend(unsafeBecause(printable(hazards[0]!, 34)));
+  if (hazards.length > 0) {
+    throw refusal(
+      unsafeBecause(printable(hazards[0]!, 34)),
+      "Unless an administrator can remove that, only a backup of the whole server covers this database.",
+    );
+  }
   if ((await bypassingRoles(session, [row.operator])).length > 0) return;
   throw cannotCopy(
     `Row-level security is forced on ${listed(forced)}, so the dump's temporary login needs BYPASSRLS. ` +

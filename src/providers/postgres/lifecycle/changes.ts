@@ -112,7 +112,10 @@ export function update(
     if (setsLimit || extensions !== undefined) await regainRoles(session, found);
     if (extensions !== undefined) {
       await requireConfined(session, found);
-      record = { ...record, extensions: await installExtensions(session, found, extensions) };
+      record = {
+        ...record,
+        extensions: await installExtensions(session, found, extensions, server.parameters),
+      };
     }
     record = await limitLogins(session, found, record, request).catch(change.explain);
     return await change.commit(record);

@@ -176,7 +176,8 @@ export async function completeSteps(
     const found = await read();
     if (found?.exists !== true) return;
     try {
-      record = { ...record, extensions: await installExtensions(session, found, record.pendingExtensions) };
+      const extensions = await installExtensions(session, found, record.pendingExtensions, server.parameters);
+      record = { ...record, extensions };
     } catch (error) {
       if (error instanceof NeedsSuperuser) obstacle = error.message;
       // Another refusal does not fail the create, because the database is usable. The operator later

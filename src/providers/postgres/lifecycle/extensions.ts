@@ -9,9 +9,10 @@
  */
 import { printable } from "../../classify.ts";
 import { ProviderError } from "../../provider.ts";
-import { askToRun } from "../../sql/servers.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
-import { ignoreTenantError } from "../errors.ts";
+import { askForTemplate, type TemplateParameters } from "../catalog/template.ts";
+import { versionOf } from "../catalog/versions.ts";
+import { ignoreTenantError, MAX_ADVICE } from "../errors.ts";
 import { UNTRACKED } from "../record.ts";
 import type { Session } from "../session.ts";
 import { createExtensions, identifier } from "../statements.ts";
@@ -21,26 +22,30 @@ import { visit } from "../users/visit.ts";
 export class NeedsSuperuser extends ProviderError {}
 
 /** Throws {@linkcode NeedsSuperuser} unless the server has all of these extensions and marks them as trusted. */
-async function requireTrusted(session: Session, found: CatalogEntry, names: readonly string[]) {
+async function requireTrusted(
+  session: Session,
+  found: CatalogEntry,
+  names: readonly string[],
+  parameters: TemplateParameters,
+) {
   const trusted = await session.query<{ name: string }>(
     `SELECT name FROM pg_available_extensions JOIN pg_available_extension_versions USING (name)
     WHERE version = default_version AND trusted`,
   );
   const statements = names.filter((name) => !trusted.some((row) => row.name === name))
-    .map((name) =>
-      `CREATE EXTENSION ${/^[a-z_]\w*$/.test(name) ? name : identifier(printable(name))} CASCADE`
-    );
+    .map((name) => /^[a-z_]\w*$/.test(name) ? name : identifier(printable(name)))
+    .map((name) => `CREATE EXTENSION IF NOT EXISTS ${name} CASCADE`);
   if (statements.length === 0) return;
   // An extension's script can call functions that the tenant has planted, unless it could never log in.
   const risk = found.record?.unchecked
     ? ""
-    : "Installing them can run the tenant's code as a superuser, so the administrator must trust the tenant. ";
-  const fix = askToRun(statements.join("; "), "as a superuser, in that database");
+    : "That can run the tenant's code, so the superuser must trust the tenant. ";
+  const fix = askForTemplate(parameters, versionOf(found.row.version).major, statements, found.name);
   throw new NeedsSuperuser(
     "rejected",
-    `Database ${printable(found.name)} on ${found.record?.address} needs extensions that the server lacks ` +
-      `or does not mark as trusted. ${risk}${fix}`,
-    { code: "InvalidParameter" },
+    `Only a superuser can install these extensions on ${found.record?.address}. ${risk}` +
+      `Restores need them in the class's template too. ${fix}`,
+    { code: "InvalidParameter", maxLength: MAX_ADVICE },
   );
 }
 
@@ -64,12 +69,13 @@ export function installExtensions(
   session: Session,
   found: CatalogEntry,
   wanted: readonly string[],
+  parameters: TemplateParameters,
 ): Promise<Record<string, number>> {
   return visit(session, found, async (inner) => {
     const present = await readExtensions(inner);
     const missing = [...new Set(wanted)].filter((extension) => !Object.hasOwn(present, extension));
     if (missing.length === 0) return present;
-    await requireTrusted(inner, found, missing);
+    await requireTrusted(inner, found, missing, parameters);
     await inner.mutate(createExtensions(found.owner, missing));
     return await readExtensions(inner);
   });

@@ -18,7 +18,7 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf, isCreated, usernameOf } from "../catalog/rows.ts";
 import { withRecreation } from "../catalog/siblings.ts";
 import type { Description } from "../dump/description.ts";
-import type { Noun } from "../dump/fidelity.ts";
+import type { Purpose } from "../dump/fidelity.ts";
 import type { Connection } from "../dump/program.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { requireSwappable } from "../transfer/checks.ts";
@@ -96,9 +96,9 @@ async function describe({ session }: Step, found: Recorded): Promise<Blueprint> 
 }
 
 /** Describes a database. Throws `rejected` if it cannot be dumped. */
-export async function readBlueprint(session: Session, found: Recorded, noun: Noun): Promise<Blueprint> {
+export async function readBlueprint(session: Session, found: Recorded, purpose: Purpose): Promise<Blueprint> {
   return {
-    ...await describeSource(session, found, noun),
+    ...await describeSource(session, found, purpose),
     record: found.record,
     otherLogins: (await otherLogins(session, found)).slice(0, MAX_OTHER_LOGINS),
     globals: await readGlobals(session, found, await ownRoles(session, found.key)),

@@ -12,9 +12,9 @@ import type { CatalogEntry } from "../catalog/entry.ts";
 import { type Replaced, replacedOf } from "../catalog/siblings.ts";
 import { DROPPED } from "../catalog/state.ts";
 import type { Description } from "../dump/description.ts";
-import { type Contents, contentsOf, listed, missingExtensions } from "../dump/fidelity.ts";
+import { contentsOf, listed } from "../dump/fidelity.ts";
 import { planSharing, readSharing, type Sharing } from "../dump/sharing.ts";
-import { ignoreTenantError } from "../errors.ts";
+import { ignoreTenantError, MAX_ADVICE } from "../errors.ts";
 import { readExtensions } from "../lifecycle/extensions.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
@@ -23,14 +23,19 @@ import { regainRoles } from "../users/altered_users.ts";
 import { IS_CREATED } from "../usernames.ts";
 import { requireConfinedIfNew } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
+import { knownExtensionProblem } from "./extensions.ts";
 import { sessionProblem } from "./sessions.ts";
+import type { Step } from "./step.ts";
 
 /** How many replaced databases one database can have. */
 export const MAX_REPLACED = 3;
 
 /** Returns the error for a restore that cannot work. */
 export function cannotRestore(why: string): ProviderError {
-  return new ProviderError("rejected", printable(why, 512), { code: "CannotRestore" });
+  return new ProviderError("rejected", printable(why, MAX_ADVICE), {
+    code: "CannotRestore",
+    maxLength: MAX_ADVICE,
+  });
 }
 
 /** Selects what would stay with the replaced data of database $1, and the statement that removes it. */
@@ -48,28 +53,19 @@ async function replicationProblems(session: Session, { name }: CatalogEntry): Pr
   );
 }
 
-/** Returns the cause and the fix for extensions that a staging database cannot get. */
-export function extensionProblem(missing: Contents["extensions"]): string {
-  return `Only an administrator can install ${
-    listed(missing.map(({ name, schema }) => `${name} in schema ${schema}`))
-  }. ` +
-    "Ask an administrator to install that in a template database that has nothing but extensions, and to name it " +
-    "in the class parameter template.";
-}
-
-/** Returns why a database with these contents could not be restored from a copy. `template` is its class's. */
+/** Returns why a database could not be restored from a copy. */
 export async function restoreWarnings(
-  session: Session,
+  step: Step,
   found: CatalogEntry,
-  contents: Contents,
-  template = "template0",
+  description: Description,
 ): Promise<string[]> {
-  const problems = await replicationProblems(session, found);
-  const missing = missingExtensions(contents, { ...contents, extensions: [] });
-  if (missing.length > 0 && template === "template0") problems.push(extensionProblem(missing));
-  const sessions = await sessionProblem(session, found);
-  if (sessions !== undefined) problems.push(sessions.message);
-  return problems.map((problem) => `The source could not be restored as it is. ${printable(problem, 512)}`);
+  const problems = [
+    ...await replicationProblems(step.session, found),
+    await knownExtensionProblem(step, description),
+    (await sessionProblem(step.session, found))?.message,
+  ];
+  return problems.filter((problem) => problem !== undefined)
+    .map((problem) => `The source could not be restored as it is. ${printable(problem, MAX_ADVICE)}`);
 }
 
 /** Throws `rejected` unless the database is in service, or would be if it had its data. */

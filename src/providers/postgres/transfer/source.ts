@@ -11,7 +11,14 @@ import { keyOf } from "../catalog/rows.ts";
 import { allSiblings, leftDataOf, replacedOf } from "../catalog/siblings.ts";
 import { dropLogin } from "../dump/access.ts";
 import type { Description } from "../dump/description.ts";
-import { checkSource, contentsOf, type Noun } from "../dump/fidelity.ts";
+import {
+  cannotCopy,
+  checkSource,
+  contentsOf,
+  listed,
+  privilegedObjects,
+  type Purpose,
+} from "../dump/fidelity.ts";
 import type { CopyPlan } from "../dump/program.ts";
 import { checkRowSecurity } from "../dump/row_security.ts";
 import { readSettings } from "../dump/settings.ts";
@@ -23,10 +30,10 @@ import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
 import { grantConnect, revokeAccess } from "../statements.ts";
 import { regainRoles } from "../users/altered_users.ts";
-import { copyLoginName, grantedUsers, ownRoles, roleExists } from "../users/users.ts";
+import { copyLoginName, grantedUsers, ownRoles, roleExists, usersWithObjects } from "../users/users.ts";
 import { visit } from "../users/visit.ts";
 import { cannotRestore, restoreWarnings } from "./checks.ts";
-import { readLocale } from "./staging.ts";
+import { readLocale } from "./locale.ts";
 import { requireState, type Step, type Steps } from "./step.ts";
 import { admit } from "./temporary_login.ts";
 
@@ -62,12 +69,7 @@ export function databaseSource(
         const { contents, forcing } = description;
         const details = {
           ...description,
-          restoreWarnings: await restoreWarnings(
-            step.session,
-            found,
-            contents,
-            step.server.parameters.template,
-          ),
+          restoreWarnings: await restoreWarnings(step, found, description),
           connection: await admit(step, found, owner, { ...login, forcing }, ...connectTo(found, owner)),
         };
         return { bytes: contents.bytes, details };
@@ -107,21 +109,32 @@ export async function closeSource({ id, session, readAny }: Step, holder: string
 export async function describeSource(
   session: Session,
   found: CatalogEntry,
-  noun: Noun,
+  purpose: Purpose,
 ): Promise<Description> {
-  const roles = [found.owner, ...(await ownRoles(session, found.key)).map(({ name }) => name)];
+  const own = await ownRoles(session, found.key);
+  const roles = [found.owner, ...own.map(({ name }) => name)];
+  const isBackup = purpose === "backup";
   const inspected = await visit(session, found, async (inner) => {
-    const notices = await checkSource(inner, roles, noun);
-    const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found);
+    const notices = await checkSource(inner, roles, isBackup ? "restored database" : "copy");
+    const privileged = await privilegedObjects(inner);
+    if (privileged.length > 0 && !isBackup) {
+      throw cannotCopy(
+        `Only an administrator can create ${
+          listed(privileged)
+        }. Drop that, or ask an administrator to copy the database.`,
+      );
+    }
+    const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found, purpose);
     return {
       notices,
+      privileged,
       forcing,
       loadNotices: [...reminders, ...await viewNotices(inner, forcing)],
       contents: await contentsOf(inner),
       sharing: await readSharing(inner, found),
       types: await readOwnTypes(inner),
     };
-  });
+  }, { others: isBackup ? usersWithObjects(found, own) : [] });
   const namespace = found.database.tags[TAG.namespace];
   const settings = await readSettings(session, found);
   const users = grantedUsers(found.record!);

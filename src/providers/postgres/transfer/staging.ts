@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { isDeepStrictEqual } from "node:util";
 import type { Differences } from "../../provider.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { siblingsOf } from "../catalog/siblings.ts";
@@ -21,17 +20,11 @@ import { createDatabase, endTenantSessions, literal } from "../statements.ts";
 import { copyLoginName } from "../users/users.ts";
 import { FILLER } from "./temporary_login.ts";
 import { visit } from "../users/visit.ts";
-import { cannotRestore, extensionProblem } from "./checks.ts";
+import { cannotRestore } from "./checks.ts";
+import { extensionProblem, templateLocaleProblem } from "./extensions.ts";
+import { readLocale } from "./locale.ts";
 import { dropSibling } from "../lifecycle/siblings.ts";
 import { closeSibling } from "../users/sibling_access.ts";
-
-/** Selects the options of CREATE DATABASE that give the encoding and locale of database $1. */
-const LOCALE =
-  `SELECT pg_encoding_to_char(encoding) AS encoding, datctype AS lc_ctype, datcollate AS lc_collate,
-  '{"c": "libc", "i": "icu", "b": "builtin"}'::json ->> (j ->> 'datlocprovider') AS locale_provider,
-  CASE j ->> 'datlocprovider' WHEN 'i' THEN coalesce(j ->> 'datlocale', j ->> 'daticulocale') END AS icu_locale,
-  CASE j ->> 'datlocprovider' WHEN 'b' THEN j ->> 'datlocale' END AS builtin_locale, j ->> 'daticurules' AS icu_rules
-FROM pg_database d, to_jsonb(d) j WHERE datname = $1`;
 
 const OPEN_SCHEMA =
   "SELECT FROM pg_namespace WHERE nspname = 'public' AND has_schema_privilege('public', oid, 'CREATE') " +
@@ -51,11 +44,6 @@ export async function removeStaging({ session }: Step, found: CatalogEntry): Pro
   await dropLogin(session, live, copyLoginName(found.key, FILLER));
 }
 
-/** Reads the locale of a database, if it exists. */
-export async function readLocale(session: Session, name: string): Promise<LocaleOptions | undefined> {
-  return (await session.query<LocaleOptions>(LOCALE, [name]))[0];
-}
-
 /**
  * Makes an empty, closed database, and returns how to fill it. Throws `rejected` if it cannot hold the source.
  *
@@ -73,8 +61,8 @@ export async function makeStaging(
   const isMove = moved !== undefined && !found.database.copy?.move?.isRecovery;
   const locale = moved ?? await readLocale(session, found.name) ?? (source.backup && source.locale);
   const staging = await createFitting(step, found, name, source.contents, locale);
-  const missing = missingExtensions(source.contents, staging);
-  if (missing.length > 0) throw cannotRestore(extensionProblem(missing));
+  const problem = extensionProblem(step, source.contents, staging);
+  if (problem !== undefined) throw cannotRestore(problem);
   const { skip, notices: different } = compare(
     source.contents,
     staging,
@@ -101,16 +89,13 @@ async function createFitting(
   source: Contents,
   locale: LocaleOptions | undefined,
 ) {
-  const { server: { parameters: { template } }, session } = step;
+  const { server: { parameters: { template = "template0" } }, session } = step;
   const plain = await createEmpty(step, found, name, source, locale);
-  if (template === undefined || !wantsTemplate(source, plain)) return plain;
+  if (template === "template0" || !wantsTemplate(source, plain)) return plain;
   const isRequired = missingExtensions(source, plain).length > 0;
-  // A template with another locale would fail the transfer.
-  if (
-    !isRequired && !isDeepStrictEqual(await readLocale(session, template), await readLocale(session, name))
-  ) {
-    return plain;
-  }
+  const mismatch = await templateLocaleProblem(step, template, (await readLocale(session, name))!);
+  if (mismatch !== undefined && !isRequired) return plain;
+  if (mismatch !== undefined && locale !== undefined) throw cannotRestore(mismatch);
   await dropSibling(session, found, { name, limit: -1 });
   await session.mutate(endTenantSessions(template, []));
   const seeded = await createEmpty(step, found, name, source, locale, template);

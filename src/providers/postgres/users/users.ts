@@ -446,6 +446,21 @@ export function ownerLogins({ key, owner }: CatalogEntry, roles: readonly OwnRol
   );
 }
 
+/**
+ * Returns the users' roles whose privileges a backup needs besides the owner's: any user can create a large object
+ * that nobody else can read. It omits a user with an administrator's role, which the owner's code must not reach.
+ */
+export function usersWithObjects({ key, owner }: CatalogEntry, roles: readonly OwnRole[]): string[] {
+  return roles.filter(({ hasObjects, unmanaged }) => hasObjects && unmanaged.every((role) => role === owner))
+    .map(({ name }) => name)
+    .filter((name) => name !== owner && name !== visitorName(key) && !name.startsWith(copyPrefix(key)));
+}
+
+/** Returns the login with which the database's own resource dumps it. */
+function backupLoginName({ key, database }: CatalogEntry): string {
+  return copyLoginName(key, database.tags[TAG.uid] ?? "");
+}
+
 /** Returns the memberships of `roles` that the operator did not grant, as `[role, member]`. */
 function strayMemberships(
   found: CatalogEntry,
@@ -456,7 +471,9 @@ function strayMemberships(
     [usernameOf(found.row, n), groupOf(found, userAt(record, n).access)] as const;
   const expected = new Map(allLogins(record.users?.length).map(entryOf));
   for (const { name } of roles) if (name.startsWith(copyPrefix(found.key))) expected.set(name, found.owner);
-  return roles.filter(({ name }) => name !== found.owner).flatMap(({ name, memberships }) =>
+  // A backup's login can have any of the users' roles, and is dropped afterward.
+  const exempt = [found.owner, backupLoginName(found)];
+  return roles.filter(({ name }) => !exempt.includes(name)).flatMap(({ name, memberships }) =>
     memberships.filter((role) => role !== expected.get(name)).map((role): [string, string] => [role, name])
   );
 }
@@ -476,7 +493,7 @@ async function reclaim(session: Session, found: CatalogEntry): Promise<void> {
     } catch (error) {
       if (!isContended(error)) throw error;
       // A backup locks every table, and the operator gives up on a lock before the backup's watchdog notices.
-      await session.mutate(endSessionsOf([copyLoginName(found.key, found.database.tags[TAG.uid] ?? "")]));
+      await session.mutate(endSessionsOf([backupLoginName(found)]));
       await inner.mutate(text);
     }
   }, { others });

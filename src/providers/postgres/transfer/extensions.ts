@@ -1,0 +1,80 @@
+/**
+ * Explains how a restore, a trial, a move or a recovery gets the extensions that need a superuser.
+ *
+ * They come only from the class's template. The tenant owns a staging database, and could plant code there for a
+ * superuser's CREATE EXTENSION to run.
+ *
+ * @module
+ */
+import { shortChecksum } from "../../../util/checksum.ts";
+import { printable } from "../../classify.ts";
+import { askForTemplate } from "../catalog/template.ts";
+import type { Description, LocaleOptions } from "../dump/description.ts";
+import {
+  type Contents,
+  installStatements,
+  listed,
+  missingExtensions,
+  withWholeStatements,
+} from "../dump/fidelity.ts";
+import { readLocale } from "./locale.ts";
+import type { Step } from "./step.ts";
+
+/** Returns the cause and the fix if an empty `target` lacks extensions that its owner cannot install. */
+export function extensionProblem({ server }: Step, source: Contents, target: Contents): string | undefined {
+  const missing = missingExtensions(source, target);
+  if (missing.length === 0) return undefined;
+  const misplaced = missing.filter(({ name }) => target.extensions.some((each) => each.name === name));
+  if (misplaced.length > 0) {
+    // Other databases' backups may need the template as it is.
+    const wanted = listed(misplaced.map(({ name, schema }) => `${name} in schema ${schema}`));
+    return `The data needs ${wanted}, and the class's template has that in another schema. ` +
+      "Ask an administrator for a class whose template matches.";
+  }
+  const names = listed(missing.map(({ name }) => name));
+  return withWholeStatements(
+    installStatements(source, target),
+    (statements) =>
+      `Only a superuser can install ${names}, so the class needs a template with that. ` +
+      askForTemplate(server.parameters, server.info!.version.major, statements),
+  );
+}
+
+/** Returns the cause and the fix if no database with this locale can be made from the template. */
+export async function templateLocaleProblem(
+  { session }: Step,
+  template: string,
+  wanted: LocaleOptions,
+): Promise<string | undefined> {
+  const actual = await readLocale(session, template);
+  const differences = Object.entries(wanted)
+    .filter(([key, value]) => actual !== undefined && value !== null && value !== actual[key])
+    .map(([key, value]) => `${key} ${value}`);
+  if (differences.length === 0) return undefined;
+  return `The data needs extensions from the template ${printable(template)}, which lacks the database's ` +
+    `${listed(differences)}. Ask an administrator for a class whose template matches.`;
+}
+
+/** Returns what is known without a staging database. The operator cannot connect to a template to see what it holds. */
+export async function knownExtensionProblem(
+  step: Step,
+  { contents, locale }: Description,
+): Promise<string | undefined> {
+  const { template = "template0" } = step.server.parameters;
+  const plain = {
+    ...contents,
+    extensions: contents.extensions.filter(({ name }) => name === "plpgsql"),
+    schemas: contents.schemas.filter(({ name }) => ["public", "pg_catalog"].includes(name)),
+  };
+  const problem = extensionProblem(step, contents, plain);
+  if (problem === undefined || template === "template0") return problem;
+  return await templateLocaleProblem(step, template, locale);
+}
+
+/** Returns a checksum of the template's name and the extensions that must come from it, if any must. */
+export function templateChecksum(contents: Contents, template: string | undefined): string | undefined {
+  const needed = missingExtensions(contents, { ...contents, extensions: [] }).map((
+    { name, schema },
+  ) => [name, schema]);
+  return needed.length === 0 ? undefined : shortChecksum(JSON.stringify([template, needed]));
+}
