@@ -7,6 +7,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { TAG } from "../../src/api/constants.ts";
 import { printable } from "../../src/providers/classify.ts";
+import { MAX_ADVICE } from "../../src/providers/postgres/errors.ts";
 import { eachPage } from "../../src/providers/paging.ts";
 import {
   type CallOptions,
@@ -42,7 +43,7 @@ export function createRequest(change: Partial<CreateRequest> = {}): CreateReques
 export async function failure(call: Promise<unknown>): Promise<ProviderError> {
   const error = await assertRejects(() => call, ProviderError);
   assert(error.message !== "");
-  assertEquals(printable(error.message, 512), error.message);
+  assertEquals(printable(error.message, MAX_ADVICE), error.message);
   return error;
 }
 

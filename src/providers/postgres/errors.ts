@@ -154,4 +154,4 @@ export function requireNotMoved(database: Database): void {
 }
 
 /** The length of a refusal that has SQL statements. With the sentences around it, it still fits into a condition. */
-export const MAX_ADVICE = 920;
+export const MAX_ADVICE = 850;

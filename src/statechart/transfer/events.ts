@@ -27,7 +27,7 @@ export const TRANSFER_EVENTS = {
     "A request was confirmed, the spec asks for a copy that has not been made, or a backup or trial is due.",
   "transfer.queued": "One of the transfer's servers has reached its limit of Jobs.",
   "transfer.due": "The transfer has its turn.",
-  "job.created": "The Job exists, and has not logged in to both servers yet.",
+  "job.created": "The Job exists, and is still starting.",
   "job.ready": "The Job of a move has logged in to both servers, and waits until the writers are stopped.",
   "job.reading": "The Job is reading the source and filling the target.",
   "target.filled": "The target has all the data.",

@@ -183,7 +183,8 @@ export const transferMachine = chart.createMachine({
       on: followedBy("job.created", "target.filled", "transfer.interrupted"),
     }),
     starting: forwardStep("watchJob", {
-      description: "Polls the Job until it has logged in to both servers. Applications keep running.",
+      description:
+        "Polls the Job until it runs and, in a move, has logged in to both servers. Applications keep running.",
       timing: `Waits at most ${formatDuration(JOB_START_MS)}.`,
       dueAt: nextJobCheckAt,
       synced: starting,

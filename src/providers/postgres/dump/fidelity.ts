@@ -52,9 +52,7 @@ const REFUSALS: readonly Finding[] = [[
   `SELECT oid::regclass FROM ${RELATIONS} AND relkind IN ('r', 'p', 'S')
     AND NOT (has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE'))`,
   (names) =>
-    `The source's owner cannot read ${
-      printable(names, 150)
-    }. A dump needs all tables, also those that are created later. ` +
+    `The source's owner cannot read ${printable(names, 100)}. Create new tables as the owner. ` +
     askToRun(GRANT_READING, "in that database, if its owner may read them"),
 ], [
   "SELECT oid FROM pg_largeobject_metadata WHERE NOT pg_has_role(lomowner, 'USAGE') AND NOT EXISTS (SELECT 1 " +
