@@ -1405,6 +1405,11 @@ spec:
                       type: integer
                       minimum: 0
                       format: int32
+                    canceledBackups:
+                      description: How often the scheduled backup that is due has given way to other work.
+                      type: integer
+                      minimum: 1
+                      format: int32
                     backupFailure:
                       description: The scheduled backups that have failed in a row.
                       type: object

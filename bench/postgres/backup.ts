@@ -112,6 +112,8 @@ async function round(count: number): Promise<string[][]> {
   const first = stack.use(await rig.startOperator(options));
   const names = Array.from({ length: count }, (_, n) => `db-${n}`);
   await Promise.all(names.map((name) => rig.provision(name)));
+  // An empty database gets no trial.
+  for (const name of names) await pipeline('psql "$URI" -c "CREATE TABLE t ()"', await rig.uri(name));
   const rows = [[`${count} databases`, "Time, s", "Lists", "Other requests", "Backups started"]];
   const phase = async (label: string, work: () => Promise<unknown>) => {
     const time = await seconds(work);

@@ -153,11 +153,10 @@ export function refusalOf(ctx: Context): string | undefined {
     return `The annotation ${ANNOTATION.transfer} is not a valid request. Only kubectl edb should set it. ` +
       `To remove it, run "kubectl edb cancel ${object.metadata.name} -n ${object.metadata.namespace}".`;
   }
-  // A backup replaces no data, and may have waited for a scheduled one.
-  const expiryMs = request.kind === "Backup" ? JOB_DEADLINE_MS : REQUEST_EXPIRY_MS;
-  if (Math.abs(view.wallNow - Date.parse(request.time)) >= expiryMs) {
+  const hasWaited = request.kind === "Backup" && view.now < ctx.backoff.requestHeldAt + REQUEST_EXPIRY_MS;
+  if (!hasWaited && Math.abs(view.wallNow - Date.parse(request.time)) >= REQUEST_EXPIRY_MS) {
     return `The request from ${request.time} has expired, because a request lasts ` +
-      `${formatDuration(expiryMs)}. If you have just made it, correct your computer's clock.`;
+      `${formatDuration(REQUEST_EXPIRY_MS)}. If you have just made it, correct your computer's clock.`;
   }
   const bucketProblem = request.kind === "Backup" ? view.backups?.problem : undefined;
   return obstacleTo(ctx, request.kind, request.providerId) ?? bucketProblem;

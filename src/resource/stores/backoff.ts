@@ -67,6 +67,8 @@ export class Backoff {
   acceptedDeletes = 0;
   /** When a scheduled dump last gave way to lock waits. */
   gaveWayAt = LONG_AGO;
+  /** When a request last stopped waiting for a scheduled backup. Its expiry counts from then. */
+  requestHeldAt = LONG_AGO;
   /** When the last of the {@linkcode PACING_STEPS} started. */
   transferStepAt = LONG_AGO;
   #resetSinceStart = false;
@@ -93,6 +95,11 @@ export class Backoff {
     this.#started++;
     if (PACING_STEPS.has(operation)) this.transferStepAt = now;
     this.#resetSinceStart = false;
+  }
+
+  /** Records that a request has had to wait for a scheduled backup until now. */
+  noteHeldRequest(now: number): void {
+    this.requestHeldAt = now;
   }
 
   /** Records that a scheduled dump has given way to lock waits. */

@@ -138,7 +138,7 @@ export const transferMachine = chart.createMachine({
     },
     refusing: step("refuseTransfer", {
       description: "Reports why the request cannot be accepted, without calling the provider.",
-      timing: `A request expires after ${formatDuration(REQUEST_EXPIRY_MS)}, unless it is for a backup.`,
+      timing: `A request expires after ${formatDuration(REQUEST_EXPIRY_MS)}.`,
       synced: (ctx) => transferSuspensionOf(ctx, kindOf(ctx)) ?? progress(ctx, "Refusing the request."),
       on: followedBy("transfer.none"),
     }),

@@ -17,7 +17,13 @@ import { TRANSFER_LIMITS } from "../../../api/transfer_schema.ts";
 import { deciderOf, ProviderError } from "../../../providers/provider.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { subjectOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
-import { CLEANUP_MS, openTransfer, phaseTime } from "../../../resource/model/transfer.ts";
+import {
+  backupGivesWay,
+  CLEANUP_MS,
+  isUnanswered,
+  openTransfer,
+  phaseTime,
+} from "../../../resource/model/transfer.ts";
 import { backupsOf, backupsStatus } from "../../../resource/queries/backups.ts";
 import { isGone } from "../../../resource/queries/loss.ts";
 import { leftBehindStatus } from "../../../resource/queries/restore_points.ts";
@@ -153,6 +159,9 @@ async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: Ended
     ...(hadRoom && { diskFull: undefined }),
     ...(kind === "ScheduledBackup" && { canceledBackups }),
   };
+  if (isUnanswered(object) && !backupGivesWay(object)) {
+    run.stores.backoff.noteHeldRequest(run.env.clock.monotonic());
+  }
   const change = { scheduledTransfer: undefined, internal };
   precondition("resourceExists", await new StatusWriter(run).patch(object, change));
   if (ended.phase === "Failed") emitResult(run, ended);
