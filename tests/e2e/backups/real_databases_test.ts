@@ -52,6 +52,9 @@ Deno.test("backups of real databases", async (t) => {
   });
 
   await step("the first advice for an extension is enough for a restore", async () => {
+    await request(rig.kube, "PATCH", `${CLASSES}/shared`, {
+      spec: { allowed: { extensions: ["earthdistance"] } },
+    });
     await ns.apply("other", { ...app.spec, extensions: ["earthdistance"] });
     await follow(messageOf(await ns.reaches("other", "Synced", "False/ProvisioningBlocked"), "Synced"));
     await ns.annotate("other", ANNOTATION.reconcile, "now");
