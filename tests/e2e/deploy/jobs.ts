@@ -87,6 +87,7 @@ const PAIRS: [program: Manifest, streamer: Manifest, expected: JobState][] = [
   [exited(74, "full"), exited(75, "peer"), { phase: "Failed", message: "full", isDiskFull: true }],
   [exited(65, "syntax"), exited(75, "peer"), { phase: "Failed", message: "syntax", isBadData: true }],
   [exited(65, "cut"), exited(1, "outage"), { phase: "Failed", message: "outage" }],
+  [exited(69, "ended"), exited(75, "peer"), { phase: "Failed", gaveWay: true }],
 ];
 
 /** Adds the steps to a test in whose cluster the chart is installed and its admission policies are active. */
