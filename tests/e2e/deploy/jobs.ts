@@ -14,7 +14,6 @@ import { accountKubeconfig } from "../support/account.ts";
 import { CHART, exampleValues, findKind, type Manifest, renderChart } from "../support/helm.ts";
 import { COPIES, NAME, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
-import { request as sendJson } from "../support/namespace.ts";
 import { post } from "./support.ts";
 
 const CORE = `/api/v1/namespaces/${COPIES}`;
@@ -158,6 +157,7 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     "a copy's pod gets the image, placement, resources, metadata and user ID in the Helm values",
     async () => {
       const { copies } = parse(await Deno.readTextFile(`${CHART}/ci/everything-values.yaml`));
+      await post(kube, `${CORE}/secrets`, { metadata: { name: copies.pullSecrets[0] } });
       for (const [name, id] of [["chosen", 1000680000], ["assigned", undefined]] as const) {
         await (await jobsOfChart(`--set=runAsUser=${id ?? null}`)).start(request(name), options);
         const { metadata: { labels: { team }, annotations }, spec } = await podFor(name);
@@ -181,28 +181,10 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     const role = (await renderChart(flag)).find(({ kind, metadata }) =>
       kind === "Role" && metadata.namespace === COPIES
     )!;
-    const path = `/apis/rbac.authorization.k8s.io/v1/namespaces/${COPIES}/roles/${role.metadata.name}`;
-    const { rules } = await send(path);
-    await sendJson(kube, "PATCH", path, { rules: role.rules });
+    assertEquals(role.rules.flatMap(({ resourceNames = [] }) => resourceNames), ["present", "absent"]);
     await post(kube, `${CORE}/secrets`, { metadata: { name: "present" } });
-    const mayRead = [
-      "auth",
-      "can-i",
-      "get",
-      "secret/absent",
-      "-n",
-      COPIES,
-      `--as=system:serviceaccount:${SYSTEM}:${NAME}`,
-    ];
-    await eventually(
-      "the role applies",
-      async () => (await kube.kubectl(...mayRead)).code === 0,
-      30_000,
-      100,
-    );
     await (await jobsOfChart(flag, "--set-json=copies.pullSecrets=[]")).start(request("private"), options);
     assertEquals((await podFor("private")).spec.imagePullSecrets, [{ name: "present" }]);
-    await sendJson(kube, "PATCH", path, { rules });
   });
 
   await t.step("a class's image takes precedence over the chart's", async () => {
