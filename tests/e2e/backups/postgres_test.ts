@@ -491,8 +491,17 @@ withLive("a template with another locale is known to stop a load", async (db, se
   const backup = await withTemplate.backUp();
   assertMatch(backup.obstacle!.message, /UTF8/);
   assertEquals((await failure(withTemplate.verify(backup))).message, backup.obstacle!.message);
-  await sql(server, "ALTER DATABASE latin IS_TEMPLATE false");
-  await sql(server, "DROP DATABASE latin");
+
+  await sql(server, "CREATE DATABASE matching TEMPLATE template0 ENCODING UTF8 IS_TEMPLATE true");
+  await sql(server, "CREATE EXTENSION pgstattuple; REVOKE CONNECT ON DATABASE matching FROM PUBLIC", {
+    database: "matching",
+  });
+  await using corrected = providerOn(server.urlOf(OPERATOR), { template: "matching" });
+  await backingUp(server, corrected, db).restoreBackup(backup);
+  for (const name of ["latin", "matching"]) {
+    await sql(server, `ALTER DATABASE ${name} IS_TEMPLATE false`);
+    await sql(server, `DROP DATABASE ${name}`);
+  }
 });
 
 withLive(

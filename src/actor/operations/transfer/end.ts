@@ -140,31 +140,34 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   emitResult(run, ended);
 }
 
-/** The bucket records a success. The status keeps only the cause and the count of failures, for the backoff. */
 async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: EndedTransfer): Promise<void> {
-  const { object } = run.stores.resource;
-  const earlier = object.status?.internal?.[FAILURE_FIELD[kind]];
-  const time = new Date(run.env.clock.now()).toISOString();
-  const failure = {
-    Complete: undefined,
-    Canceled: earlier,
-    Failed: { count: (earlier?.count ?? 0) + 1, time, message: oneLine(ended.message ?? "") },
-  }[ended.phase];
-  const hadRoom = ended.phase === "Complete" && kind === "Trial";
-  const canceled = object.status?.internal?.canceledBackups;
-  const canceledBackups =
-    { Complete: undefined, Canceled: (canceled ?? 0) + 1, Failed: canceled }[ended.phase];
-  const internal = {
-    [FAILURE_FIELD[kind]]: failure,
-    ...(hadRoom && { diskFull: undefined }),
-    ...(kind === "ScheduledBackup" && { canceledBackups }),
-  };
-  if (isUnanswered(object) && !backupGivesWay(object)) {
-    run.stores.backoff.noteHeldRequest(run.env.clock.monotonic());
-  }
-  const change = { scheduledTransfer: undefined, internal };
+  const { resource: { object }, backoff } = run.stores;
+  if (isUnanswered(object) && !backupGivesWay(object)) backoff.noteHeldRequest(run.env.clock.monotonic());
+  const change = { scheduledTransfer: undefined, internal: scheduleChange(run, kind, ended) };
   precondition("resourceExists", await new StatusWriter(run).patch(object, change));
   if (ended.phase === "Failed") emitResult(run, ended);
+}
+
+/** The bucket records a success. The status keeps only what has gone wrong since, for the next attempt. */
+function scheduleChange(
+  { env, stores }: OperationRun,
+  kind: ScheduledKind,
+  { phase, message = "" }: EndedTransfer,
+): ExternalDatabaseStatus["internal"] {
+  const earlier = stores.resource.object.status?.internal ?? {};
+  switch (phase) {
+    case "Complete":
+      return kind === "Trial"
+        ? { trialFailure: undefined, diskFull: undefined }
+        : { backupFailure: undefined, canceledBackups: undefined };
+    case "Canceled":
+      return kind === "Trial" ? {} : { canceledBackups: (earlier.canceledBackups ?? 0) + 1 };
+    case "Failed": {
+      const count = (earlier[FAILURE_FIELD[kind]]?.count ?? 0) + 1;
+      const time = new Date(env.clock.now()).toISOString();
+      return { [FAILURE_FIELD[kind]]: { count, time, message: oneLine(message) } };
+    }
+  }
 }
 
 async function removeLeftovers(run: OperationRun, transfer: OpenTransfer): Promise<void> {

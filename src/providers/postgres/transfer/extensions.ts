@@ -20,6 +20,10 @@ import {
 import { readLocale } from "./locale.ts";
 import type { Step } from "./step.ts";
 
+const USE_MATCHING_TEMPLATE =
+  "Ask an administrator to create a template that matches, and to set the class " +
+  "parameter template to it. If other databases need the present one, set it only for a restore or a recovery.";
+
 /** Returns the cause and the fix if an empty `target` lacks extensions that its owner cannot install. */
 export function extensionProblem({ server }: Step, source: Contents, target: Contents): string | undefined {
   const missing = missingExtensions(source, target);
@@ -29,7 +33,7 @@ export function extensionProblem({ server }: Step, source: Contents, target: Con
     // Other databases' backups may need the template as it is.
     const wanted = listed(misplaced.map(({ name, schema }) => `${name} in schema ${schema}`));
     return `The data needs ${wanted}, and the class's template has that in another schema. ` +
-      "Ask an administrator for a class whose template matches.";
+      USE_MATCHING_TEMPLATE;
   }
   const names = listed(missing.map(({ name }) => name));
   return withWholeStatements(
@@ -52,7 +56,7 @@ export async function templateLocaleProblem(
     .map(([key, value]) => `${key} ${value}`);
   if (differences.length === 0) return undefined;
   return `The data needs extensions from the template ${printable(template)}, which lacks the database's ` +
-    `${listed(differences)}. Ask an administrator for a class whose template matches.`;
+    `${listed(differences)}. ${USE_MATCHING_TEMPLATE}`;
 }
 
 /** Returns what is known without a staging database. The operator cannot connect to a template to see what it holds. */
