@@ -5,13 +5,17 @@
  * @module
  */
 import type { ExternalDatabaseClass } from "../api/class_schema.ts";
-import { CLASS_CRD_NAME, CRD_NAME } from "../api/constants.ts";
+import { CLASS_PLURAL, GROUP, PLURAL, VERSION } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { secretTexts, type StoredSecret } from "../kube/secrets_port.ts";
 import type { Clock } from "../util/clock.ts";
 import { withDeadline } from "../util/wait.ts";
 import { spawn } from "./programs.ts";
 import type { Workload } from "./workloads.ts";
+
+// Without the version, kubectl first reads the start of the group as one, and repeats its API discovery in each run.
+const DATABASES = `${PLURAL}.${VERSION}.${GROUP}`;
+const CLASSES = `${CLASS_PLURAL}.${VERSION}.${GROUP}`;
 
 /** Flux reverts the changes of any field manager whose name starts with "kubectl". */
 const FIELD_MANAGER = "--field-manager=edb-plugin";
@@ -41,39 +45,39 @@ export class Kubectl {
 
   /** Reads a resource that must exist. */
   async database(name: string): Promise<ExternalDatabase> {
-    return JSON.parse(await this.#run("get", ["--", CRD_NAME, name]));
+    return JSON.parse(await this.#run("get", ["--", DATABASES, name]));
   }
 
   /** Reads a resource, or returns `undefined` if it is gone. */
   async find(name: string): Promise<ExternalDatabase | undefined> {
-    const text = await this.#run("get", ["--ignore-not-found", "--", CRD_NAME, name]);
+    const text = await this.#run("get", ["--ignore-not-found", "--", DATABASES, name]);
     return text === "" ? undefined : JSON.parse(text);
   }
 
   /** Lists the resources of the namespace. */
   async list(): Promise<ExternalDatabase[]> {
-    return JSON.parse(await this.#run("get", [CRD_NAME])).items;
+    return JSON.parse(await this.#run("get", [DATABASES])).items;
   }
 
   /** Lists the resources of all namespaces. */
   async listAll(): Promise<ExternalDatabase[]> {
-    return JSON.parse(await this.#run("get", ["--all-namespaces", CRD_NAME])).items;
+    return JSON.parse(await this.#run("get", ["--all-namespaces", DATABASES])).items;
   }
 
   /** Reads a class that must exist. */
   async databaseClass(name: string): Promise<ExternalDatabaseClass> {
-    return JSON.parse(await this.#run("get", ["--", CLASS_CRD_NAME, name]));
+    return JSON.parse(await this.#run("get", ["--", CLASSES, name]));
   }
 
   /** Lists the classes. */
   async classes(): Promise<ExternalDatabaseClass[]> {
-    return JSON.parse(await this.#run("get", [CLASS_CRD_NAME])).items;
+    return JSON.parse(await this.#run("get", [CLASSES])).items;
   }
 
   /** Applies a JSON patch to a class. */
   async patchClass(name: string, operations: readonly object[]): Promise<void> {
     const patch = `--patch=${JSON.stringify(operations)}`;
-    await this.#run("patch", [FIELD_MANAGER, "--type=json", patch, "--", CLASS_CRD_NAME, name]);
+    await this.#run("patch", [FIELD_MANAGER, "--type=json", patch, "--", CLASSES, name]);
   }
 
   /** Returns the namespace that the flags or the context select. */
@@ -104,12 +108,12 @@ export class Kubectl {
     { metadata }: { metadata: object },
   ): Promise<ExternalDatabase> {
     const patch = `--patch=${JSON.stringify({ metadata: { ...metadata, uid } })}`;
-    return JSON.parse(await this.#run("patch", [FIELD_MANAGER, "--type=merge", patch, "--", CRD_NAME, name]));
+    return JSON.parse(await this.#run("patch", [FIELD_MANAGER, "--type=merge", patch, "--", DATABASES, name]));
   }
 
   /** Requests the deletion of a resource, if it exists. */
   async delete(name: string): Promise<void> {
-    await this.#run("delete", ["--ignore-not-found", "--wait=false", "--", CRD_NAME, name]);
+    await this.#run("delete", ["--ignore-not-found", "--wait=false", "--", DATABASES, name]);
   }
 
   /** Returns the decoded data of a Secret. */
