@@ -5,12 +5,10 @@ import { delay } from "@std/async";
 import { shellEnv } from "../../docs/run.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { leftovers, newServer, OPERATOR, sql, withStore } from "../postgres/support.ts";
-import { installCrd } from "../support/crd.ts";
+import { borrowKube } from "../support/borrowed_kube.ts";
 import { applyAll, type Manifest, succeeds } from "../support/helm.ts";
-import { startKube } from "../support/kube.ts";
 import { GATE, operatorJobs } from "../support/local_jobs.ts";
 import { CLASSES, classManifest, Namespace, request, until } from "../support/namespace.ts";
-import { installPlugin } from "../support/plugin.ts";
 import type { PostgresMajor, PostgresServer } from "../support/postgres.ts";
 import { type Output, run } from "../support/process.ts";
 
@@ -20,20 +18,17 @@ export type Rig = Awaited<ReturnType<typeof startRig>>;
 export const MOVE = "kubectl edb move db --version=18 --yes";
 export const READER = { name: "reader", access: "ReadOnly" };
 
-/** Starts an API server, the operator and two PostgreSQL servers: `from` runs `major`, and `to` runs 18. */
+/** Borrows a cluster, and starts the operator and two PostgreSQL servers: `from` runs `major`, and `to` runs 18. */
 export async function startRig(
   stack: AsyncDisposableStack,
   major: PostgresMajor = 15,
   pollInterval = "10s",
   flags: readonly string[] = [],
 ) {
-  const kube = stack.use(await startKube());
+  const { kube, bin } = await borrowKube(stack);
   const start = async (major: PostgresMajor) => await withStore(stack.use(await newServer(major)));
-  const [from, to, bin] = await Promise.all([
-    start(major),
+  const [from, to] = await Promise.all([start(major),
     start(18),
-    installPlugin(kube.dir),
-    installCrd(kube),
   ]);
   const jobs = operatorJobs(kube.dir);
   const launch = (more: readonly string[] = []) =>

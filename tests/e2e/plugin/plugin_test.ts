@@ -7,14 +7,13 @@ import { secretTexts } from "../../../src/kube/secrets_port.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { newServer, OPERATOR, serveTls } from "../postgres/support.ts";
+import { borrowKube } from "../support/borrowed_kube.ts";
 import { makeCertificates } from "../support/certificates.ts";
-import { installCrd } from "../support/crd.ts";
 import { applyAll, renderRbac, succeeds } from "../support/helm.ts";
-import { freshNamespace, startKube } from "../support/kube.ts";
+import { freshNamespace } from "../support/kube.ts";
 import { startMysql } from "../support/mysql.ts";
 import { until } from "../support/namespace.ts";
 import { apply, manifest, read } from "../support/operator.ts";
-import { installPlugin } from "../support/plugin.ts";
 import { type Output, run } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
 import { addTenants } from "../support/tenants.ts";
@@ -23,13 +22,11 @@ const USERS = [{ name: "reports", access: "ReadOnly" }];
 
 Deno.test("kubectl edb", async (t) => {
   await using stack = new AsyncDisposableStack();
-  const kube = stack.use(await startKube());
-  const [postgres, mariadb, namespace, bin] = await Promise.all([
+  const { kube, bin } = await borrowKube(stack);
+  const [postgres, mariadb, namespace] = await Promise.all([
     newServer(18).then((server) => stack.use(server)),
     startMysql("mariadb").then((server) => stack.use(server)),
     freshNamespace(kube),
-    installPlugin(kube.dir),
-    installCrd(kube),
   ]);
   await makeCertificates(postgres.dir);
   await serveTls(postgres);

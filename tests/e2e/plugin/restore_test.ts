@@ -6,13 +6,12 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
-import { installCrd } from "../support/crd.ts";
+import { borrowKube } from "../support/borrowed_kube.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
-import { type Kube, startKube } from "../support/kube.ts";
+import { type Kube } from "../support/kube.ts";
 import { GATE, operatorJobs } from "../support/local_jobs.ts";
 import { CLASSES, classManifest, classReaches, Namespace, request, until } from "../support/namespace.ts";
 import { messageOf } from "../support/operator.ts";
-import { installPlugin } from "../support/plugin.ts";
 import type { PostgresServer } from "../support/postgres.ts";
 import { type Output, run } from "../support/process.ts";
 import { concurrently } from "../support/steps.ts";
@@ -261,14 +260,11 @@ async function loseServer(app: App, other: PostgresServer): Promise<void> {
 
 Deno.test("kubectl edb restore", async (t) => {
   await using stack = new AsyncDisposableStack();
-  const kube = stack.use(await startKube());
+  const { kube, bin } = await borrowKube(stack);
   const start = async (major: 15 | 18) => stack.use(await newServer(major));
-  const [older, newer, doomed, bin] = await Promise.all([
-    start(15),
+  const [older, newer, doomed] = await Promise.all([start(15),
     start(18),
     start(18),
-    installPlugin(kube.dir),
-    installCrd(kube),
   ]);
   const jobs = operatorJobs(kube.dir);
   stack.use(startOperator(kube.kubeconfig, [jobs.flag, "--missing-grace-period=5s"], jobs.launch));

@@ -3,6 +3,7 @@
  * collection, namespaces and ServiceAccounts. A missing binary fails the test instead of skipping it.
  */
 import { delay } from "@std/async";
+import { tmpdir } from "node:os";
 import { resolve } from "node:path";
 import { eventually } from "../../support/eventually.ts";
 import { makeCertificates } from "./certificates.ts";
@@ -313,13 +314,11 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
 
 /**
  * Returns the cluster that all test files of this process share, starting it on first use. It stops when
- * the process exits, and tests must not stop it.
+ * the process exits, and tests must not stop it. Another `name` selects another cluster.
  */
-export async function sharedKube(): Promise<Kube> {
+export async function sharedKube(name = "shared"): Promise<Kube> {
   // Each test file has its own module instances, so the shared state is on disk, keyed by process ID.
-  const dir = `${await Deno.realPath(
-    Deno.env.get("TMPDIR") ?? "/tmp",
-  )}/externaldatabase-kube-shared-${Deno.pid}`;
+  const dir = `${await Deno.realPath(tmpdir())}/externaldatabase-kube-${name}-${Deno.pid}`;
   await Deno.mkdir(dir, { recursive: true });
   using lock = await Deno.open(`${dir}/lock`, { create: true, write: true });
   await lock.lock(true);

@@ -46,8 +46,9 @@ export async function runJob(program: Program): Promise<JobState> {
 /** The local Jobs of operator processes. */
 export type OperatorJobs = ReturnType<typeof operatorJobs>;
 
-/** Returns what an operator process needs to run local Jobs, whose folders are then in `dir`. */
-export function operatorJobs(dir: string) {
+/** Returns what an operator process needs to run local Jobs, whose folders are then below `parent`. */
+export function operatorJobs(parent: string) {
+  const dir = Deno.makeTempDirSync({ dir: parent });
   const stalled = `${dir}/stalled-clients`;
   return {
     flag: "--local-jobs",
