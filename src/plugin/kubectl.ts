@@ -108,7 +108,9 @@ export class Kubectl {
     { metadata }: { metadata: object },
   ): Promise<ExternalDatabase> {
     const patch = `--patch=${JSON.stringify({ metadata: { ...metadata, uid } })}`;
-    return JSON.parse(await this.#run("patch", [FIELD_MANAGER, "--type=merge", patch, "--", DATABASES, name]));
+    return JSON.parse(
+      await this.#run("patch", [FIELD_MANAGER, "--type=merge", patch, "--", DATABASES, name]),
+    );
   }
 
   /** Requests the deletion of a resource, if it exists. */

@@ -9,6 +9,7 @@ import { CloudProxy, type Json, type Quirks } from "../support/cloud_proxy.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision } from "../support/fleet.ts";
 import { inWorld, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
+import { sample } from "../support/sample.ts";
 
 /** Runs `body` with a `start` function whose operators reach the cloud through a proxy with `quirks`. */
 function withQuirks(
@@ -69,7 +70,7 @@ const VARIANTS: Record<string, Quirks> = {
   "without timestamps": { override: () => ({ createdAt: undefined, updatedAt: undefined }) },
 };
 
-for (const [label, quirks] of Object.entries(VARIANTS)) {
+for (const [label, quirks] of sample(Object.entries(VARIANTS))) {
   Deno.test(`databases are created, updated and deleted on a cloud ${label}`, () =>
     withQuirks(quirks, async (world, proxy, start) => {
       if (quirks.idPrefix) world.waive(["ownership", "S3"], "The operator sees other IDs than the cloud has");
@@ -98,7 +99,7 @@ const WAITING: Record<string, Quirks> = {
   "a missing endpoint": { override: ({ sizeGb }) => sizeGb === 50 ? { endpoint: null } : {} },
 };
 
-for (const [label, quirks] of Object.entries(WAITING)) {
+for (const [label, quirks] of sample(Object.entries(WAITING))) {
   Deno.test(`${label} is polled with backoff, and the update is sent once`, () =>
     withOrders(quirks, async (world, proxy) => {
       world.cluster.edit("default", "orders", { sizeGb: 50 });
@@ -338,7 +339,7 @@ const VARYING: Record<string, (n: number) => string> = {
   "an AWS request id": (n) => `Request ID: TX${n}/kq+=`,
 };
 
-for (const [label, id] of Object.entries(VARYING)) {
+for (const [label, id] of sample(Object.entries(VARYING))) {
   Deno.test(`errors that differ only by ${label} cause one status write`, () =>
     withQuirks({}, async (world, proxy, start) => {
       start();
@@ -474,7 +475,7 @@ function passwords(world: World, names: readonly string[]): string[] {
   });
 }
 
-for (const [label, respond] of Object.entries(INFO_RESPONSES)) {
+for (const [label, respond] of sample(Object.entries(INFO_RESPONSES))) {
   for (const restarted of [false, true]) {
     const when = restarted ? "at startup" : "at runtime";
     Deno.test(`${label} from GET /v1 ${when} changes no Secret or password`, () =>

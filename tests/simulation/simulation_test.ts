@@ -3,6 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import type { DatabaseProvider, ProviderInfo } from "../../src/providers/provider.ts";
 import { TOP_STATES } from "../../src/resource/vocabulary.ts";
 import { LONG, longTest } from "../support/long.ts";
+import { STRIDE } from "../support/sample.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { groups, runGroup } from "./harness/exhaustive.ts";
 import { drawPlan, drawPlanWithoutRecovery } from "./harness/plans/generate.ts";
@@ -20,7 +21,7 @@ Deno.test("Seeded runs violate no invariant and reach every top-level state", as
 
 Deno.test("A sample of the exhaustive schedules violates no invariant", async () => {
   // Step by a prime number, so that the sample covers different scripts and different faults.
-  for (let group = 0; group < groups().length; group += LONG ? 13 : 499) {
+  for (let group = 0; group < groups().length; group += LONG ? 13 : 499 * STRIDE) {
     assertEquals((await runGroup(group, 1_000)).failures, []);
   }
 });

@@ -1,6 +1,6 @@
 /**
  * Fails if no scenario or simulation reaches a state or takes a transition of the statecharts. It reads what
- * `CHART_COVERAGE=FOLDER deno task test` recorded, and takes that folder as its argument.
+ * `CHART_COVERAGE=FOLDER deno task test --all` recorded, and takes that folder as its argument.
  *
  * @module
  */

@@ -4,13 +4,14 @@
  * @module
  */
 
-/**
- * True under `deno task test:long`. Without permission to read the environment, as in a plain `deno test`, it
- * is false instead of causing an error.
- */
-export const LONG: boolean =
-  Deno.permissions.querySync({ name: "env", variable: "LONG_TESTS" }).state === "granted" &&
-  Deno.env.get("LONG_TESTS") === "1";
+/** Returns whether an environment variable is `1`. Without permission to read it, as in a plain `deno test`, it is not. */
+export function isSwitchedOn(variable: string): boolean {
+  return Deno.permissions.querySync({ name: "env", variable }).state === "granted" &&
+    Deno.env.get(variable) === "1";
+}
+
+/** True under `deno task test:long`. */
+export const LONG: boolean = isSwitchedOn("LONG_TESTS");
 
 /** Registers a test only in the long run, so that other runs do not list it as ignored. */
 export function longTest(name: string, body: () => Promise<void>): void {

@@ -106,7 +106,7 @@ Deno.test("the README's commands work in a terminal with empty caches", async (t
 
   await step("Ctrl-C ends the tests", async () => {
     await terminal.enter(await commandOf("test"));
-    await terminal.shows(/\.\.\. ok/);
+    await terminal.shows(/\.{10}/);
     await terminal.interrupt();
   });
 });

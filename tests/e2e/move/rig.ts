@@ -27,9 +27,7 @@ export async function startRig(
 ) {
   const { kube, bin } = await borrowKube(stack);
   const start = async (major: PostgresMajor) => await withStore(stack.use(await newServer(major)));
-  const [from, to] = await Promise.all([start(major),
-    start(18),
-  ]);
+  const [from, to] = await Promise.all([start(major), start(18)]);
   const jobs = operatorJobs(kube.dir);
   const launch = (more: readonly string[] = []) =>
     stack.use(

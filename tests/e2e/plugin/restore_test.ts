@@ -262,10 +262,7 @@ Deno.test("kubectl edb restore", async (t) => {
   await using stack = new AsyncDisposableStack();
   const { kube, bin } = await borrowKube(stack);
   const start = async (major: 15 | 18) => stack.use(await newServer(major));
-  const [older, newer, doomed] = await Promise.all([start(15),
-    start(18),
-    start(18),
-  ]);
+  const [older, newer, doomed] = await Promise.all([start(15), start(18), start(18)]);
   const jobs = operatorJobs(kube.dir);
   stack.use(startOperator(kube.kubeconfig, [jobs.flag, "--missing-grace-period=5s"], jobs.launch));
   await Promise.all([older, newer, doomed].map((server) => addClass(kube, server)));

@@ -9,6 +9,7 @@ import { FILES } from "../../../src/backups/layout.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { OWN_NAMESPACE } from "../../support/accounts.ts";
 import { assertQuiet, MINUTE } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { restoreOf } from "../../support/transfers/requests.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
@@ -74,7 +75,8 @@ backupTest("a trial that is killed says nothing about its backup", {}, async (ri
 });
 
 for (const kind of ["ScheduledBackup", "Trial"] as const) {
-  for (const phase of ["Queued", "Preparing", "Filling", "Committing", "Finishing", "CleaningUp"]) {
+  const phases = ["Queued", "Preparing", "Filling", "Committing", "Finishing", "CleaningUp"];
+  for (const phase of sample(phases, kind)) {
     backupTest(`a ${kind} survives a restart in the phase ${phase}`, {}, async (rig) => {
       const { world } = rig;
       world.cluster.latencyMs = 20;

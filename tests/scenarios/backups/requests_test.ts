@@ -4,6 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
+import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
@@ -59,7 +60,7 @@ const DAMAGE: Record<string, (rig: BackupRig, key: string, other: string) => unk
   "another tenant's": ({ bucket }, key, other) => bucket.tamper(key, bucket.objects.get(other)),
 };
 for (const [what, damage] of Object.entries(DAMAGE)) {
-  for (const file of ["manifest", "description", "dump"] as const) {
+  for (const file of sample(["manifest", "description", "dump"] as const, what)) {
     backupTest(`a backup whose ${file} is ${what} is not restored`, {}, async (rig) => {
       const { ask, fileOf } = rig;
       const [backup, other] = [await rig.backedUp(), await rig.backedUp("other/theirs")];

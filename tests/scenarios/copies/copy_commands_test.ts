@@ -19,6 +19,7 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { sample } from "../../support/sample.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { accepted, FROM_SOURCE, setUp } from "./copy_rig.ts";
 
@@ -109,7 +110,7 @@ test("a copy that waited has the time of its data, which the commands show", asy
 });
 
 for (const ifExists of [undefined, "Create"] as const) {
-  for (const name of ["staging", "renamed"]) {
+  for (const name of sample(["staging", "renamed"], ifExists ?? "")) {
     test(`a hand-written copy with ifExists ${ifExists} that is applied again as ${name} waits for an answer`, async ({ world, jobs }) => {
       const spec = { ...FROM_SOURCE, ifExists, recoveryWindow: "1m", connectionSecretRef: { name: "login" } };
       const id = await provision(world, "staging", spec);

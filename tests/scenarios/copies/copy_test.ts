@@ -10,6 +10,7 @@ import { type Database, ProviderError } from "../../../src/providers/provider.ts
 import { GOLD } from "../../support/accounts.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { assertQuiet, databaseOf, MINUTE, provision } from "../../support/fleet.ts";
+import { sample, STRIDE } from "../../support/sample.ts";
 import type { JobFate } from "../../support/transfers/jobs.ts";
 import { SOURCE_BYTES, type Stored } from "../../support/transfers/storage.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
@@ -47,7 +48,7 @@ test("a copy shows its progress, gets its Secret when complete, and then needs n
 });
 
 Deno.test("a crash at any call gives one complete copy and leaves no Job or login", async () => {
-  for (let call = 0, crashed = true; crashed; call++) {
+  for (let call = 0, crashed = true; crashed; call += STRIDE) {
     await inWorld({}, async (world) => {
       const { transfers, jobs, start, process, copy } = await setUp(world);
       jobs.fate = () => ["succeeds", 1_000];
@@ -63,7 +64,7 @@ Deno.test("a crash at any call gives one complete copy and leaves no Job or logi
   }
 });
 
-for (const fate of ["fails", "lost", "vanishes", "pending"] satisfies JobFate[]) {
+for (const fate of sample(["fails", "lost", "vanishes", "pending"] satisfies JobFate[])) {
   test(`a copy is repeated after a Job that ${fate === "lost" || fate === "pending" ? "is " : ""}${fate}`, async ({ world, transfers, jobs, copy }) => {
     jobs.fate = () => [jobs.started === 0 ? fate : "succeeds", 4_000];
     copy();
@@ -173,7 +174,7 @@ test("copies wait for their turn on a server, and one namespace leaves room for 
   assertEquals([...reasons("default"), ...reasons("preview")], Array(6).fill("Available"));
 });
 
-for (const change of [{ paused: true }, { className: "other" }, { databaseName: "unsupported" }]) {
+for (const change of sample([{ paused: true }, { className: "other" }, { databaseName: "unsupported" }])) {
   test(`a copy that is suspended by ${Object.keys(change)} gives up its Job, logins and turn`, async ({ world, transfers, jobs, copy }) => {
     jobs.fate = () => ["succeeds", 5 * MINUTE];
     for (const name of ["a", "b", "queued"]) {
@@ -303,7 +304,7 @@ const UNUSABLE_SOURCES: Record<string, (tags: Record<string, string>) => Partial
   "has failed": () => ({ state: "Failed" }),
   "uses more than spec.sizeGb": () => ({ usedBytes: 21 * 2 ** 30 }),
 };
-for (const [name, report] of Object.entries(UNUSABLE_SOURCES)) {
+for (const [name, report] of sample(Object.entries(UNUSABLE_SOURCES))) {
   test(`a copy waits while its source ${name}`, async ({ world, fields, copy }) => {
     const { id, tags } = databaseOf(world, "source");
     fields.set(id, report(tags));

@@ -11,6 +11,7 @@ import type { OpenTransfer } from "../../../src/api/transfer.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { MINUTE } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { withdraw } from "../../support/transfers/requests.ts";
 import { SERVER_KINDS, type ServerKind, type TransferRig, transferTest } from "./transfer_rig.ts";
 
@@ -86,7 +87,7 @@ const PHASES: Readonly<Record<ServerKind, readonly Phase[]>> = {
 for (const kind of SERVER_KINDS) {
   for (const phase of PHASES[kind]) {
     const hasCommitted = phase === "Finishing" || phase === "CleaningUp";
-    for (const [name, { begin, cutsOff }] of Object.entries(CAUSES)) {
+    for (const [name, { begin, cutsOff }] of sample(Object.entries(CAUSES), kind, phase)) {
       const outcome = hasCommitted ? "does not stop" : "ends";
       transferTest(
         kind,
@@ -136,7 +137,7 @@ for (const kind of SERVER_KINDS) {
 }
 
 for (const kind of ["Copy", "Restore", "Move"] as const) {
-  for (const phase of kind === "Move" ? ["Starting"] : ["Starting", "Filling", "Committing"]) {
+  for (const phase of sample(kind === "Move" ? ["Starting"] : ["Starting", "Filling", "Committing"], kind)) {
     transferTest(
       kind,
       `a failed probe of its server only delays a transfer of the kind ${kind} in the phase ${phase}`,

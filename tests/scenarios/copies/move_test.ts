@@ -11,6 +11,7 @@ import { idOnServer, ProviderError } from "../../../src/providers/provider.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { sample, STRIDE } from "../../support/sample.ts";
 import { requestTransfer, withdraw } from "../../support/transfers/requests.ts";
 import { inWorld } from "../../support/world.ts";
 import { accepted } from "./copy_rig.ts";
@@ -302,7 +303,7 @@ const KEEPING: Record<string, (rig: TransferRig) => unknown> = {
   "its resource is retained": ({ edit }) => edit({ deletionPolicy: "Retain" }),
   "its resource is protected": ({ edit }) => edit({ deletionProtection: true }),
 };
-for (const [what, change] of Object.entries(KEEPING)) {
+for (const [what, change] of sample(Object.entries(KEEPING))) {
   moveTest(`the old database is not purged while ${what}`, async (rig) => {
     const old = await moved(rig);
     change(rig);
@@ -313,7 +314,7 @@ for (const [what, change] of Object.entries(KEEPING)) {
 }
 
 Deno.test("after a crash at any request, a move commits once, and only the new database is open", async () => {
-  for (let call = 0, crashed = true; crashed; call++) {
+  for (let call = 0, crashed = true; crashed; call += STRIDE) {
     await inWorld({ recovery: true }, async (world) => {
       const { process, start, begin, transfer, commits, writable, transfers, jobs } = await setUpTransfer(
         world,

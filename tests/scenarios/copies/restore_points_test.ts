@@ -11,6 +11,7 @@ import { status } from "../../../src/plugin/status.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { backUp } from "../../support/transfers/server_backup.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -310,7 +311,7 @@ const DOUBTS: Record<string, (rig: Rig) => unknown> = {
   "the new server is down": ({ transfers }) => transfers.servers.of("b")!.stop(),
   "its resource is paused": ({ edit }) => edit({ paused: true }),
 };
-for (const [what, change] of Object.entries(DOUBTS)) {
+for (const [what, change] of sample(Object.entries(DOUBTS))) {
   pointsTest(`a reopened old database only gets a Warning if ${what}`, async (rig) => {
     const goBack = backUp(rig.transfers, "a");
     await rig.move();

@@ -14,6 +14,7 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { sample, STRIDE } from "../../support/sample.ts";
 import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { FROM_SOURCE, setUp } from "./copy_rig.ts";
@@ -178,7 +179,7 @@ const INVALID: Record<string, (rig: RestoreRig) => unknown> = {
     start();
   },
 };
-for (const [what, send] of Object.entries(INVALID)) {
+for (const [what, send] of sample(Object.entries(INVALID))) {
   restoreTest(`a request that ${what} is refused`, async (rig) => {
     await send(rig);
     await assertNeverSwaps(rig);
@@ -204,7 +205,7 @@ const INTERRUPTIONS: Record<string, (rig: RestoreRig) => unknown> = {
   },
 };
 for (const [what, interrupt] of Object.entries(INTERRUPTIONS)) {
-  for (const phase of ["Filling", "Committing"]) {
+  for (const phase of sample(["Filling", "Committing"], what)) {
     restoreTest(`${what} ends a restore in the phase ${phase}`, async (rig) => {
       rig.transfers.errors.set("commit", new ProviderError("busy", "A session is open"));
       rig.request();
@@ -364,7 +365,7 @@ restoreTest(
 );
 
 Deno.test("a restore finishes after a crash at any request, and swaps once", async () => {
-  for (let call = 0, crashed = true; crashed; call++) {
+  for (let call = 0, crashed = true; crashed; call += STRIDE) {
     await inWorld({ recovery: true }, async (world) => {
       const { transfers, jobs, request, start, process, phase, reach, data } = await setUpRestore(world);
       jobs.fate = () => ["succeeds", 1_000];
@@ -395,7 +396,7 @@ const WINDOWS: readonly [
   [{ deletionPolicy: "Retain" }, { deletionPolicy: "Delete" }],
   [{ deletionProtection: true }, { deletionProtection: false }],
 ];
-for (const [atRestore, later, days] of WINDOWS) {
+for (const [atRestore, later, days] of sample(WINDOWS)) {
   restoreTest(
     `replaced data stays ${days ? `${days} d` : "for good"} with ${JSON.stringify([atRestore, later])}`,
     async ({ world, edit, command, transfers, data }) => {

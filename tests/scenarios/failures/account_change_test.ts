@@ -10,6 +10,7 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { withOperator, type World } from "../../support/world.ts";
 import { LONG } from "../../support/long.ts";
+import { STRIDE } from "../../support/sample.ts";
 
 Deno.test("credentials for another account cause a conflict and no mutations", () =>
   withOperator({}, async (world) => {
@@ -80,7 +81,7 @@ Deno.test("a copy in another account is not recorded if the account changes betw
   }));
 
 Deno.test("a deletion finishes and leaves a copy alone whenever the credentials change", async () => {
-  for (let at = 0; at < 12_000; at += 500) {
+  for (let at = 0; at < 12_000; at += 500 * STRIDE) {
     await withOrders({ latencyMs: 1_000, jitter: 0.5, operator: { missingGraceMs: 0 } }, async (world) => {
       const { id, tags } = databaseOf(world, "orders");
       const copy = world.cloud.insert({ tags: { ...tags } });

@@ -14,6 +14,7 @@ import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, withOrders } from 
 import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { LONG } from "../../support/long.ts";
+import { STRIDE } from "../../support/sample.ts";
 
 const errors = (world: World) => world.lines.filter((line) => line.level === "error");
 
@@ -123,7 +124,7 @@ for (const { label, settings } of CLOUDS) {
   Deno.test(`a resource that vanishes before its ID is recorded leaves no database (${label})`, async () => {
     let made = 0;
     for (const lost of [false, true]) {
-      for (let ms = 0; ms < 120; ms += LONG ? 3 : 7) {
+      for (let ms = 0; ms < 120; ms += LONG ? 3 : 7 * STRIDE) {
         await inWorld({ ...settings, latencyMs: 40 }, async (world) => {
           if (lost) world.cloud.faults.loseResponse("create");
           const { process, recorded } = await vanishAfter(world, ms);
@@ -137,7 +138,7 @@ for (const { label, settings } of CLOUDS) {
         });
       }
     }
-    assert(made > 10, `only ${made} were created before their resource vanished`);
+    assert(made > 10 / STRIDE, `only ${made} were created before their resource vanished`);
   });
 }
 
@@ -233,7 +234,7 @@ Deno.test("cleanup after a vanished resource survives slow provisioning, errors 
 
 Deno.test("cleanup after a vanished resource finishes if the database disappears first", async () => {
   let gone = 0;
-  for (let ms = 0; ms < 600; ms += LONG ? 20 : 40) {
+  for (let ms = 0; ms < 600; ms += LONG ? 20 : 40 * STRIDE) {
     await inWorld({ latencyMs: 200, readLagMs: 0, provisionMs: 100 }, async (world) => {
       const { process } = await vanishAfter(world, 150);
       await world.waitFor(() => world.cloud.databases()[0]?.state === "Available", 2_000, 10);
@@ -254,7 +255,7 @@ Deno.test("cleanup after a vanished resource finishes if the database disappears
       assertEquals([defects, counted, process.operator.supervisor.size], [[], [], 0], `gone after ${ms} ms`);
     });
   }
-  assert(gone > 10, `only ${gone} runs hit the race`);
+  assert(gone > 10 / STRIDE, `only ${gone} runs hit the race`);
 });
 
 Deno.test("a vanished resource's database is kept while the CRD is being deleted", () =>

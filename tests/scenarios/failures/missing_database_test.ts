@@ -18,6 +18,7 @@ import {
   withOrders,
 } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
+import { sample, STRIDE } from "../../support/sample.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 /**
@@ -96,7 +97,9 @@ for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
 
 for (const deletionPolicy of ["Delete", "Retain"] as const) {
   Deno.test(`resources with policy ${deletionPolicy} keep their finalizers while the account looks empty`, async () => {
-    for (const [before, restarts] of [[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const) {
+    for (
+      const [before, restarts] of sample([[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const, deletionPolicy)
+    ) {
       await inWorld({}, async (world) => {
         let process = world.start();
         const names = await fleet(world, 20, { deletionPolicy });
@@ -121,7 +124,7 @@ for (const deletionPolicy of ["Delete", "Retain"] as const) {
 }
 
 Deno.test("deletions that the operator requested before a crash do not count as a mass absence", async () => {
-  for (let at = 0; at < 4_000; at += LONG ? 100 : 400) {
+  for (let at = 0; at < 4_000; at += LONG ? 100 : 400 * STRIDE) {
     await inWorld({ latencyMs: 100 }, async (world) => {
       world.cluster.latencyMs = 20;
       const first = world.start();
@@ -355,7 +358,7 @@ Deno.test("new databases that a lagging list omits do not count as a mass absenc
 
 Deno.test("an account that briefly looks empty never causes a duplicate database", async () => {
   const more = LONG ? [500, 3_500, 5_000, 15_000, 30_000, 120_000] : [];
-  for (const ms of [2_000, 8_000, 59_000, 61_000, ...more]) {
+  for (const ms of sample([2_000, 8_000, 59_000, 61_000, ...more])) {
     for (const quick of [true, false]) {
       await inWorld({}, async (world) => {
         const size = LONG ? 12 : 6;

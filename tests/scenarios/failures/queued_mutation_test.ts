@@ -9,6 +9,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, MINUTE, provision, updates } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 type Step = (world: World) => unknown;
@@ -95,7 +96,8 @@ async function throttle(world: World): Promise<void> {
 }
 
 for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
-  for (const [name, change] of Object.entries<Step | undefined>({ none: undefined, ...COMMON, ...changes })) {
+  const rows = Object.entries<Step | undefined>({ none: undefined, ...COMMON, ...changes });
+  for (const [name, change] of sample(rows, mutation)) {
     Deno.test(`a queued ${mutation} is ${change ? `canceled (${name})` : "sent if nothing changes"}`, () =>
       inWorld({ provisionMs: 100, snapshots: false, recovery: mutation.endsWith("lock") }, async (world) => {
         const { faults, ledger } = world.cloud;

@@ -7,11 +7,12 @@ import { assert, assertEquals } from "@std/assert";
 import { assertWithin } from "../../support/crash_points.ts";
 import { assertCleanLifecycle, CLOUDS, EXPIRING_TOKENS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
+import { sample, STRIDE } from "../../support/sample.ts";
 import { inWorld, withOperator } from "../../support/world.ts";
 
 for (const { label, settings } of CLOUDS) {
   Deno.test(`a crash before or after any call results in one database (${label})`, async () => {
-    for (let at = 0, crashed = true; crashed; at++) {
+    for (let at = 0, crashed = true; crashed; at += STRIDE) {
       for (const when of ["before", "sent"] as const) {
         await inWorld(settings, async (world) => {
           world.cluster.latencyMs = 10;
@@ -35,7 +36,7 @@ for (const { label, settings } of CLOUDS) {
 for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
   Deno.test(`a crash after a create that takes effect late results in one database (${label})`, async () => {
     for (const delayMs of LONG ? [0, 900, 2_500, 5_000, 7_500, 9_800] : [0, 5_000, 9_800]) {
-      for (const restartMs of [0, 3_000, 9_000]) {
+      for (const restartMs of sample([0, 3_000, 9_000], label, delayMs)) {
         await withOperator(settings, async (world, first) => {
           world.cloud.faults.lateEffect("create", 1, delayMs);
           world.cluster.create("default", "orders");
@@ -51,7 +52,7 @@ for (const { label, settings } of [...CLOUDS, EXPIRING_TOKENS]) {
   });
 
   Deno.test(`a second crash at any call during recovery results in one database (${label})`, async () => {
-    for (let at = 0, crashed = true; crashed; at++) {
+    for (let at = 0, crashed = true; crashed; at += STRIDE) {
       await inWorld(settings, async (world) => {
         world.cloud.faults.loseResponse("create");
         const probe = world.start();
@@ -156,7 +157,7 @@ Deno.test("a discovered database that is being deleted is not recorded", () =>
 
 Deno.test("two operators without leader election create one database per resource", async () => {
   for (const readLagMs of [0, 5_000]) {
-    for (let apart = 0; apart <= 160; apart += 20) {
+    for (let apart = 0; apart <= 160; apart += 20 * STRIDE) {
       await inWorld({ clientTokens: false, readLagMs, latencyMs: 100 }, async (world) => {
         world.cluster.latencyMs = 40;
         world.start();

@@ -12,6 +12,7 @@ import { POLL_INTERVAL } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { STRIDE } from "../../support/sample.ts";
 
 Deno.test("the database ID is recorded despite repeated write conflicts", () =>
   withOperator({ clientTokens: false }, async (world) => {
@@ -101,7 +102,7 @@ for (const [reason, spec] of Object.entries({ Paused: { paused: true }, InvalidS
 
 for (const end of ["resumed", "deleted"] as const) {
   Deno.test(`a paused create can be ${end} after a crash at any point`, async () => {
-    for (let at = 0; at < 5_000; at += 500) {
+    for (let at = 0; at < 5_000; at += 500 * STRIDE) {
       await withOperator({ latencyMs: 2_000 }, async (world, first) => {
         await editDuringCreate(world, { paused: true });
         await world.run(at);

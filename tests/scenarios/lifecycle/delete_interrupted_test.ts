@@ -10,6 +10,7 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, CLOUDS } from "../../support/lifecycle.ts";
+import { sample, STRIDE } from "../../support/sample.ts";
 import { inWorld, withOperator } from "../../support/world.ts";
 
 for (
@@ -75,7 +76,7 @@ for (const { label, settings } of CLOUDS) {
 
   Deno.test(`deletion and a crash during a slow create leave no database (${label})`, async () => {
     for (const delayMs of [1_000, 29_000, 60_000, 110_000]) {
-      for (const killAt of [500, 20_000, 45_000, 100_000]) {
+      for (const killAt of sample([500, 20_000, 45_000, 100_000], label, delayMs)) {
         await withOperator({ ...settings, effectBoundMs: 120_000 }, async (world, first) => {
           await world.run(500);
           world.cloud.faults.lateEffect("create", 1, delayMs);
@@ -93,7 +94,7 @@ for (const { label, settings } of CLOUDS) {
   });
 
   Deno.test(`a crash before or after any call of a deletion leaves no database (${label})`, async () => {
-    for (let at = 0, crashed = true; crashed; at++) {
+    for (let at = 0, crashed = true; crashed; at += STRIDE) {
       for (const when of ["before", "sent"] as const) {
         await withOrders(settings, async (world, initial) => {
           initial.crash();
@@ -115,7 +116,7 @@ for (const { label, settings } of CLOUDS) {
 
 Deno.test("a crash at any call while a new resource is being deleted leaves no database", async () => {
   for (const readLagMs of [0, 20_000]) {
-    for (let at = 0; at < 14; at++) {
+    for (let at = 0; at < 14; at += STRIDE) {
       for (const when of ["before", "sent"] as const) {
         await inWorld({ clientTokens: false, readLagMs, latencyMs: 200 }, async (world) => {
           world.cluster.latencyMs = 20;
@@ -172,7 +173,7 @@ Deno.test("deletion polls an unrecorded, provisioning database with backoff", ()
   }));
 
 Deno.test("deletion survives outages of the provider and the API server", async () => {
-  for (const [cloud, kube] of [[true, false], [false, true], [true, true]]) {
+  for (const [cloud, kube] of sample([[true, false], [false, true], [true, true]])) {
     for (const beforeMs of [0, 300, 2_500]) {
       await withOrders({ latencyMs: 100, deleteMs: 4_000 }, async (world) => {
         world.cluster.delete("default", "orders");

@@ -9,6 +9,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertNothingLeft, OPERATOR_TAGS } from "../../support/lifecycle.ts";
+import { STRIDE } from "../../support/sample.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 Deno.test("a deletion that the provider finishes at once waits for no timer", () =>
@@ -184,7 +185,7 @@ Deno.test("an absence that the operator did not request keeps the finalizer for 
   }));
 
 Deno.test("deletion waits for the mutation in flight and prevents further creates and updates", async () => {
-  for (let at = 0; at <= 10_000; at += 400) {
+  for (let at = 0; at <= 10_000; at += 400 * STRIDE) {
     await inWorld({ latencyMs: 1_200, provisionMs: 3_000, modifyMs: 3_000 }, async (world) => {
       world.cluster.latencyMs = 30;
       world.start();

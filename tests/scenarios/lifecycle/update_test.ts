@@ -15,6 +15,7 @@ import {
   updates,
   withOrders,
 } from "../../support/fleet.ts";
+import { STRIDE } from "../../support/sample.ts";
 import { inWorld } from "../../support/world.ts";
 
 for (const showPending of [true, false]) {
@@ -33,7 +34,7 @@ for (const showPending of [true, false]) {
 }
 
 Deno.test("an update is applied once after a crash at any point", async () => {
-  for (let at = 0; at < 5_000; at += 250) {
+  for (let at = 0; at < 5_000; at += 250 * STRIDE) {
     await inWorld({ modifyMs: 3_000, latencyMs: 400 }, async (world) => {
       world.cluster.latencyMs = 20;
       const first = world.start();
@@ -151,7 +152,7 @@ Deno.test("edits during an update are coalesced into one further update", () =>
   }));
 
 Deno.test("an edit is applied no matter when it arrives during the previous update", async () => {
-  for (let at = 0; at <= 1_000; at += 50) {
+  for (let at = 0; at <= 1_000; at += 50 * STRIDE) {
     await withOrders({ latencyMs: 400 }, async (world) => {
       world.cluster.edit("default", "orders", { sizeGb: 30 });
       await world.run(at);

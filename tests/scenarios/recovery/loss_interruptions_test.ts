@@ -5,6 +5,7 @@
  */
 import { assertEquals } from "@std/assert";
 import { ProviderError } from "../../../src/providers/provider.ts";
+import { sample } from "../../support/sample.ts";
 import { undoOf } from "../../support/transfers/requests.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { type LossRig, lossTest } from "./loss_rig.ts";
@@ -122,7 +123,7 @@ for (const what of ["a server", "a cluster"]) {
 }
 
 for (const [what, lose] of Object.entries(LOSSES)) {
-  for (const moment of ["before", "after"]) {
+  for (const moment of sample(["before", "after"], what)) {
     lossTest(
       `a recovery from the loss of ${what} survives a kill ${moment} each phase is recorded`,
       async (rig) => {

@@ -8,6 +8,7 @@ import { MANAGED_BY, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { pendingSecretName } from "../../../src/resource/model/users.ts";
 import { assertQuiet, databaseOf, HOUR, MINUTE, provision } from "../../support/fleet.ts";
+import { STRIDE } from "../../support/sample.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { LoginsRig, loginsTest, MAIN, ROTATION } from "./logins_rig.ts";
 
@@ -37,7 +38,7 @@ for (const rotation of [ROTATION, { interval: "6h" }]) {
     }));
 
   Deno.test(`a crash at any Secret request of a rotation ${overlap} an overlap loses no password`, async () => {
-    for (let n = 1, crashed = true; crashed; n++) {
+    for (let n = 1, crashed = true; crashed; n += STRIDE) {
       await inWorld({ passwords: "always" }, async (world) => {
         const rig = new LoginsRig(world);
         await provision(world, "orders", { rotation });

@@ -19,6 +19,7 @@ import { OUTSIDER } from "../harness/oracles/provenance.ts";
 import { Rng } from "../harness/random.ts";
 import { EXTREMES, NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "./support.ts";
 import { NO_CLASS_CRD } from "../../support/kube/classes.ts";
+import { sample } from "../../support/sample.ts";
 
 const OLD = "cluster-0";
 const NAMES = ["a", "b", "c"];
@@ -215,7 +216,7 @@ const LOSSES = {
 } as const;
 
 for (const [lost, [hasFinalizer, ageMs, restarts]] of Object.entries(LOSSES)) {
-  for (const [label, bump] of Object.entries(BUMPS)) {
+  for (const [label, bump] of sample(Object.entries(BUMPS), lost)) {
     Deno.test(`A restore ${label} that loses ${lost} finds the database by its tags`, () =>
       runScenario({ minutes: 60, plan: { cloud: { clientTokens: false } } }, async (sim) => {
         const finalizers = () => sim.get("a").metadata.finalizers ?? [];

@@ -9,6 +9,7 @@ import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import type { Database, DatabaseProvider } from "../../../src/providers/provider.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { showing } from "../../support/overlay.ts";
+import { sample } from "../../support/sample.ts";
 import { assertOneEach, EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
 
 const reversed = (tags: Readonly<Record<string, string>>) =>
@@ -50,7 +51,7 @@ const NORMALIZATIONS: Readonly<
   "an endpoint in another case": { show: (d) => ({ ...d, endpoint: d.endpoint?.toUpperCase() }) },
 };
 
-for (const [label, { show, spec = {} }] of Object.entries(NORMALIZATIONS)) {
+for (const [label, { show, spec = {} }] of sample(Object.entries(NORMALIZATIONS))) {
   Deno.test(`There is no drift when the provider returns ${label}`, async () => {
     // Alter the provider's responses for only 38 of the 40 minutes. The final checks expect the status to
     // match the cloud's unaltered values.

@@ -3,6 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION, TAG } from "../../../src/api/constants.ts";
 import { API_ERRORS, type FaultRule } from "../../../src/providers/simulated/faults.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { runScenario, runWithCrashes, type Simulation } from "./support.ts";
 
 interface Case {
@@ -135,7 +136,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 };
 
-for (const [label, failure] of Object.entries(CASES)) {
+for (const [label, failure] of sample(Object.entries(CASES))) {
   const { fail, mentions = "", reason, fix, reportMs = 5 * SECOND, recoverMs = 5 * SECOND, first } = failure;
   Deno.test(`The status reports ${label} until it is fixed`, () =>
     runWithCrashes({ minutes: 15 }, async (sim) => {

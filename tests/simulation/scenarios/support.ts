@@ -12,6 +12,7 @@ import type { CallEntry, Effect } from "../../../src/providers/simulated/ledger.
 import type { CloudRecord } from "../../../src/providers/simulated/types.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
+import { sample } from "../../support/sample.ts";
 import { type Action, CRASH_MOMENTS, type CrashPoint, EMPTY_PLAN, type Plan } from "../harness/plans/plan.ts";
 import { runPlan, type RunResult } from "../harness/run.ts";
 import { perform } from "../harness/world/actions.ts";
@@ -294,11 +295,11 @@ export async function runWithCrashes(setup: Setup, body: Script, points = 25): P
 }
 
 /**
- * Returns `first` to `last` in increments of `step`. Outside `test:long`, returns only every fourth value.
+ * Returns `first` to `last` in increments of `step`. Outside `test:long`, returns at most every fourth value.
  */
 export function sweep(first: number, last: number, step = 1): number[] {
   const values = Array.from({ length: Math.floor((last - first) / step) + 1 }, (_, n) => first + n * step);
-  return values.filter((_, n) => LONG || n % 4 === 0);
+  return sample(values.filter((_, n) => LONG || n % 4 === 0));
 }
 
 /** Asserts that each named resource has one database, and that no others exist. */

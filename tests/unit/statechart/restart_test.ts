@@ -11,6 +11,7 @@ import { type Recipe, RECIPES } from "./restart_recipes.ts";
 import { RestartWorld } from "./restart_world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { LONG } from "../../support/long.ts";
+import { sample } from "../../support/sample.ts";
 
 const CASES = Object.entries(RECIPES).flatMap(([top, recipes]) =>
   Object.entries(recipes).flatMap(([states, recipe]) =>
@@ -26,7 +27,7 @@ Deno.test("every state in which an actor can rest has a recipe", () => {
   assertEquals([...new Set(steps.flatMap(([, step]) => step ?? []))].sort(), resting(TRANSFER_STATES));
 });
 
-for (const [index, { state, recipe }] of CASES.entries()) {
+for (const [index, { state, recipe }] of sample([...CASES.entries()])) {
   for (const what of LONG ? ["process", "actor"] : [index % 2 === 0 ? "process" : "actor"]) {
     Deno.test(`restarting the ${what} in ${state} converges${recipe.servers ? " in a move" : ""}`, async () => {
       const world = new RestartWorld(recipe.servers);
