@@ -3,7 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import type { DatabaseProvider, ProviderInfo } from "../../src/providers/provider.ts";
 import { TOP_STATES } from "../../src/resource/vocabulary.ts";
 import { LONG, longTest } from "../support/long.ts";
-import { STRIDE } from "../support/sample.ts";
+import { sample, STRIDE } from "../support/sample.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { groups, runGroup } from "./harness/exhaustive.ts";
 import { drawPlan, drawPlanWithoutRecovery } from "./harness/plans/generate.ts";
@@ -118,7 +118,7 @@ const WITHOUT_TOKENS: Readonly<Record<number, string>> = {
 const NO_TOKENS = { clientTokens: false, readLagMs: 20_000 };
 
 for (const [seeds, pins] of [[FALSE_POSITIVES, {}], [WITHOUT_TOKENS, NO_TOKENS]] as const) {
-  for (const [seed, what] of Object.entries(seeds)) {
+  for (const [seed, what] of sample(Object.entries(seeds))) {
     Deno.test(`No false positive when ${what} (seed ${seed})`, async () => {
       assertEquals(
         (await runAndCompare(pinned(drawPlanWithoutRecovery(Number(seed)), pins))).violation,

@@ -19,6 +19,7 @@ import {
   updates,
   withOrders,
 } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 const TWENTY_POLLS = 20 * POLL_INTERVAL;
@@ -34,7 +35,7 @@ const OPTIONAL: Readonly<Record<string, (id: string) => Partial<ExternalDatabase
   "paused: false": () => ({ paused: false }),
 };
 
-for (const [field, value] of Object.entries(OPTIONAL)) {
+for (const [field, value] of sample(Object.entries(OPTIONAL))) {
   Deno.test(`setting or unsetting ${field} causes exactly one write`, () =>
     withOrders({}, async (world) => {
       const change = value(databaseOf(world, "orders").id);

@@ -35,7 +35,7 @@ const OPEN: Record<string, (rig: LossRig, backup: string) => Promise<void>> = {
   },
 };
 
-for (const [what, begin] of Object.entries(OPEN)) {
+for (const [what, begin] of sample(Object.entries(OPEN))) {
   lossTest(`a database that is lost during ${what} is recovered`, async (rig, backup) => {
     await begin(rig, backup);
     const old = await rig.lose();

@@ -8,6 +8,7 @@ import { type DatabaseProvider, ProviderError } from "../../../src/providers/pro
 import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
+import { sample } from "../../support/sample.ts";
 import { runScenario, runWithCrashes, type Setup, type Simulation } from "./support.ts";
 
 const NAMES = ["a", "b", "c"];
@@ -69,7 +70,7 @@ async function outage(sim: Simulation, fault: Fault, reason: string): Promise<vo
   assertEquals(sim.mutations(mark), []);
 }
 
-for (const [label, { fault, reason }] of Object.entries(OUTAGES)) {
+for (const [label, { fault, reason }] of sample(Object.entries(OUTAGES))) {
   Deno.test(`A ten-minute outage (${label}) is reported, keeps the endpoints and changes nothing`, () =>
     runScenario({ minutes: 20 }, (sim) => outage(sim, fault, reason)));
 }

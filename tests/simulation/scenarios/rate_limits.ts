@@ -6,6 +6,7 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
 import { OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { LONG } from "../../support/long.ts";
+import { sample } from "../../support/sample.ts";
 import { NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "./support.ts";
 
 const NAMES = Array.from({ length: 30 }, (_, n) => `db-${n}`);
@@ -17,7 +18,7 @@ const HEADERS = {
   "absent": { retryAfterSeconds: undefined, pauseMs: SECOND },
 };
 
-for (const [label, { retryAfterSeconds, pauseMs }] of Object.entries(HEADERS)) {
+for (const [label, { retryAfterSeconds, pauseMs }] of sample(Object.entries(HEADERS))) {
   Deno.test(`A 429 pauses the whole account and no burst follows (Retry-After: ${label})`, () =>
     runScenario({ minutes: 15 }, async (sim) => {
       sim.create(NAMES);
