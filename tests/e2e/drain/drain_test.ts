@@ -1,6 +1,7 @@
 /** A drain keeps every acknowledged row, and all else that a resource has. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { FaultProxy, postgresProtocol } from "../../support/fault_proxy.ts";
+import { LONG } from "../../support/long.ts";
 import { leftovers, OPERATOR, sql, STORE } from "../postgres/support.ts";
 import { type Manifest, succeeds } from "../support/helm.ts";
 import { CLASSES, request, until } from "../support/namespace.ts";
@@ -191,7 +192,11 @@ const WRITES: readonly { server: "from" | "to"; pattern: string; isLost?: true }
 Deno.test("a drain loses no row if the operator is killed at each step", async () => {
   await using stack = new AsyncDisposableStack();
   const rig = await startRig(stack);
-  const { all } = await createApps(rig);
+  // The kills reach only the first two moves.
+  const specs = LONG ? Object.values(SPECS) : [SPECS.named, SPECS.rotating];
+  await rig.configure(undefined, CLASS);
+  const all = await Promise.all(specs.map((spec) => App.create(rig, spec)));
+  await succeeds(all[specs.indexOf(SPECS.rotating)]!.shell("kubectl edb rotate db"));
   await rig.configure(rig.from, CLASS);
   for (const server of [rig.from, rig.to]) await sql(server, TRAP, STORE);
   const setTrap = async (write: typeof WRITES[number] | undefined) => {

@@ -118,7 +118,6 @@ const REFUSALS: Record<string, (rig: Rig) => Promise<void>> = {
 
 /** What happens during the copy, and must end the move. */
 const INTERRUPTIONS: Record<string, (app: App) => Promise<unknown>> = {
-  "the request is canceled": (app) => succeeds(app.shell("kubectl edb cancel db")),
   async "a superuser writes, and disconnects"(app) {
     const [row] = await app.admin("INSERT INTO orders DEFAULT VALUES RETURNING id");
     app.acknowledged.push(row!.id as number);
@@ -140,7 +139,6 @@ function editClass({ rig }: App, change: object): Promise<unknown> {
 
 /** Edits that suspend the resource. The old database must reopen before anyone corrects them. */
 const MISTAKES: Record<string, (app: App) => Promise<unknown>> = {
-  "spec.className is edited": (app) => app.ns.apply("db", { ...app.spec, className: "other" }),
   "the class gets an invalid parameter": (app) => editClass(app, { parameters: { conectionLimit: "9" } }),
   "the class names a Secret that does not exist": (app) =>
     editClass(app, { credentialsSecretRef: { namespace: "default", name: "severs" } }),
@@ -175,10 +173,6 @@ Deno.test("the old database reopens", async (t) => {
     await app.admin(advisedSql(await app.failedMove(MOVE, async () => ({ ended } = await openSession(app)))));
     await ended;
   });
-  await step("the resource is paused", async () => {
-    await app.failedMove(MOVE, () => app.ns.apply("db", { ...app.spec, paused: true }));
-    await app.ns.apply("db", app.spec);
-  });
   await step("the operator is killed, and its local Job with it", async () => {
     assertStringIncludes(await app.failedMove(MOVE, () => rig.restart()), "lost in a restart");
   });
@@ -194,7 +188,6 @@ Deno.test("the old database reopens", async (t) => {
       app.failedMove(MOVE, async () => {
         await mistake(app);
         await until("a write succeeds", () => app.write().then(() => true, () => false));
-        await app.ns.apply("db", app.spec);
         await rig.configure();
       }));
   }

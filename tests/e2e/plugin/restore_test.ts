@@ -4,6 +4,7 @@ import { assert, assertEquals, assertNotEquals, assertRejects, assertStringInclu
 import { delay } from "@std/async";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { shellEnv } from "../../docs/run.ts";
+import { LONG } from "../../support/long.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { borrowKube } from "../support/borrowed_kube.ts";
@@ -267,19 +268,21 @@ Deno.test("kubectl edb restore", async (t) => {
   stack.use(startOperator(kube.kubeconfig, [jobs.flag, "--missing-grace-period=5s"], jobs.launch));
   await Promise.all([older, newer, doomed].map((server) => addClass(kube, server)));
   const appOn = async (server: PostgresServer) => new App(await Namespace.create(kube), server, bin);
-  const onBoth = (name: string, story: (app: App) => Promise<void>) =>
-    concurrently(t, {
-      [`${name} (15)`]: () => appOn(older).then(story),
-      [`${name} (18)`]: () => appOn(newer).then(story),
-    });
+  /** The stories alternate between the versions. The long run tells each on both. */
+  const tell = (index: number, name: string, story: (app: App) => Promise<void>) => {
+    const servers = [older, newer].filter((_, n) => LONG || n === index % 2);
+    const steps = servers.map((server) => [`${name} (${server.major})`, () => appOn(server).then(story)]);
+    return concurrently(t, Object.fromEntries(steps));
+  };
 
-  for (const [name, kind] of Object.entries(KINDS)) {
-    await onBoth(
+  for (const [index, [name, kind]] of Object.entries(KINDS).entries()) {
+    await tell(
+      index,
       `clients keep their Secrets through a restore and its undo: ${name}`,
       (app) => restoreAndUndo(app, kind),
     );
   }
-  await Promise.all(Object.entries(STORIES).map(([name, story]) => onBoth(name, story)));
+  await Promise.all(Object.entries(STORIES).map(([name, story], index) => tell(index, name, story)));
   await concurrently(t, {
     "the printed command cancels a restore, and leaves nothing on the server": () =>
       appOn(older).then(cancel),

@@ -107,7 +107,7 @@ async function transfersAreLinear(major: PostgresMajor, create: string): Promise
 }
 
 for (const major of LONG ? [15, 18] as const : [18] as const) {
-  for (const [kind, create] of Object.entries(KINDS)) {
+  for (const [kind, create] of Object.entries(KINDS).slice(0, LONG ? undefined : 1)) {
     Deno.test(`PostgreSQL ${major}: a move, a copy and a restore are linear in the number of ${kind}`, () =>
       transfersAreLinear(major, create));
   }
