@@ -9,6 +9,7 @@ import type { ExternalDatabaseSpec } from "../../src/api/schema.ts";
 import type { DatabaseProvider } from "../../src/providers/provider.ts";
 import { MINUTE } from "../support/fleet.ts";
 import { LONG } from "../support/long.ts";
+import { sample } from "../support/sample.ts";
 import { EMPTY_PLAN, type Plan, type TimedAction } from "./harness/plans/plan.ts";
 import { type RunOptions, runPlan } from "./harness/run.ts";
 import type { Mutation } from "./harness/world/gates.ts";
@@ -198,7 +199,7 @@ const VIOLATIONS: readonly [oracle: string, what: string, plan: Plan, planted: R
   ],
 ];
 
-for (const [oracle, what, plan, planted] of VIOLATIONS) {
+for (const [oracle, what, plan, planted] of sample(VIOLATIONS)) {
   Deno.test(`The ${oracle} oracle detects ${what}`, async () => {
     const { violation } = await runPlan(plan, planted);
     assertEquals(violation?.oracle, oracle, violation?.what);

@@ -7,6 +7,7 @@ import { sleep } from "../../src/util/wait.ts";
 import { fleet, MINUTE, provision, withOrders } from "../support/fleet.ts";
 import { inWorld, withOperator, type World } from "../support/world.ts";
 import { loginWorks } from "../support/cloud_queries.ts";
+import { sample } from "../support/sample.ts";
 import type { Plan } from "./harness/plans/plan.ts";
 import { runAndCompare } from "./harness/run.ts";
 import plan485 from "./regressions/485.json" with { type: "json" };
@@ -401,7 +402,7 @@ Deno.test("A refused observer notices within one poll interval that the database
     await world.reaches("watcher", "Synced", "True/Available", MINUTE + 5_000);
   }));
 
-for (const plan of [plan485, plan1296, plan2493, plan3363] as Plan[]) {
+for (const plan of sample([plan485, plan1296, plan2493, plan3363] as Plan[])) {
   Deno.test(`The plan of seed ${plan.seed} violates no invariant`, async () => {
     assertEquals((await runAndCompare(plan)).violation, undefined);
   });

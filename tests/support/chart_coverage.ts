@@ -8,8 +8,10 @@ import type { AnyStateNode, AnyTransitionDefinition, InspectionEvent } from "xst
 
 const taken = new Set<AnyTransitionDefinition>();
 
-/** The XState inspector of every simulated operator process. */
-export function recordTransitions(inspection: InspectionEvent): void {
+/** Options for every simulated operator process. Inspection slows XState down, so it is off until the result is wanted. */
+export const coverageOptions: { inspect?: typeof recordTransitions } = {};
+
+function recordTransitions(inspection: InspectionEvent): void {
   if (inspection.type !== "@xstate.microstep") return;
   for (const transition of inspection._transitions) taken.add(transition);
 }
@@ -21,6 +23,7 @@ export function recordTransitions(inspection: InspectionEvent): void {
 export function saveTransitions(suite: string): void {
   const folder = Deno.env.get("CHART_COVERAGE");
   if (!folder) return;
+  coverageOptions.inspect = recordTransitions;
   Deno.mkdirSync(folder, { recursive: true });
   const file = Deno.createSync(`${folder}/${suite}.json`);
   addEventListener("unload", () => {

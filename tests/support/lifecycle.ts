@@ -7,6 +7,7 @@ import { assertEquals } from "@std/assert";
 import { TAG } from "../../src/api/constants.ts";
 import type { CloudSettings } from "../../src/providers/simulated/settings.ts";
 import { LONG } from "./long.ts";
+import { sample } from "./sample.ts";
 import type { World } from "./world.ts";
 
 /** The tags by which the operator finds all of its databases when it polls the cloud. */
@@ -26,8 +27,8 @@ const ALL_CLOUDS: readonly CloudVariant[] = [true, false].flatMap((clientTokens)
   }))
 );
 
-/** The configurations to test. Short runs use only the easiest and the hardest. */
-export const CLOUDS = LONG ? ALL_CLOUDS : [ALL_CLOUDS[0]!, ALL_CLOUDS.at(-1)!];
+/** The configurations to test. Short runs use only the hardest and the easiest. */
+export const CLOUDS = LONG ? ALL_CLOUDS : sample([ALL_CLOUDS.at(-1)!, ALL_CLOUDS[0]!]);
 
 /** A cloud that expires client tokens as early as the protocol allows. */
 export const EXPIRING_TOKENS: CloudVariant = {

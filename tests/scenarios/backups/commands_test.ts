@@ -9,6 +9,7 @@ import { restore } from "../../../src/plugin/restore.ts";
 import { status } from "../../../src/plugin/status.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
@@ -59,12 +60,14 @@ backupTest("the commands point out a failed trial and an earlier database", {}, 
 });
 
 for (
-  const [command, flags, expected] of [
-    [restore, ` --yes ${LATEST}`, ["Restore Complete", "Backup Canceled"]],
-    [move, " --yes", ["Move Complete", "Backup Canceled"]],
-    [cancel, "", ["Backup Canceled"]],
-    [backup, "", ["Backup Complete"]],
-  ] as const
+  const [command, flags, expected] of sample(
+    [
+      [restore, ` --yes ${LATEST}`, ["Restore Complete", "Backup Canceled"]],
+      [move, " --yes", ["Move Complete", "Backup Canceled"]],
+      [cancel, "", ["Backup Canceled"]],
+      [backup, "", ["Backup Complete"]],
+    ] as const,
+  )
 ) {
   backupTest(`${command.name} during a requested backup leads to ${expected}`, {}, async (rig) => {
     await rig.backedUp();

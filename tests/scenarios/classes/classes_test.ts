@@ -11,6 +11,7 @@ import { seededRandom } from "../../../src/util/random.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { type Accounts, GOLD, ordersInGold, SILVER, withAccounts } from "../../support/accounts.ts";
 import { fleet, MINUTE, provision } from "../../support/fleet.ts";
+import { STRIDE } from "../../support/sample.ts";
 
 Deno.test("a database is created in its class's account, or in that of the shorthand class if it names none", () =>
   withAccounts(async (accounts, world, classes) => {
@@ -58,7 +59,7 @@ Deno.test("the newest default class wins, and changing the default moves no data
   }));
 
 Deno.test("databases stay in their accounts if the default class changes and the operator crashes at any write", async () => {
-  for (let n = 1, crashed = true; crashed; n++) {
+  for (let n = 1, crashed = true; crashed; n += STRIDE) {
     await withAccounts(async (accounts, world, classes) => {
       classes.apply("gold", GOLD, { isDefault: true });
       let process = accounts.start();

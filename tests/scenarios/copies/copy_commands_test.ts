@@ -33,7 +33,7 @@ async function copyTo(world: World, name: string, ...flags: string[]) {
   return world.get(name)!;
 }
 
-for (const withStatus of [false, true]) {
+for (const withStatus of sample([false, true])) {
   test(`each copy under one name has new data, and returns from a backup (with status: ${withStatus})`, async ({ world, jobs }) => {
     const saved = [];
     for (let n = 0; n < 2; n++) {

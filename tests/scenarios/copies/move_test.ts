@@ -110,10 +110,12 @@ moveTest("a Job that a quota forbids costs no downtime", async (rig) => {
 });
 
 for (
-  const [fate, cause] of [["killed", "exit code 137"], ["fails", "connection lost"], ["lost", "failed"], [
-    "vanishes",
-    "deleted",
-  ]] as const
+  const [fate, cause] of sample(
+    [["killed", "exit code 137"], ["fails", "connection lost"], ["lost", "failed"], [
+      "vanishes",
+      "deleted",
+    ]] as const,
+  )
 ) {
   moveTest(
     `the old database reopens, and is not stopped again, after a Job's fate is "${fate}"`,
@@ -201,7 +203,7 @@ moveTest(
   },
 );
 
-for (const [phase, server] of [["Filling", "a"], ["Finishing", "b"], ["Complete", "b"]] as const) {
+for (const [phase, server] of sample([["Filling", "a"], ["Finishing", "b"], ["Complete", "b"]] as const)) {
   moveTest(
     `a status from before a move that has reached ${phase} leads to the live database`,
     async (rig) => {

@@ -200,7 +200,7 @@ pointsTest("onMissing does not start empty beside replaced data, which stays", a
   assert(hasRow());
 });
 
-for (const kind of ["Moved", "Replaced"]) {
+for (const kind of sample(["Moved", "Replaced"])) {
   pointsTest(
     `a restore point of the kind ${kind} stays after someone has recreated the database`,
     async (rig) => {
@@ -234,7 +234,7 @@ pointsTest("after a deletion, an old database goes with the purge of the new one
   assertEquals(ids.map((id) => world.cloud.get(id)), [undefined, undefined]);
 });
 
-for (const recoveryWindow of ["0s", "10m"]) {
+for (const recoveryWindow of sample(["0s", "10m"])) {
   pointsTest(`a deletion with a window of ${recoveryWindow} also erases the old database`, async (rig) => {
     await rig.move();
     rig.edit({ recoveryWindow });

@@ -270,7 +270,7 @@ restoreTest("a cancellation stops a swap that is about to be sent", async (rig) 
   await assertNeverSwaps(rig, "Canceled");
 });
 
-for (const fate of ["fails", "lost", "pending"] as const) {
+for (const fate of sample(["fails", "lost", "pending"] as const)) {
   restoreTest(`a restore whose Job does not succeed is not repeated (${fate})`, async (rig) => {
     rig.jobs.fate = () => [fate, 2_000];
     await assertRejects(() => rig.command());
@@ -428,11 +428,13 @@ restoreTest(
 );
 
 for (
-  const [recoveryWindow, uid, isKept] of [["0s", "own", false], ["0s", "other", true], [
-    "1h",
-    "own",
-    true,
-  ]] as const
+  const [recoveryWindow, uid, isKept] of sample(
+    [["0s", "own", false], ["0s", "other", true], [
+      "1h",
+      "own",
+      true,
+    ]] as const,
+  )
 ) {
   restoreTest(
     `a request to erase replaced data, with the ${uid} UID and a window of ${recoveryWindow}`,

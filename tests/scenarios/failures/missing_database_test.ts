@@ -56,7 +56,7 @@ const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void
   "an empty account under the same name": (world) => hideDatabases(world, true),
 };
 
-for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
+for (const [label, inject] of sample(Object.entries(EMPTY_ACCOUNT_FAULTS))) {
   // If only lists are empty, the operator still finds each database by ID and does not consider it missing.
   const absent = label !== "an empty list";
   Deno.test(`nothing is recreated and no finalizer is removed while the provider returns ${label}`, () =>

@@ -181,7 +181,7 @@ const WAKE_TRIGGERS: Readonly<
   ],
 };
 
-for (const [what, [wake, acted, withinMs]] of Object.entries(WAKE_TRIGGERS)) {
+for (const [what, [wake, acted, withinMs]] of sample(Object.entries(WAKE_TRIGGERS))) {
   Deno.test(`a hibernating actor reacts to ${what}`, () =>
     inWorld({}, async (world) => {
       await hibernated(world);
@@ -210,7 +210,7 @@ const HIBERNATION_BLOCKERS: Readonly<Record<string, (world: World) => void>> = {
   "an outage": (w) => void w.cloud.faults.outage(API_ERRORS.forbidden),
 };
 
-for (const [what, inject] of Object.entries(HIBERNATION_BLOCKERS)) {
+for (const [what, inject] of sample(Object.entries(HIBERNATION_BLOCKERS))) {
   Deno.test(`an actor does not hibernate with ${what}`, () =>
     withOrders({}, async (world, { operator }) => {
       inject(world);

@@ -12,6 +12,7 @@ import { sleep } from "../../../src/util/wait.ts";
 import { HOUR, MINUTE, provision } from "../../support/fleet.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { aroundChanges } from "../../support/provider_calls.ts";
+import { sample } from "../../support/sample.ts";
 
 /**
  * Starts the operator with a provider that has the connection pool of a database server. Changes to the databases of the
@@ -64,7 +65,7 @@ function isRotated(world: World, namespace: string, name: string): boolean {
   return world.cluster.read(namespace, name)?.status?.binding?.rotation === "1";
 }
 
-for (const [count, concurrency] of [[24, 64], [100, 64], [24, 2]] as const) {
+for (const [count, concurrency] of sample([[24, 64], [100, 64], [24, 2]] as const)) {
   Deno.test(`a rotation finishes while ${count} of another namespace hang, with ${concurrency} slots`, () =>
     inWorld({}, async (world) => {
       const server = startOnServer(world, { concurrency });
@@ -89,7 +90,7 @@ Deno.test("waiting for the namespace's turn does not count toward a call's timeo
     assertEquals(world.logged("OperationFailed"), []);
   }));
 
-for (const namespaces of [1, 20]) {
+for (const namespaces of sample([1, 20])) {
   Deno.test(`100 slow creates in ${namespaces} namespaces do not time out waiting for a connection`, () =>
     inWorld({}, async (world) => {
       startOnServer(world, { callTimeoutMs: 10_000 }).createMs = 2_000;

@@ -6,6 +6,7 @@
 import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { DEPARTURES, ONE_HOUR, type RecoveryRig, recoveryTest, restart, type Spec } from "./recovery_rig.ts";
 
 const FIXED = { ...ONE_HOUR, connectionSecretRef: { name: "login" } };
@@ -25,7 +26,7 @@ async function assertWaits({ world, cloud, id }: RecoveryRig): Promise<void> {
   assertEquals(loginWorks(cloud, id, password!), true);
 }
 
-for (const [how, depart] of Object.entries(DEPARTURES)) {
+for (const [how, depart] of sample(Object.entries(DEPARTURES))) {
   recoveryTest(
     `a renamed resource waits for a database that was ${how}, even in a former default class`,
     FIXED,
@@ -53,7 +54,7 @@ const RENAMES: Record<string, [before: Spec, after: Spec, defaults?: Spec]> = {
   "only its class has Create": [{ ...FIXED, ifExists: "Report" }, FIXED, { ifExists: "Create" }],
   "it has Adopt": [FIXED, { ...FIXED, ifExists: "Adopt" }],
 };
-for (const [name, [before, after, defaults]] of Object.entries(RENAMES)) {
+for (const [name, [before, after, defaults]] of sample(Object.entries(RENAMES))) {
   recoveryTest(`a renamed resource waits if ${name}`, ONE_HOUR, async (s) => {
     s.world.cluster.edit("default", "orders", before);
     await s.world.run(MINUTE);

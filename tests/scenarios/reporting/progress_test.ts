@@ -6,6 +6,7 @@
 import { assertEquals } from "@std/assert";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertQuiet, databaseOf, MINUTE, POLL_INTERVAL, updates, withOrders } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { withOperator, type World } from "../../support/world.ts";
 
 function progress(world: World): string[] {
@@ -18,7 +19,7 @@ const FAILURES = [
   [API_ERRORS.unavailable, "Reconciling"],
 ] as const;
 
-for (const [response, expected] of FAILURES) {
+for (const [response, expected] of sample(FAILURES)) {
   for (const verb of ["create", "modify"] as const) {
     Deno.test(`a ${verb} that fails with HTTP ${response.status} is ${expected}`, () =>
       withOperator({}, async (world) => {

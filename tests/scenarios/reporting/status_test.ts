@@ -17,6 +17,7 @@ import {
   provision,
   withOrders,
 } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { withOperator, type World } from "../../support/world.ts";
 
 const statusWrites = (world: World, name: string) =>
@@ -25,11 +26,13 @@ const statusWrites = (world: World, name: string) =>
 const THROTTLED = { ...API_ERRORS.throttled, retryAfterSeconds: 20 };
 
 for (
-  const [label, verbs, response, expected, withinMs] of [
-    ["throttling", ["create"], THROTTLED, "False/Throttled", 2_000],
-    ["a revoked credential", ["create"], API_ERRORS.forbidden, "False/Unauthorized", 2_000],
-    ["an outage", undefined, API_ERRORS.unavailable, "Unknown/ProviderUnavailable", 10_000],
-  ] as const
+  const [label, verbs, response, expected, withinMs] of sample(
+    [
+      ["throttling", ["create"], THROTTLED, "False/Throttled", 2_000],
+      ["a revoked credential", ["create"], API_ERRORS.forbidden, "False/Unauthorized", 2_000],
+      ["an outage", undefined, API_ERRORS.unavailable, "Unknown/ProviderUnavailable", 10_000],
+    ] as const,
+  )
 ) {
   Deno.test(`${label} is reported on a new resource in a condition and an Event, and cleared when it ends`, () =>
     withOperator({}, async (world) => {

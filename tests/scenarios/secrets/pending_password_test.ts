@@ -8,7 +8,7 @@ import { MANAGED_BY, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { pendingSecretName } from "../../../src/resource/model/users.ts";
 import { assertQuiet, databaseOf, HOUR, MINUTE, provision } from "../../support/fleet.ts";
-import { STRIDE } from "../../support/sample.ts";
+import { sample, STRIDE } from "../../support/sample.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { LoginsRig, loginsTest, MAIN, ROTATION } from "./logins_rig.ts";
 
@@ -24,7 +24,7 @@ async function stall(rig: LoginsRig, world: World) {
   return world.secrets.store.get(pendingKey(world));
 }
 
-for (const rotation of [ROTATION, { interval: "6h" }]) {
+for (const rotation of sample([ROTATION, { interval: "6h" }])) {
   const overlap = "overlap" in rotation ? "with" : "without";
   Deno.test(`the Secret appears complete, and changes once per rotation ${overlap} an overlap`, () =>
     inWorld({ passwords: "always" }, async (world) => {

@@ -84,7 +84,7 @@ function fingerprint(old: OldCluster): string {
 
 const own = (sim: Simulation) => sim.cloud.databases().filter((d) => d.tags[TAG.cluster] === CLUSTER_ID);
 
-for (const running of [true, false]) {
+for (const running of sample([true, false])) {
   for (const [label, cloud] of Object.entries(EXTREMES)) {
     Deno.test(`A new cluster creates its own databases (original operator running: ${running}, ${label})`, () =>
       runWithCrashes({ minutes: 15, plan: { cloud } }, async (sim) => {

@@ -2,6 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { MINUTE } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { secretProblem } from "../harness/oracles/secrets.ts";
 import { CLOUDS, EXTREMES, runScenario, runWithCrashes, type Simulation } from "./support.ts";
 
@@ -20,7 +21,7 @@ function assertLogsIn(sim: Simulation): void {
   assertEquals(secretProblem(sim.world, sim.get("a")), undefined);
 }
 
-for (const [label, cloud] of Object.entries(CLOUDS)) {
+for (const [label, cloud] of sample(Object.entries(CLOUDS))) {
   Deno.test(`The Secret works when a new resource becomes Ready (${label})`, () =>
     runWithCrashes({ plan: { cloud } }, async (sim) => {
       await create(sim);

@@ -7,6 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
 import { createCloudHandler } from "../../../src/providers/simulated/server.ts";
 import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
+import { sample } from "../../support/sample.ts";
 import { EXTREMES, runScenario, runWithCrashes, type Setup, type Simulation } from "./support.ts";
 
 /** The content of the token file, and the tokens that the cloud accepts. */
@@ -46,7 +47,7 @@ const ONE_BACKOFF = 40 * SECOND;
 
 const LATE: Readonly<Record<string, number>> = { "1 s": SECOND, "1 min": MINUTE, "1 h": HOUR };
 
-for (const [label, ms] of Object.entries(LATE)) {
+for (const [label, ms] of sample(Object.entries(LATE))) {
   for (const [name, cloud] of Object.entries(EXTREMES)) {
     Deno.test(`A token file that appears after ${label} is used within one backoff (${name})`, () =>
       runWithCrashes({ minutes: 75, wrap, plan: { cloud, pollMs: 5 * MINUTE } }, async (sim) => {

@@ -98,11 +98,11 @@ Deno.test("history records each step of a move, and merges the polls of its Job"
     await world.run(1_000);
     const [before, flow] = [of("orders").length, history.flow().map(({ total }) => total)];
     transfers.jobs.pendingMs = MINUTE;
-    transfers.jobs.fate = () => ["succeeds", 20 * MINUTE];
+    transfers.jobs.fate = () => ["succeeds", 4 * MINUTE];
     requestTransfer(transfers, "orders", { kind: "Move" });
-    await world.run(10 * MINUTE);
+    await world.run(3 * MINUTE);
     assertEquals(history.configurations(), { "Available.transferring.filling": 1 });
-    await world.run(15 * MINUTE);
+    await world.run(3 * MINUTE);
 
     const entries = of("orders").slice(before);
     const arrivals = entries.filter(({ from, to }) => from !== to);

@@ -17,7 +17,7 @@ import { createSimulatedProvider } from "../../../../src/providers/simulated/pro
 import type { Logger } from "../../../../src/telemetry/log.ts";
 import { noMetrics } from "../../../../src/telemetry/metrics.ts";
 import { NO_CLASS_CRD } from "../../../support/kube/classes.ts";
-import { recordTransitions } from "../../../support/chart_coverage.ts";
+import { coverageOptions } from "../../../support/chart_coverage.ts";
 import type { SimulatedLease } from "../../../support/kube/lease.ts";
 import type { ManualClock } from "../../../support/manual_clock.ts";
 import type { CrashPoint } from "../plans/plan.ts";
@@ -157,7 +157,7 @@ export class SimulatedProcess {
         ...shared,
         metrics: noMetrics,
         onTransition: (transition) => this.#notify((o) => o.transition?.(this, transition)),
-        inspect: recordTransitions,
+        ...coverageOptions,
         fence,
         ...deps,
         cluster: this.view.cluster(deps.cluster, gate),
