@@ -5,6 +5,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { MAX_REPLACED } from "../../../src/providers/postgres/transfer/checks.ts";
 import { codeBlocks, read } from "../../docs/support.ts";
+import { LONG } from "../../support/long.ts";
 import { CALL, classOf, failure, waitFor } from "../../support/provider_calls.ts";
 import { type PostgresMajor, type PostgresServer, startPostgres } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
@@ -69,9 +70,16 @@ async function whileWriting(server: PostgresServer, login: Live["login"], work: 
   return written;
 }
 
-const KINDS = ["generated names", "chosen names", "overlapping logins", "an import", "a copy"] as const;
+/** The versions for each kind of database. `../plugin/restore_test.ts` restores it on the other. */
+const KINDS = {
+  "generated names": [15, 18],
+  "chosen names": [18],
+  "overlapping logins": [15],
+  "an import": [18],
+  "a copy": [15],
+} as const;
 
-for (const kind of KINDS) {
+for (const [kind, majors] of Object.entries(KINDS)) {
   onSharedServer(`a restore changes only the data: ${kind}`, async (server, provider) => {
     await using stack = new AsyncDisposableStack();
     stack.defer(async () => void await sql(server, "DROP ROLE IF EXISTS legacy"));
@@ -129,7 +137,7 @@ for (const kind of KINDS) {
     assertEquals(await db.rows(writer), [1]);
     await migrate();
     assertEquals((await provider.get(db.id, CALL)).state, "Available");
-  }, [15, 18]);
+  }, LONG ? [15, 18] : majors);
 }
 
 withLive("a restore keeps grants and settings, or prints their statements", async (db, server, provider) => {
