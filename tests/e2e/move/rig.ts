@@ -132,7 +132,10 @@ export class App {
     const first = await this.secret();
     let isRunning = true;
     const writing = (async () => {
-      while (isRunning) await Promise.allSettled([this.write(), this.write(first), delay(300)]);
+      while (isRunning) {
+        await Promise.allSettled([this.write(), this.write(first)]);
+        await delay(300);
+      }
     })();
     return {
       [Symbol.asyncDispose]() {
