@@ -137,7 +137,7 @@ const FIXED_BUGS: readonly [seed: number, clientTokens: boolean, name: string][]
   [19_944, false, "The finalizer stays if the recorded ID changed while the watch was stalled"],
 ];
 
-for (const [seed, clientTokens, name] of sample(FIXED_BUGS)) {
+for (const [seed, clientTokens, name] of FIXED_BUGS) {
   Deno.test(`${name} (seed ${seed})`, async () => {
     const plan = pinned(drawPlanWithoutRecovery(seed), { clientTokens });
     assertEquals((await runAndCompare(plan)).violation, undefined);

@@ -59,15 +59,15 @@ backupTest("the commands point out a failed trial and an earlier database", {}, 
   );
 });
 
+const DURING_BACKUP = [
+  [restore, ` --yes ${LATEST}`, ["Restore Complete", "Backup Canceled"]],
+  [move, " --yes", ["Move Complete", "Backup Canceled"]],
+  [cancel, "", ["Backup Canceled"]],
+  [backup, "", ["Backup Complete"]],
+] as const;
+
 for (
-  const [command, flags, expected] of sample(
-    [
-      [restore, ` --yes ${LATEST}`, ["Restore Complete", "Backup Canceled"]],
-      [move, " --yes", ["Move Complete", "Backup Canceled"]],
-      [cancel, "", ["Backup Canceled"]],
-      [backup, "", ["Backup Complete"]],
-    ] as const,
-  )
+  const [command, flags, expected] of sample(DURING_BACKUP)
 ) {
   backupTest(`${command.name} during a requested backup leads to ${expected}`, {}, async (rig) => {
     await rig.backedUp();

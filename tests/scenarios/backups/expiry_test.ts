@@ -7,7 +7,6 @@ import { assert, assertEquals } from "@std/assert";
 import { CROWDED_OBJECTS } from "../../../src/backups/bucket.ts";
 import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
-import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
@@ -78,7 +77,7 @@ const READERS: Record<string, (rig: BackupRig, backup: string) => unknown> = {
     create("copy", { restoreFrom: { database: { name: "orders" }, backup } });
   },
 };
-for (const [reader, read] of sample(Object.entries(READERS))) {
+for (const [reader, read] of Object.entries(READERS)) {
   backupTest(`a backup that is due stays while ${reader} needs it`, { verifyInterval: "0s" }, async (rig) => {
     const { world, stored } = rig;
     rig.create();
@@ -124,7 +123,7 @@ const FATES: Record<string, readonly [(rig: BackupRig) => unknown, boolean]> = {
   "is purged": [(rig) => deleteWith(rig, { recoveryWindow: "1m" }), false],
   "is dropped with its resource": [(rig) => deleteWith(rig, { recoveryWindow: "0s" }), false],
 };
-for (const [what, [happen, stays]] of sample(Object.entries(FATES))) {
+for (const [what, [happen, stays]] of Object.entries(FATES)) {
   backupTest(`the last backup of a database that ${what} ${stays ? "stays" : "expires"}`, {}, async (rig) => {
     const backup = await rig.backedUp();
     await happen(rig);

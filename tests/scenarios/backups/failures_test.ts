@@ -13,7 +13,9 @@ import { sample } from "../../support/sample.ts";
 import { restoreOf } from "../../support/transfers/requests.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
-for (const fate of sample(["fails", "killed", "lost", "vanishes", "pending"] as const)) {
+const FATES = ["fails", "killed", "lost", "vanishes", "pending"] as const;
+
+for (const fate of sample(FATES)) {
   backupTest(
     `a backup whose Job has the fate "${fate}" leaves nothing, and is retried with a backoff`,
     {},
@@ -110,7 +112,9 @@ backupTest("a manifest whose response was lost is a backup", {}, async (rig) => 
   assertEquals([[await rig.verified()], rig.jobs.started], [rig.stored(), 2]);
 });
 
-for (const fault of sample(["down", "slow", "full", "losesResponses"] as const)) {
+const BUCKET_FAULTS = ["down", "slow", "full", "losesResponses"] as const;
+
+for (const fault of sample(BUCKET_FAULTS)) {
   backupTest(`a bucket with the fault "${fault}" is reported, and holds up nothing else`, {}, async (rig) => {
     const { world, bucket, ask } = rig;
     await rig.backedUp();

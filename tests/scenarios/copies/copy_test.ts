@@ -304,7 +304,7 @@ const UNUSABLE_SOURCES: Record<string, (tags: Record<string, string>) => Partial
   "has failed": () => ({ state: "Failed" }),
   "uses more than spec.sizeGb": () => ({ usedBytes: 21 * 2 ** 30 }),
 };
-for (const [name, report] of sample(Object.entries(UNUSABLE_SOURCES))) {
+for (const [name, report] of Object.entries(UNUSABLE_SOURCES)) {
   test(`a copy waits while its source ${name}`, async ({ world, fields, copy }) => {
     const { id, tags } = databaseOf(world, "source");
     fields.set(id, report(tags));

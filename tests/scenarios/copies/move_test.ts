@@ -11,7 +11,7 @@ import { idOnServer, ProviderError } from "../../../src/providers/provider.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
-import { sample, STRIDE } from "../../support/sample.ts";
+import { STRIDE } from "../../support/sample.ts";
 import { requestTransfer, withdraw } from "../../support/transfers/requests.ts";
 import { inWorld } from "../../support/world.ts";
 import { accepted } from "./copy_rig.ts";
@@ -110,12 +110,10 @@ moveTest("a Job that a quota forbids costs no downtime", async (rig) => {
 });
 
 for (
-  const [fate, cause] of sample(
-    [["killed", "exit code 137"], ["fails", "connection lost"], ["lost", "failed"], [
-      "vanishes",
-      "deleted",
-    ]] as const,
-  )
+  const [fate, cause] of [["killed", "exit code 137"], ["fails", "connection lost"], ["lost", "failed"], [
+    "vanishes",
+    "deleted",
+  ]] as const
 ) {
   moveTest(
     `the old database reopens, and is not stopped again, after a Job's fate is "${fate}"`,
@@ -203,7 +201,7 @@ moveTest(
   },
 );
 
-for (const [phase, server] of sample([["Filling", "a"], ["Finishing", "b"], ["Complete", "b"]] as const)) {
+for (const [phase, server] of [["Filling", "a"], ["Finishing", "b"], ["Complete", "b"]] as const) {
   moveTest(
     `a status from before a move that has reached ${phase} leads to the live database`,
     async (rig) => {
@@ -305,7 +303,7 @@ const KEEPING: Record<string, (rig: TransferRig) => unknown> = {
   "its resource is retained": ({ edit }) => edit({ deletionPolicy: "Retain" }),
   "its resource is protected": ({ edit }) => edit({ deletionProtection: true }),
 };
-for (const [what, change] of sample(Object.entries(KEEPING))) {
+for (const [what, change] of Object.entries(KEEPING)) {
   moveTest(`the old database is not purged while ${what}`, async (rig) => {
     const old = await moved(rig);
     change(rig);

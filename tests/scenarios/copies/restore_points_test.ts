@@ -11,7 +11,6 @@ import { status } from "../../../src/plugin/status.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
-import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { backUp } from "../../support/transfers/server_backup.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -200,7 +199,7 @@ pointsTest("onMissing does not start empty beside replaced data, which stays", a
   assert(hasRow());
 });
 
-for (const kind of sample(["Moved", "Replaced"])) {
+for (const kind of ["Moved", "Replaced"]) {
   pointsTest(
     `a restore point of the kind ${kind} stays after someone has recreated the database`,
     async (rig) => {
@@ -234,7 +233,7 @@ pointsTest("after a deletion, an old database goes with the purge of the new one
   assertEquals(ids.map((id) => world.cloud.get(id)), [undefined, undefined]);
 });
 
-for (const recoveryWindow of sample(["0s", "10m"])) {
+for (const recoveryWindow of ["0s", "10m"]) {
   pointsTest(`a deletion with a window of ${recoveryWindow} also erases the old database`, async (rig) => {
     await rig.move();
     rig.edit({ recoveryWindow });
@@ -311,7 +310,7 @@ const DOUBTS: Record<string, (rig: Rig) => unknown> = {
   "the new server is down": ({ transfers }) => transfers.servers.of("b")!.stop(),
   "its resource is paused": ({ edit }) => edit({ paused: true }),
 };
-for (const [what, change] of sample(Object.entries(DOUBTS))) {
+for (const [what, change] of Object.entries(DOUBTS)) {
   pointsTest(`a reopened old database only gets a Warning if ${what}`, async (rig) => {
     const goBack = backUp(rig.transfers, "a");
     await rig.move();

@@ -179,7 +179,7 @@ const INVALID: Record<string, (rig: RestoreRig) => unknown> = {
     start();
   },
 };
-for (const [what, send] of sample(Object.entries(INVALID))) {
+for (const [what, send] of Object.entries(INVALID)) {
   restoreTest(`a request that ${what} is refused`, async (rig) => {
     await send(rig);
     await assertNeverSwaps(rig);
@@ -270,7 +270,7 @@ restoreTest("a cancellation stops a swap that is about to be sent", async (rig) 
   await assertNeverSwaps(rig, "Canceled");
 });
 
-for (const fate of sample(["fails", "lost", "pending"] as const)) {
+for (const fate of ["fails", "lost", "pending"] as const) {
   restoreTest(`a restore whose Job does not succeed is not repeated (${fate})`, async (rig) => {
     rig.jobs.fate = () => [fate, 2_000];
     await assertRejects(() => rig.command());
@@ -396,7 +396,7 @@ const WINDOWS: readonly [
   [{ deletionPolicy: "Retain" }, { deletionPolicy: "Delete" }],
   [{ deletionProtection: true }, { deletionProtection: false }],
 ];
-for (const [atRestore, later, days] of sample(WINDOWS)) {
+for (const [atRestore, later, days] of WINDOWS) {
   restoreTest(
     `replaced data stays ${days ? `${days} d` : "for good"} with ${JSON.stringify([atRestore, later])}`,
     async ({ world, edit, command, transfers, data }) => {
@@ -428,13 +428,11 @@ restoreTest(
 );
 
 for (
-  const [recoveryWindow, uid, isKept] of sample(
-    [["0s", "own", false], ["0s", "other", true], [
-      "1h",
-      "own",
-      true,
-    ]] as const,
-  )
+  const [recoveryWindow, uid, isKept] of [["0s", "own", false], ["0s", "other", true], [
+    "1h",
+    "own",
+    true,
+  ]] as const
 ) {
   restoreTest(
     `a request to erase replaced data, with the ${uid} UID and a window of ${recoveryWindow}`,

@@ -14,7 +14,7 @@ import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, withOrders } from 
 import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { LONG } from "../../support/long.ts";
-import { sample, STRIDE } from "../../support/sample.ts";
+import { STRIDE } from "../../support/sample.ts";
 
 const errors = (world: World) => world.lines.filter((line) => line.level === "error");
 
@@ -315,7 +315,7 @@ for (const rejects of [false, true]) {
     }));
 }
 
-for (const returns of sample([true, false])) {
+for (const returns of [true, false]) {
   const outcome = returns ? "the databases return" : "a user confirms the loss";
   Deno.test(`cleanup after a vanished resource waits during a mass absence until ${outcome}`, () =>
     withOperator({ latencyMs: 40, readLagMs: 0, provisionMs: 60_000 }, async (world, first) => {

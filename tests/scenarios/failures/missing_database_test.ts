@@ -56,7 +56,7 @@ const EMPTY_ACCOUNT_FAULTS: Readonly<Record<string, (world: World) => () => void
   "an empty account under the same name": (world) => hideDatabases(world, true),
 };
 
-for (const [label, inject] of sample(Object.entries(EMPTY_ACCOUNT_FAULTS))) {
+for (const [label, inject] of Object.entries(EMPTY_ACCOUNT_FAULTS)) {
   // If only lists are empty, the operator still finds each database by ID and does not consider it missing.
   const absent = label !== "an empty list";
   Deno.test(`nothing is recreated and no finalizer is removed while the provider returns ${label}`, () =>
@@ -95,10 +95,12 @@ for (const [label, inject] of sample(Object.entries(EMPTY_ACCOUNT_FAULTS))) {
     }));
 }
 
+const TIMINGS = [[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const;
+
 for (const deletionPolicy of ["Delete", "Retain"] as const) {
   Deno.test(`resources with policy ${deletionPolicy} keep their finalizers while the account looks empty`, async () => {
     for (
-      const [before, restarts] of sample([[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const, deletionPolicy)
+      const [before, restarts] of sample(TIMINGS, deletionPolicy)
     ) {
       await inWorld({}, async (world) => {
         let process = world.start();

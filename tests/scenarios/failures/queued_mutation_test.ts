@@ -9,7 +9,6 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, MINUTE, provision, updates } from "../../support/fleet.ts";
-import { sample } from "../../support/sample.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 type Step = (world: World) => unknown;
@@ -96,8 +95,7 @@ async function throttle(world: World): Promise<void> {
 }
 
 for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
-  const rows = Object.entries<Step | undefined>({ none: undefined, ...COMMON, ...changes });
-  for (const [name, change] of sample(rows, mutation)) {
+  for (const [name, change] of Object.entries<Step | undefined>({ none: undefined, ...COMMON, ...changes })) {
     Deno.test(`a queued ${mutation} is ${change ? `canceled (${name})` : "sent if nothing changes"}`, () =>
       inWorld({ provisionMs: 100, snapshots: false, recovery: mutation.endsWith("lock") }, async (world) => {
         const { faults, ledger } = world.cloud;

@@ -11,7 +11,6 @@ import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { assertWithin } from "../../support/crash_points.ts";
 import { assertQuiet, databaseOf, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { assertCleanLifecycle, assertNothingLeft } from "../../support/lifecycle.ts";
-import { sample } from "../../support/sample.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 for (const tokens of [true, false]) {
@@ -325,7 +324,7 @@ const DISOWNED: Record<string, (tags: Record<string, string>) => Record<string, 
 };
 
 for (const [tagging, disown] of Object.entries(DISOWNED)) {
-  for (const end of sample(["is gone", "has its tags again", "is abandoned"] as const, tagging)) {
+  for (const end of ["is gone", "has its tags again", "is abandoned"] as const) {
     Deno.test(`a deletion blocked by a database with ${tagging} continues once the database ${end}`, () =>
       withOrders({}, async (world) => {
         const { id, tags } = databaseOf(world, "orders");

@@ -65,7 +65,9 @@ function isRotated(world: World, namespace: string, name: string): boolean {
   return world.cluster.read(namespace, name)?.status?.binding?.rotation === "1";
 }
 
-for (const [count, concurrency] of sample([[24, 64], [100, 64], [24, 2]] as const)) {
+const LOADS = [[24, 64], [100, 64], [24, 2]] as const;
+
+for (const [count, concurrency] of sample(LOADS)) {
   Deno.test(`a rotation finishes while ${count} of another namespace hang, with ${concurrency} slots`, () =>
     inWorld({}, async (world) => {
       const server = startOnServer(world, { concurrency });

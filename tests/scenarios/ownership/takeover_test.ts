@@ -11,7 +11,6 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
 import { MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { sample } from "../../support/sample.ts";
 
 /** Provisions `orders` in the default class, which grants its database and a `spare` one to the namespace. */
 async function setUp(accounts: Accounts) {
@@ -99,7 +98,7 @@ const RACES: [keyof typeof TAKEOVERS, string, Step | undefined][] = [
   ["repair", "its owner", (s) => s.retag(s.id, OTHER_OWNER)],
 ];
 
-for (const [takeover, what, change] of sample(RACES)) {
+for (const [takeover, what, change] of RACES) {
   test(`a database's ${takeover} ${change ? "stops" : "proceeds"} if someone changes ${what} during its read`, async (setup) => {
     const { world, cloud } = setup;
     // The retry of a refused write starts with the read.

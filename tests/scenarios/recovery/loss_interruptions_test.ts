@@ -52,7 +52,7 @@ for (const [what, begin] of sample(Object.entries(OPEN))) {
   });
 }
 
-for (const [lost, kept] of sample([["a", "b"], ["b", "a"]] as const)) {
+for (const [lost, kept] of [["a", "b"], ["b", "a"]] as const) {
   lossTest(`a move that loses server ${lost} after its switch ends with one database`, async (rig) => {
     rig.transfers.errors.set("finish", OUTAGE);
     await rig.begin({ kind: "Move" }, "Finishing");

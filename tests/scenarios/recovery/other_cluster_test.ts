@@ -22,7 +22,6 @@ import { OWN_NAMESPACE } from "../../support/accounts.ts";
 import { HOUR, MINUTE, provision } from "../../support/fleet.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
 import { showing } from "../../support/overlay.ts";
-import { sample } from "../../support/sample.ts";
 import { inWorld, type Process, type World } from "../../support/world.ts";
 
 const SECRET = { namespace: "default", name: "orders-connection" };
@@ -153,7 +152,7 @@ test("a working Secret takes a previous cluster's database from under a session"
   assertEquals([await c.takes(), c.hasSession], [true, true]);
 });
 
-for (const [what, change] of sample(Object.entries(USELESS_SECRETS))) {
+for (const [what, change] of Object.entries(USELESS_SECRETS)) {
   test(`a previous cluster's database with a session is not taken if ${what}`, async (c, world) => {
     c.switchTo("east", REPLACES_WEST);
     change(c);
@@ -303,7 +302,7 @@ const NOT_A_MIGRATION: Changes = {
   "the namespace was created again": (c) => c.retag({ [TAG.cluster]: "east", [TAG.namespaceUid]: "earlier" }),
 };
 
-for (const [what, change] of sample(Object.entries(NOT_A_MIGRATION))) {
+for (const [what, change] of Object.entries(NOT_A_MIGRATION)) {
   test(`an adoption with a grant ends the former access if ${what}`, async (c) => {
     await c.release("Retain");
     c.switchTo("east", c.grant());

@@ -10,7 +10,6 @@ import { keptRows } from "../../../src/dashboard/server/operator/rows.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { applyFromBackup, fleet, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { sample } from "../../support/sample.ts";
 import {
   type Change,
   DEPARTURES,
@@ -46,7 +45,7 @@ recoveryTest("a deletion locks the database for seven days by default, and remov
   ]]);
 });
 
-for (const ifExists of sample([undefined, "Report", "Adopt"] as const)) {
+for (const ifExists of [undefined, "Report", "Adopt"] as const) {
   recoveryTest(
     `applying the manifest again with ifExists ${ifExists} recovers the database as a created one`,
     ONE_HOUR,
@@ -76,7 +75,7 @@ const MISFITS: Record<string, (setup: RecoveryRig) => Spec> = {
     return { className: "silver" };
   },
 };
-for (const [name, misfit] of sample(Object.entries(MISFITS))) {
+for (const [name, misfit] of Object.entries(MISFITS)) {
   recoveryTest(
     `a resource with ${name} recovers nothing, and the purge waits for it`,
     ONE_HOUR,
@@ -301,7 +300,7 @@ recoveryTest("the leftovers of a dropped database are removed before it is recre
   assertEquals(s.cloud.ledger.mutatingCalls().map(({ verb }) => verb), ["create", "purge", "create"]);
 });
 
-for (const [downtimeMinutes, expected] of sample([[100, "gone"], [200, "Locked"]] as const)) {
+for (const [downtimeMinutes, expected] of [[100, "gone"], [200, "Locked"]] as const) {
   recoveryTest(
     `after ${downtimeMinutes} minutes without an operator, a database that was locked for 60 is ${expected}`,
     ONE_HOUR,

@@ -54,7 +54,7 @@ const RENAMES: Record<string, [before: Spec, after: Spec, defaults?: Spec]> = {
   "only its class has Create": [{ ...FIXED, ifExists: "Report" }, FIXED, { ifExists: "Create" }],
   "it has Adopt": [FIXED, { ...FIXED, ifExists: "Adopt" }],
 };
-for (const [name, [before, after, defaults]] of sample(Object.entries(RENAMES))) {
+for (const [name, [before, after, defaults]] of Object.entries(RENAMES)) {
   recoveryTest(`a renamed resource waits if ${name}`, ONE_HOUR, async (s) => {
     s.world.cluster.edit("default", "orders", before);
     await s.world.run(MINUTE);

@@ -25,14 +25,14 @@ const statusWrites = (world: World, name: string) =>
 
 const THROTTLED = { ...API_ERRORS.throttled, retryAfterSeconds: 20 };
 
+const OUTAGES = [
+  ["throttling", ["create"], THROTTLED, "False/Throttled", 2_000],
+  ["a revoked credential", ["create"], API_ERRORS.forbidden, "False/Unauthorized", 2_000],
+  ["an outage", undefined, API_ERRORS.unavailable, "Unknown/ProviderUnavailable", 10_000],
+] as const;
+
 for (
-  const [label, verbs, response, expected, withinMs] of sample(
-    [
-      ["throttling", ["create"], THROTTLED, "False/Throttled", 2_000],
-      ["a revoked credential", ["create"], API_ERRORS.forbidden, "False/Unauthorized", 2_000],
-      ["an outage", undefined, API_ERRORS.unavailable, "Unknown/ProviderUnavailable", 10_000],
-    ] as const,
-  )
+  const [label, verbs, response, expected, withinMs] of sample(OUTAGES)
 ) {
   Deno.test(`${label} is reported on a new resource in a condition and an Event, and cleared when it ends`, () =>
     withOperator({}, async (world) => {

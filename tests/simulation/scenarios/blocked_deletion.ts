@@ -6,7 +6,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { HOUR, MINUTE, SECOND } from "../../support/fleet.ts";
-import { sample } from "../../support/sample.ts";
 import { EXTREMES, runScenario, runWithCrashes, type Simulation, sweep } from "./support.ts";
 
 const PROTECTED = { deletionProtection: true };
@@ -71,7 +70,7 @@ const FIXES: Readonly<
   },
 };
 
-for (const [label, { fix, kept }] of sample(Object.entries(FIXES))) {
+for (const [label, { fix, kept }] of Object.entries(FIXES)) {
   Deno.test(`A protected deletion finishes when ${label}`, () =>
     runWithCrashes({ minutes: 20, plan: { cloud: PROTECTED } }, async (sim) => {
       const id = await refused(sim);

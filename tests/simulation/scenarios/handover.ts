@@ -8,7 +8,6 @@ import { assert, assertEquals } from "@std/assert";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { LONG } from "../../support/long.ts";
-import { sample } from "../../support/sample.ts";
 import type { SimulatedProcess } from "../harness/world/process.ts";
 import { assertOneEach, runScenario, type Simulation, sweep } from "./support.ts";
 
@@ -83,7 +82,7 @@ test("A clean handover does not apply to the leader after the next", async (sim)
   await assertFullWindow(sim);
 });
 
-for (const verb of sample(["create", "modify", "delete"] as const)) {
+for (const verb of ["create", "modify", "delete"] as const) {
   test(`A ${verb} with an unknown outcome leaves the full window`, async (sim) => {
     if (verb !== "create") sim.create("b");
     await sim.advance(WINDOW_MS + MINUTE);

@@ -99,7 +99,7 @@ const withBadLists = (answer: Answer): Setup["wrap"] => (inner, sim) => ({
   },
 });
 
-for (const [label, answer] of sample(Object.entries(BAD_LISTS))) {
+for (const [label, answer] of Object.entries(BAD_LISTS)) {
   const wrap = withBadLists(answer);
   for (const readLagMs of LONG ? [0, 20 * SECOND] : [0]) {
     if (label === "endless pages" && !LONG) continue; // Each such list reads 10,000 pages.
