@@ -66,9 +66,7 @@ const DURING_BACKUP = [
   [backup, "", ["Backup Complete"]],
 ] as const;
 
-for (
-  const [command, flags, expected] of sample(DURING_BACKUP)
-) {
+for (const [command, flags, expected] of sample(DURING_BACKUP)) {
   backupTest(`${command.name} during a requested backup leads to ${expected}`, {}, async (rig) => {
     await rig.backedUp();
     rig.jobs.fate = (kind) => ["succeeds", kind === "Backup" ? 5 * MINUTE : 0];

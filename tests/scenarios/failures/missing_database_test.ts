@@ -99,9 +99,7 @@ const TIMINGS = [[0, 0], [2 * POLL_INTERVAL, 0], [0, 2]] as const;
 
 for (const deletionPolicy of ["Delete", "Retain"] as const) {
   Deno.test(`resources with policy ${deletionPolicy} keep their finalizers while the account looks empty`, async () => {
-    for (
-      const [before, restarts] of sample(TIMINGS, deletionPolicy)
-    ) {
+    for (const [before, restarts] of sample(TIMINGS, deletionPolicy)) {
       await inWorld({}, async (world) => {
         let process = world.start();
         const names = await fleet(world, 20, { deletionPolicy });

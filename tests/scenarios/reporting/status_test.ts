@@ -31,9 +31,7 @@ const OUTAGES = [
   ["an outage", undefined, API_ERRORS.unavailable, "Unknown/ProviderUnavailable", 10_000],
 ] as const;
 
-for (
-  const [label, verbs, response, expected, withinMs] of sample(OUTAGES)
-) {
+for (const [label, verbs, response, expected, withinMs] of sample(OUTAGES)) {
   Deno.test(`${label} is reported on a new resource in a condition and an Event, and cleared when it ends`, () =>
     withOperator({}, async (world) => {
       await world.run(1_000);
