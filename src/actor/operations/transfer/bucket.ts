@@ -17,7 +17,7 @@ import {
   type Trial,
 } from "../../../backups/manifest.ts";
 import type { JobRequest, JobState } from "../../../kube/jobs_port.ts";
-import { type Prepared, WAS_EMPTY } from "../../../providers/capabilities/transfers.ts";
+import { type Prepared, WAS_EMPTY } from "../../../providers/provider.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";

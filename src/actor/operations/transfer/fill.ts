@@ -5,8 +5,7 @@
  */
 import { isScheduled, type OpenTransfer } from "../../../api/transfer.ts";
 import type { JobState } from "../../../kube/jobs_port.ts";
-import { UNANALYZED } from "../../../providers/capabilities/transfers.ts";
-import { ProviderError } from "../../../providers/provider.ts";
+import { ProviderError, UNANALYZED } from "../../../providers/provider.ts";
 import { formatDuration } from "../../../util/format_duration.ts";
 import { JOB_START_MS, phaseTime, stopsWriters } from "../../../resource/model/transfer.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
