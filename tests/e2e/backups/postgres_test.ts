@@ -261,7 +261,7 @@ withLive("a backup is empty only if it has nothing but extensions", async (db, s
 
   // Only pg_dump reads this catalog, so the migration commits between the two checks.
   await using stack = new AsyncDisposableStack();
-  stack.use(await hold(server, { database: db.login.database }, "BEGIN; LOCK pg_ts_template"));
+  stack.use(await hold(server, { database: db.login.database }, "BEGIN; LOCK pg_conversion"));
   const migrate = async () => {
     await until(
       server,

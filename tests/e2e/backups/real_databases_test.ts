@@ -102,4 +102,17 @@ Deno.test("backups of real databases", async (t) => {
     assertEquals(await w.rows("other"), 1);
     assertEquals((await ns.get("db"))!.status!.internal?.trialFailure, undefined);
   });
+
+  await step("a recovery is refused with the SQL for the new server's template", async () => {
+    const { spec } = (await request(rig.kube, "GET", `${CLASSES}/shared`)).body;
+    await sql(rig.to, "DROP EXTENSION earthdistance, cube", { database: spec.parameters.template });
+    await rig.configure(undefined, spec, [rig.to]);
+    await ns.reaches("other", "Ready", "False/AwaitingRecovery");
+    const recover = "restore other --from backup/latest --version=18 --yes";
+    const { code, stderr } = await app.shell(`kubectl edb ${recover}`);
+    assertEquals(code, 1);
+    await follow(stderr);
+    await w.edb(recover);
+    assertEquals(await app.query("TABLE places", await app.secret("other-connection")), []);
+  });
 });
