@@ -153,6 +153,10 @@ export function refusalOf(ctx: Context): string | undefined {
     return `The annotation ${ANNOTATION.transfer} is not a valid request. Only kubectl edb should set it. ` +
       `To remove it, run "kubectl edb cancel ${object.metadata.name} -n ${object.metadata.namespace}".`;
   }
+  // A server that was restored from its own backup has forgotten the request, and would accept it again.
+  if (object.status?.transferHistory?.some((ended) => ended.request === currentRequestId(object))) {
+    return "The request has already ended. To repeat it, run the command again.";
+  }
   const hasWaited = request.kind === "Backup" && view.now < ctx.backoff.requestHeldAt + REQUEST_EXPIRY_MS;
   if (!hasWaited && Math.abs(view.wallNow - Date.parse(request.time)) >= REQUEST_EXPIRY_MS) {
     return `The request from ${request.time} has expired, because a request lasts ` +

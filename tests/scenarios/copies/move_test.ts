@@ -15,6 +15,7 @@ import { STRIDE } from "../../support/sample.ts";
 import { requestTransfer, withdraw } from "../../support/transfers/requests.ts";
 import { inWorld } from "../../support/world.ts";
 import { accepted } from "./copy_rig.ts";
+import { backUp } from "../../support/transfers/server_backup.ts";
 import { setUpTransfer, type TransferRig, transferTest } from "./transfer_rig.ts";
 
 const WEEK = 7 * 24 * HOUR;
@@ -334,3 +335,22 @@ Deno.test("after a crash at any request, a move commits once, and only the new d
     });
   }
 });
+
+moveTest(
+  "a failed move is not repeated when its server goes back to the time of an earlier one",
+  async (rig) => {
+    const { world, transfers } = rig;
+    rig.jobs.fate = () => ["fails", 4_000];
+    rig.begin();
+    await rig.reach("Starting");
+    const goBack = backUp(transfers, "a");
+    await rig.reach("Failed");
+    rig.begin();
+    await rig.reach("Starting");
+    await rig.reach("Failed");
+    rig.jobs.fate = () => ["succeeds", 4_000];
+    goBack();
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals([rig.commits(), rig.writable()], [0, ["a"]]);
+  },
+);

@@ -108,7 +108,7 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   const record = world.cloud.get(sourceId ?? "");
   if (
     record?.state !== "Available" || record.account !== ACCOUNT ||
-    record.tags[TAG.uid] !== source.metadata.uid
+    record.tags[TAG.uid] !== source.metadata.uid || world.transfers?.isIncomplete(record.id)
   ) {
     return ["False/Pending", "False/Copying"].includes(synced);
   }
