@@ -153,8 +153,9 @@ export function refusalOf(ctx: Context): string | undefined {
     return `The annotation ${ANNOTATION.transfer} is not a valid request. Only kubectl edb should set it. ` +
       `To remove it, run "kubectl edb cancel ${object.metadata.name} -n ${object.metadata.namespace}".`;
   }
-  // A server that was restored from its own backup has forgotten the request, and would accept it again.
-  if (object.status?.transferHistory?.some((ended) => ended.request === currentRequestId(object))) {
+  // A server that was restored to an earlier time would accept the request again. A backup's record is in the bucket.
+  const hasEnded = object.status?.transferHistory?.some((each) => each.request === currentRequestId(object));
+  if (hasEnded && request.kind !== "Backup") {
     return "The request has already ended. To repeat it, run the command again.";
   }
   const hasWaited = request.kind === "Backup" && view.now < ctx.backoff.requestHeldAt + REQUEST_EXPIRY_MS;
