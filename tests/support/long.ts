@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Returns whether an environment variable is `1`. Without permission to read it, as in a plain `deno test`, it is not. */
+/** Returns whether an environment variable is `1`. Returns false without permission to read it, as in a plain `deno test`. */
 export function isSwitchedOn(variable: string): boolean {
   return Deno.permissions.querySync({ name: "env", variable }).state === "granted" &&
     Deno.env.get(variable) === "1";

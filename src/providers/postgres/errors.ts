@@ -153,5 +153,5 @@ export function requireNotMoved(database: Database): void {
   }
 }
 
-/** The length of a refusal that has SQL statements. With the sentences around it, it still fits into a condition. */
+/** The maximum length of an error message that recommends SQL, in characters. It leaves room for a condition's other text. */
 export const MAX_ADVICE = 850;

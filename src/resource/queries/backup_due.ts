@@ -34,7 +34,7 @@ export function backupDueAt(
     // While the clock is behind that backup, no other would become the newest, and they would never stop.
     return dataTime > wallNow ? fromWallTime(ctx, dataTime) : NOW;
   }
-  // By the clock of its Job's node, a backup can be from just before the time at which it was due.
+  // If the Job's clock is behind, `dataTime` alone would make the backup due again. The ID has the operator's time.
   const began = timeInBackupId(last.id);
   const takenAt = Math.max(dataTime, hasPassed(began, wallNow) ? Date.parse(began) : LONG_AGO);
   const regularAt = anchored(takenAt + settings.intervalMs, settings.intervalMs, settings);

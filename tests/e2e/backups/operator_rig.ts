@@ -52,7 +52,7 @@ export async function startWorld(stack: AsyncDisposableStack) {
       keys = { ...bucket.secret, ageIdentity: identities.join("\n") };
       await applyAll(rig.kube, [{ apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData: keys }]);
     },
-    /** Makes the data of all backups older than `keep`. No backup becomes due, because their IDs stay. */
+    /** Makes the data of all backups older than `keep`. No backup becomes due, because the schedule also reads the time in each ID. */
     async age(): Promise<void> {
       for (const key of await bucket.list()) {
         if (!key.endsWith(FILES.manifest) || aged.has(key)) continue;

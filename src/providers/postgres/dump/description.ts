@@ -25,7 +25,7 @@ export interface Description {
   readonly notices: readonly string[];
   /** What loading its dump changes, in a restore too. */
   readonly loadNotices: readonly string[];
-  /** The first few objects that only an administrator can create. Only a backup has any. */
+  /** The first few objects that only an administrator can create. Every transfer except a backup refuses such a source. */
   readonly privileged: readonly string[];
   /** Set if the source is a backup. */
   readonly backup?: true;
