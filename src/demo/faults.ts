@@ -5,7 +5,7 @@
  */
 import type { ActorRunner } from "../actor/runner.ts";
 import type { Operator } from "../controller/manager.ts";
-import { currentCondition, isLost, nameOf } from "../plugin/resource.ts";
+import { currentCondition, isLost, nameOf } from "../plugin/cluster/resource.ts";
 import type { Clock } from "../util/clock.ts";
 import { sleep } from "../util/wait.ts";
 import { type DemoCloud, requirePostgres } from "./cloud.ts";

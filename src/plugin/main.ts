@@ -1,8 +1,6 @@
 /**
  * The entry point of the `kubectl edb` plugin. See docs/reference/kubectl-plugin.md.
  *
- * The plugin loads no packages, so it installs without a registry.
- *
  * @module
  */
 import { systemClock } from "../util/clock.ts";
@@ -12,19 +10,20 @@ import { setCordon } from "./admin/cordon.ts";
 import { importDatabase } from "./admin/import.ts";
 import { listServers } from "./admin/list.ts";
 import { removeServer } from "./admin/remove.ts";
-import { parseCommand, USAGE } from "./arguments.ts";
-import { backup } from "./backup.ts";
-import { cancel } from "./cancel.ts";
-import { connect } from "./connect.ts";
-import { copy } from "./copy.ts";
-import { drain } from "./drain.ts";
-import { Kubectl, KubectlFailed, type RunKubectl } from "./kubectl.ts";
-import { move } from "./move.ts";
-import { PartingNote } from "./parting_note.ts";
-import { recover } from "./recover.ts";
-import { reconcile, rotate } from "./requests.ts";
-import { restore } from "./restore.ts";
-import { status } from "./status.ts";
+import { parseCommand } from "./cli/parse.ts";
+import { backup } from "./commands/backup.ts";
+import { cancel } from "./commands/cancel.ts";
+import { connect } from "./commands/connect.ts";
+import { copy } from "./commands/copy.ts";
+import { drain } from "./commands/drain.ts";
+import { Kubectl, KubectlFailed, type RunKubectl } from "./cluster/kubectl.ts";
+import { move } from "./commands/move.ts";
+import { PartingNote } from "./terminal/parting_note.ts";
+import { recover } from "./commands/recover.ts";
+import { reconcile, rotate } from "./commands/requests.ts";
+import { restore } from "./commands/restore.ts";
+import { status } from "./commands/status.ts";
+import { DetailedError } from "./terminal/detailed_error.ts";
 
 const COMMANDS = {
   status,
@@ -56,8 +55,8 @@ export async function main(args: readonly string[], runKubectl?: RunKubectl): Pr
   const ifStopped = (text: string) => note.set(text);
   try {
     const command = parseCommand(args);
-    if (command === undefined) {
-      console.log(USAGE);
+    if (typeof command === "string") {
+      console.log(command);
       return 0;
     }
     const kubectl = new Kubectl(
@@ -73,6 +72,7 @@ export async function main(args: readonly string[], runKubectl?: RunKubectl): Pr
       return error.code;
     }
     console.error(`error: ${escapeUnsafe(messageOf(error))}`);
+    if (error instanceof DetailedError) error.details.forEach((line) => console.error(escapeUnsafe(line)));
     return 1;
   }
 }

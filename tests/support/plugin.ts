@@ -5,8 +5,9 @@
  */
 import { assert, fail } from "@std/assert";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
-import { type Invocation, parseCommand } from "../../src/plugin/arguments.ts";
-import type { ClusterAccess } from "../../src/plugin/kubectl.ts";
+import { parseCommand } from "../../src/plugin/cli/parse.ts";
+import type { Command, Invocation } from "../../src/plugin/invocation.ts";
+import type { ClusterAccess } from "../../src/plugin/cluster/kubectl.ts";
 import { patched } from "../../src/providers/provider.ts";
 import { HOUR } from "./fleet.ts";
 import type { FakeClasses } from "./kube/classes.ts";
@@ -22,7 +23,7 @@ export async function runPlugin(
 ): Promise<string> {
   let hasEnded = false;
   const running = command({
-    ...parseCommand([command.name, ...args.split(" ")])!,
+    ...parseCommand([command.name, ...args.split(" ")]) as Command,
     kubectl: accessTo(world, classes),
     clock: world.clock,
     print: (line) => lines.push(line),

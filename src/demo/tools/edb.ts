@@ -3,9 +3,9 @@
  *
  * @module
  */
-import type { RunKubectl } from "../../plugin/kubectl.ts";
+import type { RunKubectl } from "../../plugin/cluster/kubectl.ts";
 import { main } from "../../plugin/main.ts";
-import { WORKLOAD_RESOURCES } from "../../plugin/workloads.ts";
+import { WORKLOAD_RESOURCES } from "../../plugin/cluster/workloads.ts";
 import { escapeUnsafe, messageOf } from "../../util/text.ts";
 import { runTool as runKubectl } from "./kubectl.ts";
 import { askDemo, type ToolEnvironment } from "./tool.ts";

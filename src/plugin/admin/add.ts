@@ -9,8 +9,8 @@
 import type { ClassStatus } from "../../api/class_schema.ts";
 import { parseUrl } from "../../api/server_list.ts";
 import { sentence } from "../../util/text.ts";
-import type { Invocation } from "../arguments.ts";
-import { readHidden } from "../programs.ts";
+import type { Invocation } from "../invocation.ts";
+import { readHidden } from "../terminal/programs.ts";
 import { awaitCheck, readForEdit, revert, writeLines } from "./server_secret.ts";
 
 /** How long the operator may retry a server that does not respond. Its first check can simply be slow. */

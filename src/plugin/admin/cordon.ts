@@ -4,7 +4,7 @@
  * @module
  */
 import type { StoredSecret } from "../../kube/secrets_port.ts";
-import type { Invocation } from "../arguments.ts";
+import type { Invocation } from "../invocation.ts";
 import { namedServer } from "./named_server.ts";
 import {
   awaitCheck,

@@ -10,7 +10,7 @@ import { API_VERSION, KIND } from "../../api/constants.ts";
 import { majorVersionParts } from "../../api/engines.ts";
 import { databaseNameIn, lastingId, serverOf } from "../../api/provider_id.ts";
 import { escapeUnsafe } from "../../util/text.ts";
-import type { Invocation } from "../arguments.ts";
+import type { Invocation } from "../invocation.ts";
 import { mysqlImportSql, postgresImportSql } from "./import_sql.ts";
 import { managingTool } from "./managing_tool.ts";
 import { namedServer } from "./named_server.ts";

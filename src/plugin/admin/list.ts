@@ -5,7 +5,7 @@
  */
 import type { ClassServer } from "../../api/class_schema.ts";
 import { alignColumns } from "../../util/columns.ts";
-import type { Invocation } from "../arguments.ts";
+import type { Invocation } from "../invocation.ts";
 import { hasChecked, readServers } from "./server_secret.ts";
 
 /** Prints a row for each server, and then the class's problems. */

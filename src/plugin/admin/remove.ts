@@ -8,9 +8,9 @@ import { serverOf } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
-import type { Invocation } from "../arguments.ts";
-import { nameOf } from "../resource.ts";
-import { kubectlCommand } from "../shell.ts";
+import type { Invocation } from "../invocation.ts";
+import { nameOf } from "../cluster/resource.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
 import { writeCordon } from "./cordon.ts";
 import { namedServer } from "./named_server.ts";
 import {

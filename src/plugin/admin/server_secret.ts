@@ -15,8 +15,8 @@ import {
 } from "../../api/server_list.ts";
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import { formatDuration } from "../../util/format_duration.ts";
-import type { Invocation } from "../arguments.ts";
-import { poll } from "../poll.ts";
+import type { Invocation } from "../invocation.ts";
+import { poll } from "../waiting/poll.ts";
 import { managingTool } from "./managing_tool.ts";
 
 /** A server in the Secret, with the identity that the class reports for it. */

@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { isLost } from "../../../src/plugin/resource.ts";
+import { isLost } from "../../../src/plugin/cluster/resource.ts";
 import { shellEnv, startShell } from "../../docs/run.ts";
 import { waitFailed } from "../../support/conditions.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -1,12 +1,12 @@
 /** The plugin takes, lists, restores and copies backups. @module */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { backup } from "../../../src/plugin/backup.ts";
-import { cancel } from "../../../src/plugin/cancel.ts";
-import { copy } from "../../../src/plugin/copy.ts";
-import { move } from "../../../src/plugin/move.ts";
-import { reconcile, rotate } from "../../../src/plugin/requests.ts";
-import { restore } from "../../../src/plugin/restore.ts";
-import { status } from "../../../src/plugin/status.ts";
+import { backup } from "../../../src/plugin/commands/backup.ts";
+import { cancel } from "../../../src/plugin/commands/cancel.ts";
+import { copy } from "../../../src/plugin/commands/copy.ts";
+import { move } from "../../../src/plugin/commands/move.ts";
+import { reconcile, rotate } from "../../../src/plugin/commands/requests.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import { status } from "../../../src/plugin/commands/status.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { sample } from "../../support/sample.ts";

@@ -1,6 +1,6 @@
 /** Backups of a database that has no data yet, or no longer. @module */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { copy } from "../../../src/plugin/copy.ts";
+import { copy } from "../../../src/plugin/commands/copy.ts";
 import { HOUR } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";

@@ -12,9 +12,9 @@ import {
   assertStringIncludes,
 } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
-import { copy } from "../../../src/plugin/copy.ts";
-import { restore } from "../../../src/plugin/restore.ts";
-import { status } from "../../../src/plugin/status.ts";
+import { copy } from "../../../src/plugin/commands/copy.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import { status } from "../../../src/plugin/commands/status.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";

@@ -6,7 +6,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { move } from "../../../src/plugin/move.ts";
+import { move } from "../../../src/plugin/commands/move.ts";
 import { idOnServer, ProviderError } from "../../../src/providers/provider.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";

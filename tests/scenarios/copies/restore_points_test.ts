@@ -5,9 +5,9 @@
  */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { restorePointsOf } from "../../../src/api/restore_points.ts";
-import { move } from "../../../src/plugin/move.ts";
-import { restore } from "../../../src/plugin/restore.ts";
-import { status } from "../../../src/plugin/status.ts";
+import { move } from "../../../src/plugin/commands/move.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import { status } from "../../../src/plugin/commands/status.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { recover } from "../../../src/plugin/recover.ts";
+import { recover } from "../../../src/plugin/commands/recover.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { type LossRig, lossTest } from "./loss_rig.ts";

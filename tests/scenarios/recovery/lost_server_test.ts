@@ -6,8 +6,8 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
-import { recover } from "../../../src/plugin/recover.ts";
-import { withoutResource } from "../../../src/plugin/remaining.ts";
+import { recover } from "../../../src/plugin/commands/recover.ts";
+import { withoutResource } from "../../../src/plugin/transfer/remaining.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";

@@ -1,0 +1,57 @@
+/**
+ * What every command receives.
+ *
+ * @module
+ */
+import type { Clock } from "../util/clock.ts";
+import type { Verb } from "./cli/verbs.ts";
+import type { ClusterAccess } from "./cluster/kubectl.ts";
+
+/** A parsed command line. */
+export interface Command {
+  readonly verb: Verb;
+  /** The name of the resource or, for an administrator's command, of the class. */
+  readonly name: string;
+  /** The name or ID of the database to import. */
+  readonly database: string | undefined;
+  /** The address, host name or identity of a server. */
+  readonly server: string | undefined;
+  /** The major version to move to. */
+  readonly version: string | undefined;
+  /** A name in `spec.users`. */
+  readonly user: string | undefined;
+  /** The name of the copy to make. */
+  readonly copy: string | undefined;
+  /** The point to restore, or the backup to copy. */
+  readonly from: string | undefined;
+  /** The class of the copy to make. */
+  readonly className: string | undefined;
+  /** The roles that a backup names, and that it is to be loaded without. */
+  readonly withoutRoles: readonly string[];
+  /** The value of `--confirm`: the address of a server to remove although it responds. */
+  readonly confirmedAddress: string | undefined;
+  readonly output: "json" | undefined;
+  readonly verbose: boolean;
+  readonly undo: boolean;
+  readonly yes: boolean;
+  /** Whether to restart the workloads that use the Secrets. */
+  readonly restart: boolean;
+  /** Whether an added server replaces the listed one with its address. */
+  readonly replace: boolean;
+  /** Whether to remove a server that may have data. */
+  readonly lost: boolean;
+  readonly timeoutMs: number;
+  readonly kubectlFlags: readonly string[];
+  /** The arguments after `--`. */
+  readonly clientArgs: readonly string[];
+}
+
+/** A command line and the means to carry it out. */
+export interface Invocation extends Command {
+  readonly kubectl: ClusterAccess;
+  readonly clock: Clock;
+  /** Prints one line, with control characters escaped. */
+  readonly print: (line: string) => void;
+  /** Sets what the user is told if, from now on, a signal or a failure of kubectl ends the command. */
+  readonly ifStopped: (note: string) => void;
+}

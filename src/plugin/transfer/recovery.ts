@@ -1,0 +1,68 @@
+/**
+ * Recovers one database whose server is gone, for `kubectl edb restore` and `kubectl edb recover`.
+ *
+ * @module
+ */
+import { pointNameOf } from "../../api/restore_points.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import type { Invocation } from "../invocation.ts";
+import type { Incoming } from "./chosen_data.ts";
+import { finishMove } from "../commands/move.ts";
+import { confirm } from "../terminal/programs.ts";
+import { nameOf, unreadiness } from "../cluster/resource.ts";
+import { announceRestart, findApplications } from "./restart.ts";
+import { printCopyGaps } from "./restore_effects.ts";
+import { check, otherRequest, start } from "./transfer.ts";
+import { acceptedIntent, isBusy } from "../cluster/transfer_status.ts";
+
+/** Has the operator check the recovery, asks the user, and waits. If that recovery is under way, follows it. */
+export async function recoverOne(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  { intent: point, description }: Incoming,
+): Promise<void> {
+  const { name, version, yes, print } = invocation;
+  if (point.kind !== "Restore") {
+    throw new Error(`The replaced data of ${name} is lost with its server. ${unreadiness(database)}`);
+  }
+  if (isBusy(database)) {
+    if (runningPoint(database) !== pointNameOf(point)) throw otherRequest(invocation);
+    return await followRecovery(invocation, database);
+  }
+  const applications = await findApplications(invocation, database);
+  const intent = { ...point, kind: "Recovery", version } as const;
+  const checked = await check(invocation, database, intent);
+  print(`This recovers ${nameOf(database)} from ${description}. ${checked.message}`);
+  print(
+    "Every later write is lost. The Secrets get the new address. Only a lost Secret gets a new password.",
+  );
+  announceRestart(invocation, applications);
+  for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
+  await printCopyGaps(invocation, point);
+  if (!yes && !await confirm("Recover?")) throw new Error("Nothing was changed. In a script, add --yes.");
+  const requested = await start(invocation, database, { ...intent, target: checked.target }, checked);
+  await finishMove(invocation, { requested, applications });
+}
+
+/** Has the operator check the recovery, and prints its warnings. Throws if it cannot work. */
+export async function previewRecovery(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  { intent: point }: Incoming,
+): Promise<void> {
+  if (point.kind !== "Restore" || isBusy(database)) return;
+  const { version, print } = invocation;
+  const { notices = [] } = await check(invocation, database, { ...point, kind: "Recovery", version });
+  for (const notice of notices) print(`Warning: ${notice}`);
+}
+
+/** Returns the name of the point that an open recovery reads, if there is one. */
+export function runningPoint(database: ExternalDatabase): string | undefined {
+  const intent = isBusy(database) ? acceptedIntent(database) : undefined;
+  return intent?.kind === "Recovery" ? pointNameOf(intent) : undefined;
+}
+
+/** Waits for an open recovery, and sees to the restart. */
+export async function followRecovery(invocation: Invocation, requested: ExternalDatabase): Promise<void> {
+  await finishMove(invocation, { requested, applications: await findApplications(invocation, requested) });
+}

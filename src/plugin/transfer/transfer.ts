@@ -1,0 +1,182 @@
+/**
+ * Sends the requests of a restore, a move or a backup, and waits for their answers.
+ *
+ * A restore or a move takes two requests in one annotation. The first only checks, so that the user sees what will
+ * differ before answering. The operator finishes the second even if this program ends. A backup needs no check.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import {
+  type CheckedTransfer,
+  type EndedTransfer,
+  isOpen,
+  requestIdOf,
+  type TransferStatus,
+} from "../../api/transfer.ts";
+import type { TransferIntent, TransferRequest } from "../../api/transfer_request.ts";
+import type { Invocation } from "../invocation.ts";
+import { reach } from "../waiting/follow.ts";
+import { isLost, problemOf } from "../cluster/resource.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
+import { annotationOf, answerTo, isBusy, nounOf, outageOf, progressOf } from "../cluster/transfer_status.ts";
+
+/** How long the operator has to answer a check, in milliseconds. */
+const CHECK_TIMEOUT_MS = 120_000;
+
+/** Has the operator check a request, and returns its answer. Throws if the request cannot work. */
+export async function check(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  intent: TransferIntent,
+): Promise<CheckedTransfer> {
+  const advice = `Nothing was changed in ${invocation.name}.`;
+  invocation.ifStopped(advice);
+  requireReachable(invocation, database);
+  if (isOpen(database.status?.transfer)) {
+    invocation.print(`This cancels the running backup of ${invocation.name}.`);
+  }
+  const checking = { ...invocation, timeoutMs: Math.min(invocation.timeoutMs, CHECK_TIMEOUT_MS) };
+  const requested = await send(invocation, database, intent);
+  const { answer, answered } = await awaitAnswer(checking, requested, advice);
+  await removeRequest(invocation, answered, answer);
+  if (answer.phase === "Checked") return answer;
+  throw failure(invocation, answered, answer);
+}
+
+/** Makes the request that was `checked` or needs no check, and returns the resource with it. */
+export async function start(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  intent: TransferIntent,
+  checked?: CheckedTransfer,
+): Promise<ExternalDatabase> {
+  const { kubectl, name } = invocation;
+  // The user's answer can take hours, and a new request would cancel one that someone made meanwhile.
+  if (isBusy(await kubectl.database(name))) {
+    throw new Error(`Someone else has started a restore or a move of ${name}. Nothing was changed.`);
+  }
+  invocation.ifStopped(`The ${nounOf(intent.kind)} may have started. ${howToCancel(invocation)}`);
+  return await send(invocation, database, intent, checked?.generation);
+}
+
+/**
+ * Waits until the resource's request is complete, and prints the notices that its check lacked. Throws if it fails.
+ *
+ * @param reminder What the user must do if the command ends before the transfer does.
+ */
+export async function finish(
+  invocation: Invocation,
+  requested: ExternalDatabase,
+  reminder?: string,
+): Promise<EndedTransfer> {
+  const { name, print, ifStopped } = invocation;
+  const { kind }: TransferRequest = JSON.parse(annotationOf(requested)!);
+  const subject = `${nounOf(kind)} of ${name}`;
+  const downtime = kind === "Move" ? " Its applications are down while the data is copied." : "";
+  const afterward = reminder === undefined ? "" : ` ${reminder}`;
+  const advice = `The operator goes on with the ${subject}.${downtime}${afterward}`;
+  ifStopped(`${advice} ${howToCancel(invocation)}`);
+  print(`The operator finishes this even if you stop waiting. ${howToCancel(invocation)}`);
+  const status = kubectlCommand(invocation, `edb status ${name}`);
+  const { answer, answered } = await awaitAnswer(invocation, requested, `${advice} Check "${status}".`);
+  ifStopped(`The ${subject} has ended.${afterward} To see its result, run: ${status}`);
+  await removeRequest(invocation, answered, answer);
+  if (answer.phase !== "Complete") throw failure(invocation, answered, answer);
+  const before = requested.status?.transfer;
+  const shown = before?.phase === "Checked" ? before.notices : undefined;
+  for (const notice of answer.notices ?? []) if (!shown?.includes(notice)) print(`Warning: ${notice}`);
+  return answer;
+}
+
+/** Returns the error for a resource whose open request is not the one that the user asks for. */
+export function otherRequest(invocation: Invocation): Error {
+  return new Error(
+    `Another transfer of ${invocation.name} has not ended. Wait for it. ${howToCancel(invocation)}`,
+  );
+}
+
+/** Sets the request or, with `null`, withdraws it. Returns the resource as it was at that moment. */
+export function annotate(
+  { kubectl }: Invocation,
+  database: ExternalDatabase,
+  value: string | null,
+): Promise<ExternalDatabase> {
+  return kubectl.patch(database, { metadata: { annotations: { [ANNOTATION.transfer]: value } } });
+}
+
+function send(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  intent: TransferIntent,
+  generation?: number,
+): Promise<ExternalDatabase> {
+  const { metadata: { uid }, status } = database;
+  if (intent.kind !== "Recovery" && isLost(database)) throw new Error(problemOf(database));
+  const time = new Date(invocation.clock.now()).toISOString();
+  const request: TransferRequest = { ...intent, uid, providerId: status!.providerId!, generation, time };
+  return annotate(invocation, database, JSON.stringify(request));
+}
+
+/** Waits until the request in the annotation has its last answer. */
+async function awaitAnswer(
+  invocation: Invocation,
+  requested: ExternalDatabase,
+  advice: string,
+): Promise<{ answer: TransferStatus; answered: ExternalDatabase }> {
+  const annotation = annotationOf(requested)!;
+  const { generation }: TransferRequest = JSON.parse(annotation);
+  const request = requestIdOf(annotation);
+  const answered = await reach(invocation, requested, {
+    advice,
+    despite: "any",
+    remaining(each) {
+      const answer = answerTo(request, each);
+      if (answer !== undefined) return isOpen(answer) ? progressOf(each) : undefined;
+      if (annotationOf(each) !== annotation) {
+        const status = kubectlCommand(invocation, `edb status ${invocation.name}`);
+        throw new Error(
+          `Someone withdrew or replaced the request before it was accepted. Check "${status}".`,
+        );
+      }
+      if (generation === undefined) requireReachable(invocation, each);
+      return progressOf(each);
+    },
+  });
+  return { answer: answerTo(request, answered)!, answered };
+}
+
+/** Removes the annotation, unless it already holds another request. */
+async function removeRequest(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  { request }: TransferStatus,
+): Promise<void> {
+  if (requestIdOf(annotationOf(database) ?? "") === request) await annotate(invocation, database, null);
+}
+
+function failure(invocation: Invocation, database: ExternalDatabase, answer: TransferStatus): Error {
+  const { kind, phase, message } = answer;
+  const result = phase === "Failed" ? "failed" : `was ${phase.toLowerCase()}`;
+  const instead = outageOf(database) === undefined ? "" : withoutServer(invocation);
+  return new Error(`The ${nounOf(kind)} of ${invocation.name} ${result}. ${message}${instead}`);
+}
+
+/** Throws if the status says that the database's server is down. */
+export function requireReachable(invocation: Invocation, database: ExternalDatabase): void {
+  const outage = outageOf(database);
+  if (outage === undefined) return;
+  throw new Error(`${outage} This needs the server of ${invocation.name}.${withoutServer(invocation)}`);
+}
+
+/** Returns a sentence, after a space, on how to restore a point without the server. Empty for other commands. */
+function withoutServer({ from }: Invocation): string {
+  return from === undefined
+    ? ""
+    : " If the server is lost, ask an administrator to remove it from the class, and repeat this command.";
+}
+
+function howToCancel(invocation: Invocation): string {
+  return `To cancel it, run: ${kubectlCommand(invocation, `edb cancel ${invocation.name}`)}`;
+}

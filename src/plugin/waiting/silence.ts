@@ -1,0 +1,47 @@
+/**
+ * Tells a waiting user that nothing has answered.
+ *
+ * A tenant may not read the operator's pods or Lease, so an unchanged status is the only evidence. A busy operator
+ * looks the same, which is why this never ends a wait.
+ *
+ * @module
+ */
+import type { Clock } from "../../util/clock.ts";
+import { formatDuration } from "../../util/format_duration.ts";
+
+/** The first answer is usually immediate, but a later step of a transfer can be long. */
+const PATIENCE_MS = { first: 10_000, later: 60_000 };
+
+/** Watches the status of one object during one wait, and prints at most one notice. */
+export class SilenceNotice {
+  #status: string;
+  #since: number;
+  #patienceMs: number;
+  #isPrinted = false;
+
+  constructor(
+    readonly invocation: { clock: Clock; timeoutMs: number; print: (line: string) => void },
+    status: unknown,
+  ) {
+    this.#status = JSON.stringify(status);
+    this.#since = invocation.clock.monotonic();
+    // A short wait gets the notice too, before it times out.
+    this.#patienceMs = Math.min(PATIENCE_MS.first, invocation.timeoutMs / 2);
+  }
+
+  /** Takes the status that a poll returned. */
+  observe(status: unknown): void {
+    const { clock, print } = this.invocation;
+    if (JSON.stringify(status) !== this.#status) {
+      this.#status = JSON.stringify(status);
+      this.#since = clock.monotonic();
+      this.#patienceMs = PATIENCE_MS.later;
+    }
+    if (this.#isPrinted || clock.monotonic() - this.#since < this.#patienceMs) return;
+    this.#isPrinted = true;
+    print(
+      `Nothing has answered for ${formatDuration(this.#patienceMs)}. The operator is busy or not running. ` +
+        "If this lasts, ask an administrator to check it.",
+    );
+  }
+}
