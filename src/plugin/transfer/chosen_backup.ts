@@ -29,6 +29,10 @@ export function chooseBackup(invocation: Invocation, database: ExternalDatabase,
       const advice = withData === undefined
         ? ""
         : ` For the last backup with data, use --from=${withData.name}.`;
+      // A scheduled backup can run between a mistake and the command that should undo it.
+      if (isLatest && withData !== undefined) {
+        throw new Error(`The latest backup, ${point.name}, is of an empty database.${advice}`);
+      }
       print(`Warning: ${point.name} is of an empty database.${advice}`);
     }
     if (trialFailedAt !== undefined) {

@@ -1,6 +1,6 @@
 /** Backups of a database that has no data yet, or no longer. @module */
-import { assertEquals, assertStringIncludes } from "@std/assert";
-import { copy } from "../../../src/plugin/commands/copy.ts";
+import { assertEquals, assertRejects } from "@std/assert";
+import { restore } from "../../../src/plugin/commands/restore.ts";
 import { HOUR } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
@@ -52,8 +52,30 @@ backupTest("empty backups never displace the newest one with data", { verifyInte
   rig.jobs.fate = (kind) => [kind === "Copy" ? "succeeds" : "fails", 0];
   await rig.skip(15 * DAY);
   assertEquals([rig.stored()[0], rig.stored().length], [withData, 3]);
-  assertStringIncludes(
-    await runPlugin(world, copy, "orders opened --from=backup/latest"),
-    `--from=backup/${withData}`,
-  );
 });
+
+backupTest(
+  "backup/latest is refused if a scheduled backup has followed the loss of all tables",
+  {},
+  async (rig) => {
+    const { world } = rig;
+    rig.jobs.fate = () => ["succeeds", 10_000];
+    rig.create();
+    await world.waitFor(() => world.get("orders")?.status?.scheduledTransfer !== undefined, SWEEP, 100);
+    rig.jobs.pendingMs = 5_000;
+    // The first scheduled backup gives way to this one, and runs again afterward.
+    await rig.ask({ kind: "Backup" });
+    rig.dropTables();
+    await world.run(SWEEP);
+    const { message } = await assertRejects(
+      () => runPlugin(world, restore, "orders --from=backup/latest --yes"),
+      Error,
+    );
+    await runPlugin(world, restore, `orders ${/--from=[\w/-]+/.exec(message)} --yes`);
+    const restores = rig.status().transferHistory!.filter(({ kind }) => kind === "Restore");
+    assertEquals(restores.map(({ phase, source }) => [phase, source.backup]), [[
+      "Complete",
+      rig.stored()[0],
+    ]]);
+  },
+);
