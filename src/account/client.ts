@@ -30,6 +30,7 @@ import {
   serverOf,
   type Snapshot,
   type TagPatch,
+  TIMED_OUT,
   type Transfers,
   type UnlockRequest,
   type UpdateRequest,
@@ -564,6 +565,7 @@ function classify(error: unknown, mutating: boolean): unknown {
   if (!(error instanceof DeadlineError)) return error;
   const errorClass: ProviderErrorClass = mutating ? "unknown" : "retryable";
   return new ProviderError(errorClass, `The provider did not respond within ${Math.round(error.ms)} ms`, {
+    code: TIMED_OUT,
     cause: error,
   });
 }

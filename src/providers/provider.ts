@@ -284,6 +284,9 @@ export class ProviderError extends Error {
   readonly retryAfterMs: number | undefined;
 }
 
+/** The code of an error that means that a call or one of its statements took too long. */
+export const TIMED_OUT = "Timeout";
+
 /** The code of an `unauthorized` error that means that the operator has no credentials to send. */
 export const NO_CREDENTIALS = "NoCredentials";
 

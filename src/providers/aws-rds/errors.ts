@@ -6,7 +6,7 @@
 import { DeadlineError } from "../../util/wait.ts";
 import { type CallVerb, classifyHttpError, lostResponseClass, printable, retryAfterMs } from "../classify.ts";
 import { InvalidResponseError } from "../http/response.ts";
-import { ProviderError, type ProviderErrorClass } from "../provider.ts";
+import { ProviderError, type ProviderErrorClass, TIMED_OUT } from "../provider.ts";
 import { innermostReason, neverConnected } from "../transport.ts";
 import type { Call } from "./call.ts";
 
@@ -89,7 +89,7 @@ export function asProviderError(call: Call, error: unknown, now: number): unknow
   const lost = call.mayHaveEffect ? lostResponseClass(call.verb) : "retryable";
   const failed = (errorClass: ProviderErrorClass, text: string, code: string, cause?: unknown) =>
     new ProviderError(errorClass, text, { code, ...(cause === undefined ? {} : { cause }) });
-  if (error instanceof DeadlineError) return failed(lost, `No response within ${error.ms} ms`, "Timeout");
+  if (error instanceof DeadlineError) return failed(lost, `No response within ${error.ms} ms`, TIMED_OUT);
   if (call.signal.aborted) {
     const when = call.mayHaveEffect ? "" : " before it was sent";
     return failed(lost, `The request was canceled${when}`, "Aborted");

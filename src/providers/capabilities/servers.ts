@@ -21,6 +21,8 @@ export interface ServerStatus {
   readonly reachable: boolean;
   /** Why the server's databases can be neither read nor changed. The message names the server. */
   readonly problem?: { readonly errorClass: ProviderErrorClass; readonly message: string } | undefined;
+  /** Set if that problem is a probe that timed out, as it can on a busy server. */
+  readonly isHanging?: boolean | undefined;
   /** Why applications cannot reach `endpoint`, if that is a proxy. It does not hinder the operator. */
   readonly endpointProblem?: ServerStatus["problem"];
   /** Why the server takes no new databases, although its databases are usable. Names the server and the fix. */

@@ -22,7 +22,7 @@ import {
   type ReportedInfo,
   withDefaults,
 } from "./response.ts";
-import type { CallOptions, DatabaseProvider } from "../provider.ts";
+import type { CallOptions, DatabaseProvider, TIMED_OUT } from "../provider.ts";
 import { noCredentials, ProviderError } from "../provider.ts";
 import type { ModifyBody } from "./protocol.ts";
 import { createTokenSource, type TokenOptions } from "./token.ts";
@@ -246,7 +246,7 @@ function idPath(id: string): string {
 
 function transportError(verb: CallVerb, signal: AbortSignal, cause: unknown): ProviderError {
   if (cause instanceof DeadlineError) {
-    return new ProviderError(lostResponseClass(verb), cause.message, { code: "Timeout", cause });
+    return new ProviderError(lostResponseClass(verb), cause.message, { code: TIMED_OUT, cause });
   }
   if (signal.aborted) {
     return new ProviderError(lostResponseClass(verb), "The request was canceled", { code: "Aborted", cause });

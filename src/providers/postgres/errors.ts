@@ -5,10 +5,13 @@
  */
 import { DeadlineError } from "../../util/wait.ts";
 import { lostResponseClass, printable } from "../classify.ts";
-import { type Database, movedTo, ProviderError, type ProviderErrorClass } from "../provider.ts";
+import { type Database, movedTo, ProviderError, type ProviderErrorClass, TIMED_OUT } from "../provider.ts";
 import type { Call } from "../sql/call.ts";
 import type { DatabaseId } from "../sql/names.ts";
 import { type ChosenName, usernameTaken } from "../sql/usernames.ts";
+
+/** SQLSTATE of a statement timeout. */
+export const QUERY_CANCELED = "57014";
 
 /** Returns the SQLSTATE of a server error, or `undefined` for any other error. */
 export function sqlState(error: unknown): string | undefined {
@@ -81,7 +84,7 @@ export function asProviderError(call: Call, error: unknown): unknown {
   if (error instanceof ProviderError || call.isFence(error)) return error;
   const lost = call.sent ? lostResponseClass(call.verb) : "retryable";
   if (error instanceof DeadlineError) {
-    return new ProviderError(lost, error.message, { code: "Timeout", cause: error });
+    return new ProviderError(lost, error.message, { code: TIMED_OUT, cause: error });
   }
   if (call.signal.aborted) {
     const when = call.sent ? "The request was canceled" : "The statement was canceled before it was sent";
@@ -92,7 +95,8 @@ export function asProviderError(call: Call, error: unknown): unknown {
     const hint = HINTS[state];
     const text = `${printable(error.message)}${hint === undefined ? "" : ` (${hint})`}`;
     const ended = endsSession(state);
-    return new ProviderError(ended ? lost : classifySqlState(state), text, { code: state, cause: error });
+    const code = state === QUERY_CANCELED ? TIMED_OUT : state;
+    return new ProviderError(ended ? lost : classifySqlState(state), text, { code, cause: error });
   }
   const why = error instanceof Error ? printable(error.message, 160) : "unknown error";
   const what = call.sent ? "connection lost" : "cannot connect";
@@ -116,11 +120,11 @@ export function ifNameTaken(chosen: ChosenName | undefined): (error: unknown) =>
   };
 }
 
-const TENANT_DATABASE = "TenantDatabase";
+class TenantError extends ProviderError {}
 
 /** Rethrows every error except one from {@linkcode asTenantError}. */
 export function ignoreTenantError(error: unknown): void {
-  if (!(error instanceof ProviderError && error.code === TENANT_DATABASE)) throw error;
+  if (!(error instanceof TenantError)) throw error;
 }
 
 /**
@@ -132,7 +136,8 @@ export function asTenantError(call: Call, error: unknown): unknown {
   if (converted === error || call.signal.aborted || !(converted instanceof ProviderError)) return converted;
   const { errorClass, message } = converted;
   const misleading = errorClass === "unauthorized" || errorClass === "exists";
-  return new ProviderError(misleading ? "rejected" : errorClass, message, { code: TENANT_DATABASE });
+  const code = converted.code === TIMED_OUT ? TIMED_OUT : "TenantDatabase";
+  return new TenantError(misleading ? "rejected" : errorClass, message, { code });
 }
 
 /** The error for a database whose mutex another of the operator's sessions holds. */

@@ -170,6 +170,7 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
       boot: info?.boot,
       reachable: this.#failure === undefined,
       problem: problem && { errorClass: problem.errorClass, message: problem.message },
+      ...(this.hanging && { isHanging: true }),
       endpointProblem: this.endpointCheck.down ? { errorClass: "retryable", message } : undefined,
       closed: info?.setupProblem && `Server ${address} takes no new databases: ${info.setupProblem}`,
       ...(this.address.cordoned && { cordoned: true }),

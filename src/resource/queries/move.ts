@@ -6,11 +6,12 @@
 import { changesServer, type OpenTransfer } from "../../api/transfer.ts";
 import type { IntentOf } from "../../api/transfer_request.ts";
 import { type Database, idOnServer, serverOf } from "../../providers/provider.ts";
+import { LONG_AGO } from "../../util/clock.ts";
 import { sentence } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { hasVersionPrefix } from "../model/class.ts";
 import { specOf } from "../model/spec.ts";
-import { requestOf } from "../model/transfer.ts";
+import { mayHaveStoppedLogins, OUTAGE_PATIENCE_MS, requestOf } from "../model/transfer.ts";
 import { matchVersion } from "../model/versions.ts";
 import type { ServerView } from "../view.ts";
 import { presentDatabase } from "./observation.ts";
@@ -40,13 +41,18 @@ export function moveObstacle(ctx: Context): string | undefined {
     "Remove that field, also from your manifest, and move again. The resource keeps its database.";
 }
 
-/** Returns the problem of the server that the open move fills. Waiting for it would keep the application down. */
-export function destinationOutage({ view }: Context, { kind, target }: OpenTransfer): string | undefined {
-  if (!changesServer(kind) || view.servers === undefined) return undefined;
-  const server = serverView(view, target);
-  return server === undefined
-    ? "The new server is unavailable, or no longer listed."
-    : server.problem?.message;
+/** Returns the problem of the server that a move or a recovery fills, unless the transfer can wait for its end. */
+export function destinationOutage(ctx: Context, { kind, target, phase }: OpenTransfer): string | undefined {
+  if (!changesServer(kind) || ctx.view.servers === undefined) return undefined;
+  const server = serverView(ctx.view, target);
+  if (server === undefined) return "The new server is unavailable, or no longer listed.";
+  const keepsApplicationsOut = mayHaveStoppedLogins(ctx.object) && phase !== "Aborting";
+  return mayBeBusy(ctx, server) && !keepsApplicationsOut ? undefined : server.problem?.message;
+}
+
+/** Returns whether a server has only just begun to time out. */
+function mayBeBusy({ view }: Context, { isHanging }: ServerView): boolean {
+  return isHanging === true && view.now < (view.serversChangedAt ?? LONG_AGO) + OUTAGE_PATIENCE_MS;
 }
 
 /** Returns the servers that the database can move to, with the emptiest first. */
@@ -57,15 +63,16 @@ export function destinationsOf(ctx: Context, database: Placed, request: MoveRequ
     .sort((a, b) => a.databases! - b.databases!);
 }
 
-/** Returns whether a move has no destination yet, but the first poll of a server may give it one. */
+/** Returns whether a move has no destination yet, but a server that is unread or busy may become one. */
 export function awaitsDestination(ctx: Context): boolean {
   const request = requestOf(ctx.object);
-  const isUnread = ({ problem, databases }: ServerView) => problem === undefined && databases === undefined;
+  const isAwaited = (server: ServerView) =>
+    server.problem === undefined ? server.databases === undefined : mayBeBusy(ctx, server);
   if (request?.kind === "Recovery") {
     // Any server or class may turn out to have the database.
-    return ctx.view.servers?.some(isUnread) === true || ctx.view.awaitedClass !== undefined;
+    return ctx.view.servers?.some(isAwaited) === true || ctx.view.awaitedClass !== undefined;
   }
-  if (request?.kind !== "Move" || !ctx.view.servers?.some(isUnread)) return false;
+  if (request?.kind !== "Move" || !ctx.view.servers?.some(isAwaited)) return false;
   const database = presentDatabase(ctx);
   return database === undefined || destinationsOf(ctx, database, request).length === 0;
 }

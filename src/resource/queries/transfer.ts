@@ -160,11 +160,17 @@ export function refusalOf(ctx: Context): string | undefined {
   }
   const hasWaited = request.kind === "Backup" && view.now < ctx.backoff.requestHeldAt + REQUEST_EXPIRY_MS;
   if (!hasWaited && Math.abs(view.wallNow - Date.parse(request.time)) >= REQUEST_EXPIRY_MS) {
-    return `The request from ${request.time} has expired, because a request lasts ` +
-      `${formatDuration(REQUEST_EXPIRY_MS)}. If you have just made it, correct your computer's clock.`;
+    return expiryMessage(ctx, request.time);
   }
   const bucketProblem = request.kind === "Backup" ? view.backups?.problem : undefined;
   return obstacleTo(ctx, request.kind, request.providerId) ?? bucketProblem;
+}
+
+function expiryMessage({ backoff }: Context, time: string): string {
+  const cause = backoff.answerFailure?.message ?? "If you have just made it, correct your computer's clock.";
+  return `The request from ${time} has expired, because a request lasts ${
+    formatDuration(REQUEST_EXPIRY_MS)
+  }. ${cause}`;
 }
 
 /**

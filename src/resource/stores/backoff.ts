@@ -78,6 +78,11 @@ export class Backoff {
   /** `resetAt` is the time of the last reset. */
   constructor(public resetAt: number) {}
 
+  /** The last failure to check or accept the current request. A new request clears it, like any change by a user. */
+  get answerFailure(): Failure | undefined {
+    return this.failures.checkTransfer ?? this.failures.acceptTransfer;
+  }
+
   /** Returns the earliest time at which the operation can run. */
   retryAt(operation: Operation, view: View): number {
     const failure = this.failures[operation];
@@ -200,6 +205,9 @@ const READ: BackoffPolicy = { baseMs: SECOND, capMs: 30 * SECOND };
 /** Backoff for creates and updates. */
 const WRITE: BackoffPolicy = { baseMs: SECOND, capMs: 60 * SECOND };
 
+/** Backoff for a transfer's check that got no response. Its few attempts must outlast a long checkpoint. */
+const CHECK: BackoffPolicy = { baseMs: 10 * SECOND, capMs: 30 * SECOND };
+
 /** Backoff for an update blocked by other work on the database, which can take hours. */
 const BUSY: BackoffPolicy = { baseMs: SECOND, capMs: 240 * SECOND };
 
@@ -267,7 +275,10 @@ function policy(operation: Operation, errorClass: OperationErrorClass): BackoffP
       return REJECTED;
     case "conflict":
       return CONFLICT;
-
+    case "retryable":
+    case "unknown":
+      if (operation === "checkTransfer") return CHECK;
+      break;
     case "busy":
       if (operation === "modify") return BUSY;
   }

@@ -9,6 +9,7 @@
  */
 import { raise } from "xstate";
 import { changesServer, isCommitted } from "../../api/transfer.ts";
+import { TIMED_OUT } from "../../providers/provider.ts";
 import { type ConditionValue, no } from "../../resource/conditions/condition.ts";
 import { polledReadiness } from "../../resource/conditions/readiness.ts";
 import {
@@ -144,11 +145,12 @@ export const transferMachine = chart.createMachine({
     }),
     checking: forwardStep("checkTransfer", {
       description: "Tries an empty target, and reports what would differ. The plugin then asks the user.",
+      timing: `Makes up to ${MAX_ATTEMPTS} attempts if its calls time out.`,
       dueAt: endsKnownAt,
       synced: (ctx) => progress(ctx, "Checking whether the request can work."),
       // The kubectl plugin stops waiting for the check when it sees the reason `ProviderUnavailable`.
-      failureReason: (ctx, { errorClass }) =>
-        ["retryable", "unknown"].includes(errorClass)
+      failureReason: (ctx, { errorClass, code }) =>
+        ["retryable", "unknown"].includes(errorClass) && code !== TIMED_OUT
           ? "ProviderUnavailable"
           : TRANSFER_WORDS[kindOf(ctx)].progress,
       on: followedBy("transfer.none"),

@@ -264,3 +264,22 @@ Deno.test("a database leaves PostgreSQL 14 with its locale, while a client write
     [{ datlocprovider: "c" }],
   );
 });
+
+Deno.test("a move outlasts a checkpoint of the new server that makes its check time out", async () => {
+  await using stack = new AsyncDisposableStack();
+  const rig = await startRig(stack, 18);
+  await rig.configure(rig.to);
+  const app = await App.create(rig);
+  await rig.configure();
+  const [row] = await sql(rig.to, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+  const checkpointer = Number(row!.pid);
+  Deno.kill(checkpointer, "SIGSTOP");
+  const moving = app.shell("kubectl edb move db --yes");
+  try {
+    await app.ns.waitFor("db", (each) => /time(d |)out/.test(messageOf(each, "Synced")));
+  } finally {
+    Deno.kill(checkpointer, "SIGCONT");
+  }
+  await succeeds(moving);
+  await app.assertOn(rig.to);
+});

@@ -11,6 +11,7 @@ import {
   ProviderError,
   serverOf,
   type ServerStatus,
+  TIMED_OUT,
 } from "../../../src/providers/provider.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { type Clock, LONG_AGO } from "../../../src/util/clock.ts";
@@ -24,6 +25,8 @@ export class Server {
   boot = 0;
   /** The monotonic time at which the current outage began. */
   downSince: number | undefined;
+  /** Whether its outages are timeouts. */
+  hangs = false;
   /** Whether the class lists it. */
   isListed = true;
   /** The monotonic time at which it was last listed again. */
@@ -63,6 +66,7 @@ export class Server {
 
   /** The error of a call while the server is down. */
   get outage(): ProviderError {
+    if (this.hangs) return new ProviderError("retryable", "The request timed out", { code: TIMED_OUT });
     return new ProviderError("retryable", `Server ${this.endpoint} refuses connections`);
   }
 
@@ -78,6 +82,7 @@ export class Server {
       boot: `${boot}`,
       reachable: isUp,
       problem,
+      isHanging: this.hangs && !isUp,
     };
   }
 }

@@ -6,10 +6,10 @@
 import { changesServer, type OpenTransfer, requestIdOf } from "../../../api/transfer.ts";
 import type { TransferRequest } from "../../../api/transfer_request.ts";
 import { BucketError } from "../../../backups/bucket.ts";
-import { ProviderError } from "../../../providers/provider.ts";
+import { ProviderError, TIMED_OUT } from "../../../providers/provider.ts";
 import { MAX_LINE, oneLine } from "../../../resource/conditions/condition.ts";
 import { headline, kindOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
-import { currentRequestId, isUnanswered, requestOf } from "../../../resource/model/transfer.ts";
+import { currentRequestId, isUnanswered, MAX_ATTEMPTS, requestOf } from "../../../resource/model/transfer.ts";
 import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
 import { databaseOf } from "../../../resource/queries/observation.ts";
 import { nextScheduled } from "../../../resource/queries/schedule.ts";
@@ -26,6 +26,9 @@ import { StatusWriter } from "../../status/status_writer.ts";
 import { type Attempt, guarded, onSource, onTarget } from "./calls.ts";
 import { findEnds } from "./ends.ts";
 import { failureOf, writeTransfer } from "./status.ts";
+
+const TOO_SLOW =
+  `The operator has tried ${MAX_ATTEMPTS} times. Repeat the command when the server is less busy.`;
 
 /** Reports why the request cannot be accepted. */
 export function refuseTransfer(run: OperationRun): Promise<void> {
@@ -61,7 +64,7 @@ export function checkTransfer(run: OperationRun): Promise<void> {
       ).catch((error: unknown) => {
         if (!(error instanceof ProviderError)) throw error;
         if (error.errorClass !== "rejected") run.env.requestPoll(); // The poll finds what the check has left behind.
-        if (server === undefined) throw error;
+        if (server === undefined || isInterruption(run, error)) throw error;
         refusals.push(`It cannot go to ${server.endpoint}: ${sentence(error.message)}`);
       });
       if (result === undefined) continue;
@@ -80,12 +83,17 @@ export function checkTransfer(run: OperationRun): Promise<void> {
   });
 }
 
+/** After a timeout, the earlier check can still be running on the server, which makes the next one `busy`. */
+function isInterruption({ ctx }: OperationRun, { code, errorClass }: ProviderError): boolean {
+  return code === TIMED_OUT || (errorClass === "busy" && ctx.backoff.answerFailure !== undefined);
+}
+
 /** Returns an error handler that refuses an unreadable copy, which would otherwise pass for an outage of the live database. */
 function refuseUnreadableCopy({ ctx }: OperationRun, intent: TransferRequest): (error: unknown) => never {
   return (error) => {
     if (
       !("copy" in intent || "leftBehind" in intent) || !(error instanceof ProviderError) ||
-      error.errorClass === "rejected"
+      error.errorClass === "rejected" || error.code === TIMED_OUT
     ) {
       throw error;
     }
@@ -194,6 +202,10 @@ async function answer(
     // Waiting for a bucket that is down would hold up the resource's other work.
     const isBucketDown = error instanceof BucketError &&
       run.stores.context().view.backups?.problem !== undefined;
+    const attempt = (run.ctx.backoff.answerFailure?.attempt ?? 0) + 1;
+    const isLastTimeout = error instanceof ProviderError && error.code === TIMED_OUT &&
+      attempt >= MAX_ATTEMPTS;
+    if (isLastTimeout) return await refuse(run, `${sentence(message)} ${TOO_SLOW}`);
     if (failure !== "refused" && !isBucketDown) throw error;
     await refuse(run, message);
   }

@@ -7,14 +7,12 @@
  */
 import { LRUCache } from "lru-cache";
 import { type Clock, NOW } from "../../../util/clock.ts";
-import { sqlState } from "../errors.ts";
+import { QUERY_CANCELED, sqlState } from "../errors.ts";
 import { type CatalogRow, MEASURE_SECONDS } from "./rows.ts";
 
 /** How long to stop measuring after a timeout. */
 const UNMEASURED_MS = 600_000;
 const MAX_SIZES = 20_000;
-/** SQLSTATE of a statement timeout. */
-const QUERY_CANCELED = "57014";
 
 type Sized = Pick<CatalogRow, "name" | "size">;
 
