@@ -89,7 +89,7 @@ export function emitRecorded(
   if (requestedId(after) !== undefined) return;
   if (reason !== "Recovered" && specProblem(after) === undefined && isServerNewer(after.spec, database)) {
     emit(env, after, {
-      type: "Warning",
+      type: "Normal",
       reason: "NewerVersion",
       action: RECORDED[reason],
       note: `The database runs version ${version}, because no open server of the class has version ` +
@@ -155,7 +155,7 @@ function emitSyncEvent(env: OperationEnv, before: ExternalDatabase, after: Exter
       type: "Normal",
       reason: "Available",
       action: "Observe",
-      note: `${ready.message}. ${is.message}`,
+      note: ready.message,
     });
     return;
   }

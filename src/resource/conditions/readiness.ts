@@ -98,14 +98,11 @@ function databaseReadiness(ctx: Context): ConditionValue | undefined {
   if (database === undefined || !isServing(database) || !mayBeShown(ctx)) return undefined;
   const { problem, state, endpoint } = database;
   if (problem?.kind === "Offline") return offline(ctx, database);
+  const activity = state === "Available" ? "available" : "being updated";
   return storageFull(database) ?? passwordTakenOver(ctx) ?? {
     status: "True",
     reason: "Available",
-    message: problem?.kind === "Exposed"
-      ? problem.message
-      : `The provider reports that the database is ${
-        state === "Available" ? "available" : "being updated"
-      } at ${endpoint}`,
+    message: problem?.kind === "Exposed" ? problem.message : `The database is ${activity} at ${endpoint}.`,
   };
 }
 

@@ -2,9 +2,11 @@
 // @ts-types="@types/pg"
 import pg from "pg";
 import { assertEquals, assertRejects } from "@std/assert";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { leftovers, sql, STORE } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { until } from "../support/namespace.ts";
+import { messageOf } from "../support/operator.ts";
 import { advisedSql, App, MOVE, type Rig, startRig } from "./rig.ts";
 
 /** Creates a login, and returns its session, which acts as the database's owner. */
@@ -38,6 +40,16 @@ const STORIES: Record<string, (rig: Rig) => Promise<void>> = {
     } finally {
       await rig.configure();
     }
+  },
+  async "a raised spec.version is reached by the command in its condition"(rig) {
+    const app = await App.create(rig);
+    await app.ns.patch("db", { spec: { version: "18" } });
+    const advised = (resource: ExternalDatabase) =>
+      /kubectl edb move [^"]+/.exec(messageOf(resource, "Synced"));
+    await succeeds(
+      rig.shell(`${advised(await app.ns.waitFor("db", (each) => advised(each) !== null))} --yes`),
+    );
+    await app.assertOn(rig.to);
   },
   async "a database can be copied and restored while the only server with its version is cordoned"(rig) {
     const app = await App.create(rig);

@@ -405,7 +405,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
       await cluster.until("a Warning names the version", async () => {
         const path = "/apis/events.k8s.io/v1/events";
         const events = await cluster.request<{ items: Record<string, string>[] }>("GET", path);
-        return events!.items.some(({ type, reason }) => type === "Warning" && reason === "NewerVersion");
+        return events!.items.some(({ type, reason }) => type === "Normal" && reason === "NewerVersion");
       });
       await cluster.apply("old-copy", { ...older, restoreFrom: { database: { name: "old" } } });
       await cluster.reports("old-copy", "InvalidSpec");

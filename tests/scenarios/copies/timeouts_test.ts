@@ -57,15 +57,15 @@ transferTest("Move", "a move that has stopped the logins does not wait for a han
 for (const [hangsMs, result] of [[30_000, "Complete"], [5 * MINUTE, "Failed"]] as const) {
   lossTest(`a recovery whose new server hangs for ${hangsMs} ms ends as ${result}`, async (rig) => {
     await rig.lose();
-    rig.jobs.pendingMs = 40_000;
-    await rig.begin(rig.advised(), "Starting");
+    rig.jobs.fate = () => ["succeeds", 12 * MINUTE];
+    await rig.begin();
     const server = Object.assign(rig.server("b/"), { hangs: true });
     server.stop();
-    server.boot--;
-    rig.configure({ keep: "15d" }); // The operator then probes the servers.
+    server.boot--; // It does not restart.
+    const isNoticed = () => rig.classes.get("gold")!.status!.servers!.some(({ reachable }) => !reachable);
+    await rig.world.waitFor(isNoticed, 6 * MINUTE, 1_000);
     await rig.world.run(hangsMs);
     server.start();
     await rig.ends(result);
-    assertEquals(rig.status().transfer?.phase, result);
   });
 }

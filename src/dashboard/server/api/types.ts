@@ -152,8 +152,8 @@ export interface FieldComparison {
   readonly field: string;
   readonly desired?: string | undefined;
   readonly observed?: string | undefined;
-  /** `unknown` means that the provider has not reported the field. */
-  readonly result: "same" | "differs" | "unknown";
+  /** `unknown` means that the provider has not reported the field, and `stale` that the database cannot be read now. */
+  readonly result: "same" | "differs" | "unknown" | "stale";
 }
 
 /** A status condition. */

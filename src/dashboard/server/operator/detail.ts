@@ -151,24 +151,35 @@ function texts(entries: Record<string, unknown>): Record<string, string> {
 }
 
 /** Compares the spec with the observed database, or with `status.observed` before the first read. */
-function fieldsOf({ object, stores: { cache } }: RunnerView): FieldComparison[] {
+function fieldsOf(runner: RunnerView): FieldComparison[] {
+  const { object, stores: { cache } } = runner;
   const spec: Readonly<Record<string, unknown>> = desiredSpec(object) ?? {};
   // A resource can name another namespace's database, whose settings its page must not reveal.
   const database = mayBeShown({ object, cache }) ? presentDatabase({ object, cache }) : undefined;
   const observation: Observed = database ?? observedInStatus(object.status);
   const differing = differences(object, observation);
+  const compare = (field: string) => {
+    if (isOutOfSight(runner)) return "stale";
+    return differing.includes(field) ? "differs" : "same";
+  };
   return Object.entries(comparedFields(specOf(object), observation)).flatMap(([field, compared]) => {
     const desired = compared.desired ?? spec[field];
     const observed = compared.observed(observation);
     if (desired === undefined && observed === undefined) return [];
-    const comparison = differing.includes(field) ? "differs" : "same";
     return [{
       field,
       desired: desired === undefined ? undefined : formatValue(desired),
       observed: observed === undefined ? undefined : formatValue(observed),
-      result: observed === undefined ? "unknown" : comparison,
+      result: observed === undefined ? "unknown" : compare(field),
     }];
   });
+}
+
+/** Returns whether the database is lost, missing or unreachable. */
+function isOutOfSight(runner: RunnerView): boolean {
+  const { status, reason = "" } = currentCondition(runner, "Ready") ?? {};
+  return status === "Unknown" ||
+    ["AwaitingRecovery", "Recovering", "ExternalMissing", "ProviderUnavailable"].includes(reason);
 }
 
 /** Returns the fields that have drifted. A larger disk or a newer minor version is not drift. */

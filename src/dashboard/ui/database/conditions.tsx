@@ -6,8 +6,13 @@ import { helpFor, ReasonHelpText, ReasonLink, type ResourceName } from "../reaso
 import { displayText } from "../text/safe.ts";
 import { RelativeTime } from "../timestamps.tsx";
 
+interface ConditionsProps extends Pick<DatabaseDetail, "row" | "conditions"> {
+  /** The message at the top of the page, which is not repeated. */
+  readonly headline: string | undefined;
+}
+
 /** Lists the conditions, folded while all are met. Help is expanded if the user must act. */
-export function Conditions({ row, conditions }: Pick<DatabaseDetail, "row" | "conditions">): JSX.Element {
+export function Conditions({ row, conditions, headline }: ConditionsProps): JSX.Element {
   const allMet = conditions.every(({ status }) => status === "True");
   return (
     <details class={`panel conditions tone-${healthOf(row).tone}`} open={!allMet}>
@@ -26,7 +31,7 @@ export function Conditions({ row, conditions }: Pick<DatabaseDetail, "row" | "co
               )}
               {unwritten && <span class="flag">status update pending</span>}
             </p>
-            <p class="muted">{displayText(message)}</p>
+            {message !== headline && <p class="muted">{displayText(message)}</p>}
             {conditions.findIndex((each) =>
                   each.reason === reason
                 ) === index && <WhatToDo key={reason} reason={reason} resource={row} />}

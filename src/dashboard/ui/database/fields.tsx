@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { DatabaseDetail } from "../../server/api/types.ts";
 import { displayText } from "../text/safe.ts";
 
-const LABELS = { same: "in sync", differs: "differs", unknown: "not reported" } as const;
+const LABELS = { same: "in sync", differs: "differs", unknown: "not reported", stale: "last seen" } as const;
 
 type FieldsProps = Pick<DatabaseDetail, "fields" | "generation" | "observedGeneration">;
 

@@ -19,14 +19,18 @@ import { timelineOf } from "./timeline.ts";
 /** Props of {@linkcode History}. */
 export interface HistoryProps {
   readonly history: HistoryAnswer;
+  /** The message at the top of the page, which is not repeated. */
+  readonly headline: string | undefined;
   readonly at: number | undefined;
   readonly onSelect: (at: number | undefined) => void;
 }
 
 /** Lists the milestones, newest first. Each unfolds to its steps. */
-export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
+export function History({ history, headline, at, onSelect }: HistoryProps): JSX.Element {
   const { entries, dropped } = history;
   const crash = entries.findLast(({ event }) => event === "actor.crashed");
+  // The history shortens long messages.
+  const isNew = (note: string) => !headline?.startsWith(note.replace(/…$/, ""));
   const list = useRef<HTMLElement>(null);
   useEffect(() => {
     const step = at === undefined
@@ -67,7 +71,7 @@ export function History({ history, at, onSelect }: HistoryProps): JSX.Element {
               <b class={warning ? "warning" : undefined}>{displayText(title)}</b>
               {times > 1 && <span class="muted">{` ×${count(times)}`}</span>}
               <RelativeTime at={entries.at(-1)!.lastAt ?? entries.at(-1)!.at} />
-              {notes.map((note) => <small key={note}>{displayText(note)}</small>)}
+              {notes.filter(isNew).map((note) => <small key={note}>{displayText(note)}</small>)}
             </summary>
             <ol reversed>
               {entries.toReversed().map((entry) => (

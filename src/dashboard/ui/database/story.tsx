@@ -9,10 +9,11 @@ import { HistoryControls } from "./history_controls.tsx";
 import { type Frame, indexAt, moveSelection, stepFrame } from "./steps.ts";
 
 /** Renders both panels. While no step is selected, the chart shows `present`, and screen readers hear `health`. */
-export function Story({ history, present, health }: {
+export function Story({ history, present, health, headline }: {
   readonly history: HistoryAnswer;
   readonly present: Frame;
   readonly health: string;
+  readonly headline?: string | undefined;
 }): JSX.Element {
   const { entries } = history;
   const [at, setAt] = useState<number | undefined>(undefined);
@@ -46,7 +47,7 @@ export function Story({ history, present, health }: {
         <Statechart frame={frame} />
         <HistoryControls entries={entries} at={entry?.n} onMove={move} onSelect={setAt} />
       </section>
-      <History history={history} at={entry?.n} onSelect={setAt} />
+      <History history={history} headline={headline} at={entry?.n} onSelect={setAt} />
     </>
   );
 }

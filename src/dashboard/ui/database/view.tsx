@@ -74,6 +74,7 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
   const leading = transfers.find(leadsPage);
   const health = healthOf(row);
   const { reason, message } = rowCondition(row);
+  const headline = reason === "Available" ? undefined : message;
   return (
     <>
       <Crumbs namespace={row.namespace} />
@@ -101,18 +102,18 @@ function ExistingDatabase({ detail }: { readonly detail: DatabaseDetail }): JSX.
         <ActorStats detail={detail} />
         <CopyButton text={() => detailText(detail, now.value)} label="Copy as text" />
       </div>
-      {reason !== "Available" && (
+      {headline !== undefined && (
         <div class={`panel lead tone-${health.tone}`}>
-          <ReasonLink reason={reason} /> {displayText(message)}
+          <ReasonLink reason={reason} /> {displayText(headline)}
           {(reason === "ExternalMissing" || reason === "AwaitingRecovery") && <BestRestore {...detail} />}
         </div>
       )}
       <Replacement {...detail} />
       {leading && <Transfer transfer={leading} />}
       <div class="columns">
-        <Story history={history} present={presentFrame(detail)} health={health.label} />
+        <Story history={history} present={presentFrame(detail)} health={health.label} headline={headline} />
         <div class="left">
-          <Conditions row={row} conditions={detail.conditions} />
+          <Conditions row={row} conditions={detail.conditions} headline={headline} />
           <Failures failures={detail.failures} />
           {transfers.map((each) => each !== leading && <Transfer key={each.kind} transfer={each} />)}
           <RestorePoints {...detail} />

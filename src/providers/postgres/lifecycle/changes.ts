@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { clientTokenOf } from "../../../api/constants.ts";
+import { clientTokenOf, TAG } from "../../../api/constants.ts";
 import { printable } from "../../classify.ts";
 import {
   type Database,
@@ -229,12 +229,12 @@ function requireRecord({ record }: CatalogEntry): DatabaseRecord {
 
 function checkVersion({ row, database }: CatalogEntry, version: string): void {
   if (satisfies(versionOf(row.version), version)) return;
+  const { [TAG.name]: name, [TAG.namespace]: namespace } = database.tags;
+  const move = `kubectl edb move ${name} --version=${Number.parseInt(version)} -n ${namespace}`;
   throw new ProviderError(
     "rejected",
     `Cannot change to version "${printable(version, 63)}" on a server that runs ${database.version}. ` +
-      `Run "kubectl edb move NAME --version=${
-        Number.parseInt(version)
-      }", or ask an administrator to run pg_upgrade`,
+      `Run "${move}", or ask an administrator to run pg_upgrade`,
     { code: "VersionOfServer" },
   );
 }

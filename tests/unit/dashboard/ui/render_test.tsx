@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
+import { Fragment, h } from "preact";
 import { renderToString } from "preact-render-to-string";
 import { App } from "../../../../src/dashboard/ui/app.tsx";
 import { commandsFor } from "../../../../src/dashboard/ui/reasons/help.tsx";
@@ -7,6 +8,8 @@ import { allDiagrams } from "../../../../src/dashboard/chart/layout.ts";
 import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
 import type { DatabaseDetail, FleetOverview } from "../../../../src/dashboard/server/api/types.ts";
 import type { FleetView } from "../../../../src/dashboard/server/api/view.ts";
+import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
+import { lossTest } from "../../../scenarios/recovery/loss_rig.ts";
 import { systemClock } from "../../../../src/util/clock.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { REASON_MEANINGS } from "../../../../src/resource/conditions/reasons.ts";
@@ -151,6 +154,20 @@ Deno.test("the database view shows the active state, fields, conditions, next ac
   for (const { n, from, to } of sampleHistory()) {
     if (from !== to) assertStringIncludes(html, `data-step="${n}"`);
   }
+});
+
+lossTest("a lost database's page gives the cause once, and claims no field to be in sync", async (rig) => {
+  await rig.lose();
+  const [runner] = rig.world.processes[0]!.operator.supervisor.runners;
+  const detail = detailOf(runner!, rig.history.of(runner!.object.metadata.uid)!.toJSON(), rig.world.clock);
+  fleet([detail.row]);
+  const html = await show("/databases/default/orders", detail);
+  const cause = renderToString(h(Fragment, {}, detail.row.message.slice(0, 80)));
+  assertEquals([html.split(cause).length - 1, html.includes("in sync"), html.includes("last seen")], [
+    1,
+    false,
+    true,
+  ]);
 });
 
 Deno.test("every reason has a linkable help entry", async () => {
