@@ -22,7 +22,7 @@ import {
   type ReportedInfo,
   withDefaults,
 } from "./response.ts";
-import type { CallOptions, DatabaseProvider, TIMED_OUT } from "../provider.ts";
+import { type CallOptions, type DatabaseProvider, TIMED_OUT } from "../provider.ts";
 import { noCredentials, ProviderError } from "../provider.ts";
 import type { ModifyBody } from "./protocol.ts";
 import { createTokenSource, type TokenOptions } from "./token.ts";

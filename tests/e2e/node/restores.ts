@@ -87,7 +87,7 @@ export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Pr
 
   await step("the guide restores a copy and undoes that, in a class that allows only Delete", async () => {
     await follow("Make a copy");
-    assertMatch(await succeeds(edb("status orders")), /orders-before +Copy +\d{4}-/);
+    assertMatch(await succeeds(edb("status orders --verbose")), /orders-before +Copy +\d{4}-/);
     await editClass({ deletionPolicies: ["Delete"] });
     await psql(kube, owner, "UPDATE items SET n = 43");
     const before = await identity();

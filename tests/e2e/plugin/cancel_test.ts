@@ -89,7 +89,7 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
   const { from, to } = rig;
   const app = await App.create(rig);
   const step = inOrder(t);
-  const status = () => succeeds(app.shell("kubectl edb status db"));
+  const status = () => succeeds(app.shell("kubectl edb status db --verbose"));
   const assertCanceled = async (kind: string) => {
     await app.write(); // The command has waited for this.
     assertEquals([(await historyOf(app))[0], await leftovers(to)], [`${kind} Canceled`, []]);
@@ -105,7 +105,7 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
       await using _held = await hold(to);
       assertMatch(await interrupt(app, MOVE, () => isSleeping(to)), /goes on.*kubectl edb cancel db/);
       await assertRefused(app.write(), "login refused");
-      assertMatch(await status(), /^Transfer: +Move to \S+, Filling/m);
+      assertMatch(await status(), /^Transfer: +Move to\s+\S+,\s+Filling/m);
       await follow(app, "docs/tasks/administrator/move-databases.md", "Cancel a move");
     }
     await assertCanceled("Move");
@@ -117,7 +117,7 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
     assertMatch(await status(), /^Move +Canceled/m);
     assertStringIncludes((await app.shell("kubectl edb move db --version=14 --yes")).stderr, "older version");
     const text = await status();
-    assertMatch(text, /^Request: .*move was refused.*older version[^]*^Move +Canceled/m);
+    assertMatch(text, /^Request: .*move was refused[^]*older\s+version[^]*^Move +Canceled/m);
     assertNotMatch(text, /Restore|Failed/);
     assertEquals(await historyOf(app), ["Move Canceled"]);
     await app.assertOn(from);

@@ -94,7 +94,7 @@ Deno.test("kubectl edb", async (t) => {
     },
     "reports why the operator refuses": async () => {
       fails(await create("typo", { engine: "postgress" }), /InvalidSpec.*postgress/);
-      assertMatch(await succeeds(edb("status typo")), /blocked[^]*InvalidSpec[^]*postgress/);
+      assertMatch(await succeeds(edb("status typo")), /InvalidSpec[^]*postgress[^]*blocked/);
       fails(await edb("connect typo"), /InvalidSpec/);
       fails(await edb("rotate typo"), /InvalidSpec/);
       assertEquals(await requested("typo"), undefined);
@@ -122,7 +122,7 @@ Deno.test("kubectl edb", async (t) => {
       involvedObject: { namespace, uid },
       message: "\x1b]0;title\x07\x9b2J\nReady: forged",
     }]);
-    const text = await succeeds(edb(`status orders --context viewer -n ${namespace}`));
+    const text = await succeeds(edb(`status orders --verbose --context viewer -n ${namespace}`));
     for (
       const row of [
         /\d+Mi of 20Gi/,

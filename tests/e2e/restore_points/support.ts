@@ -12,13 +12,13 @@ import type { App, Rig } from "../move/rig.ts";
 
 /** Returns the restore points that `kubectl edb status` lists, newest first, and what it says about a deletion. */
 export async function statusOf(app: App, name = "db") {
-  const text = await succeeds(app.shell(`kubectl edb status ${name}`));
+  const text = await succeeds(app.shell(`kubectl edb status ${name} --verbose`));
   const rows = text.matchAll(/^(\S+) +(Copy|Replaced|Moved) +\d{4}-\S+ +(\S+)$/gm);
   const points = Array.from(
     rows,
     ([, name, kind, expires]) => ({ name: name!, kind: kind!, expires: expires! }),
   );
-  return { points, deletion: /^Deletion: +(.*)/m.exec(text)![1]! };
+  return { points, deletion: /^Deletion: +(.*(?:\n .*)*)/m.exec(text)![1]!.replace(/\n +/g, " ") };
 }
 
 /** Runs the first command that a message advises. */

@@ -48,7 +48,7 @@ backupTest("the commands point out a failed trial and an earlier database", {}, 
   };
   rig.bucket.tamper(rig.fileOf(await rig.backedUp(), "trial"), { value });
   await world.run(SWEEP);
-  assertMatch(await runPlugin(world, status, "orders"), /TrialFailed.*\nbackup\/\S+ +Backup +\d.* failed /s);
+  assertMatch(await runPlugin(world, status, "orders"), /TrialFailed.*\nbackup\/\S+ +Backup +\d.* failed$/s);
   await world.delete("orders");
   rig.create("orders", { ifExists: "Create", backupPolicy: "None" });
   await world.available("orders");

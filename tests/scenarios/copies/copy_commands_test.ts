@@ -104,7 +104,10 @@ test("a copy that waited has the time of its data, which the commands show", asy
   await world.available("late");
   const time = world.get("late")!.status!.copiedFrom!.time!;
   assert(Math.abs(Date.parse(time) - readAt) <= 1_000, time);
-  assertMatch(await runPlugin(world, status, "source"), new RegExp(`late +Copy +${time.slice(0, 19)}Z`));
+  assertMatch(
+    await runPlugin(world, status, "source --verbose"),
+    new RegExp(`late +Copy +${time.slice(0, 19)}Z`),
+  );
   assertStringIncludes(await runPlugin(world, status, "late"), time);
   assertStringIncludes(await runPlugin(world, restore, "source --from=late --yes"), time);
 });

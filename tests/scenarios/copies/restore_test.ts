@@ -442,7 +442,7 @@ for (
       world.cluster.annotate("default", "source", {
         [ANNOTATION.eraseReplaced]: uid === "own" ? metadata.uid : uid,
       });
-      assertEquals((await runPlugin(world, status, "source")).includes("no undo"), !isKept);
+      assertEquals((await runPlugin(world, status, "source -o json")).includes("no undo"), !isKept);
       await world.delete("source");
       await world.run(2 * HOUR);
       assertEquals(world.cloud.get(id)?.state, isKept ? "Locked" : undefined);

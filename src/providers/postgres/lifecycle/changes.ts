@@ -229,7 +229,7 @@ function requireRecord({ record }: CatalogEntry): DatabaseRecord {
 
 function checkVersion({ row, database }: CatalogEntry, version: string): void {
   if (satisfies(versionOf(row.version), version)) return;
-  const { [TAG.name]: name, [TAG.namespace]: namespace } = database.tags;
+  const { [TAG.crName]: name, [TAG.namespace]: namespace } = database.tags;
   const move = `kubectl edb move ${name} --version=${Number.parseInt(version)} -n ${namespace}`;
   throw new ProviderError(
     "rejected",

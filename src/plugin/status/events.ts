@@ -1,0 +1,37 @@
+/**
+ * What a status takes from Events.
+ *
+ * @module
+ */
+import { KIND } from "../../api/constants.ts";
+import { formatDuration } from "../../util/format_duration.ts";
+import type { ClusterAccess, CoreEvent } from "../cluster/kubectl.ts";
+import { table } from "./format.ts";
+
+/** Returns a header and one line for each Event, oldest first. */
+export function eventTable(events: readonly CoreEvent[], now: number): string[] {
+  return table(["LAST SEEN", "TYPE", "REASON", "MESSAGE"], eventRows(events, now));
+}
+
+/** Only the operator knows the locked databases. A tenant can see the Event of a deletion, until that expires. */
+export async function notFound(kubectl: ClusterAccess, name: string): Promise<string> {
+  const last = (await kubectl.events(`kind=${KIND}`, `name=${name}`)).toSorted((a, b) =>
+    seenAt(a) - seenAt(b)
+  )
+    .findLast(({ reason = "" }) => ["Locked", "Retained", "Deleted"].includes(reason));
+  const advice = last?.message ??
+    "If it was deleted within its recovery window, apply its manifest again to undo the deletion and get the data back.";
+  return `NotFound: there is no ${KIND} ${name} in this namespace. ${advice}`;
+}
+
+function seenAt({ series, eventTime, metadata }: CoreEvent): number {
+  return Date.parse(series?.lastObservedTime ?? eventTime ?? metadata.creationTimestamp);
+}
+
+function eventRows(events: readonly CoreEvent[], now: number): string[][] {
+  return events.toSorted((a, b) => seenAt(a) - seenAt(b)).map((event) => {
+    const { series, type = "", reason = "", message = "" } = event;
+    const age = formatDuration(Math.max(0, now - seenAt(event)));
+    return [series ? `${age} (x${series.count})` : age, type, reason, message];
+  });
+}

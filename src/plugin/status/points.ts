@@ -1,0 +1,47 @@
+/**
+ * The table of restore points.
+ *
+ * @module
+ */
+import { formatQuantity } from "../../api/quantity.ts";
+import type { RestorePoint } from "../../api/restore_points.ts";
+import { formatDuration } from "../../util/format_duration.ts";
+import { ageOf, table } from "./format.ts";
+
+/** Returns a header and one line for each point. With `verbose`, it has exact times instead of ages. */
+export function pointTable(points: readonly RestorePoint[], now: number, verbose = false): string[] {
+  const exact = (time: string) => time.replace(/\.\d+Z$/, "Z");
+  const past = verbose ? exact : (time: string) => ageOf(time, now);
+  const future = verbose
+    ? exact
+    : (time: string) => `in ${formatDuration(Math.max(0, Date.parse(time) - now))}`;
+  const backupColumns = points.some(({ backup }) => backup) ? ["SIZE", "VERIFIED"] : [];
+  return table(
+    ["RESTORE POINT", "KIND", verbose ? "DATA FROM" : "AGE", "EXPIRES", ...backupColumns],
+    points.map((point) => [
+      point.name,
+      kindCell(point),
+      past(point.dataTime),
+      point.purgeAt === undefined ? "<kept>" : future(point.purgeAt),
+      ...backupCells(point, verbose),
+    ]),
+  );
+}
+
+function kindCell({ kind, unready, backup, isOfEarlierDatabase }: RestorePoint): string {
+  const remark = [unready, isOfEarlierDatabase && "earlier database", backup?.requested && "requested"].find(
+    Boolean,
+  );
+  return remark ? `${kind} (${remark})` : kind;
+}
+
+function backupCells({ backup }: RestorePoint, verbose: boolean): string[] {
+  if (backup === undefined) return [];
+  const { bytes, empty, trial, verifiedAt, trialFailedAt } = backup;
+  const size = formatQuantity(bytes);
+  const triedAt = trialFailedAt ?? verifiedAt;
+  if (triedAt === undefined) return [size, empty ? "<empty>" : "<never>"];
+  const loaded = trial === "Full" ? "with rows" : "schema only";
+  const result = trialFailedAt === undefined ? loaded : "failed";
+  return [size, verbose ? `${result} at ${triedAt}` : result];
+}
