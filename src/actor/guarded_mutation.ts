@@ -26,6 +26,7 @@ import {
   type UpdateRequest,
 } from "../providers/provider.ts";
 import type { Context } from "../resource/context.ts";
+import { absenceOf } from "../resource/model/database.ts";
 import { leftUnrecordedCreate } from "../statechart/guards/deletion.ts";
 import { belongsToOther, ownership } from "../resource/model/ownership.ts";
 import { hasFinalizer, incarnationOf, isTerminating } from "../resource/model/resource.ts";
@@ -296,7 +297,7 @@ export class Mutation {
         : "refused";
       this.log(kind, id, outcome, code);
       if (errorClass === "absent" && id !== undefined && id === run.ctx.object.status?.providerId) {
-        storeRead(run, { kind: "absent", id, sentAt: sentAt ?? run.env.clock.monotonic() });
+        storeRead(run, absenceOf(id, error, sentAt ?? run.env.clock.monotonic()));
       }
       throw error;
     }

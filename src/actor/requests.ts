@@ -10,7 +10,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import { ignoreNotFound, type JsonPatchOperation, KubeError, UNKNOWN_OUTCOME_KINDS } from "../kube/port.ts";
 import { isRolledBack } from "../kube/reflector/rewind.ts";
 import { type Database, isLeftBehind, ProviderError } from "../providers/provider.ts";
-import type { Lookup, Observation } from "../resource/model/database.ts";
+import { absenceOf, type Lookup, type Observation } from "../resource/model/database.ts";
 import { isEdited, isTerminating } from "../resource/model/resource.ts";
 import { isObserveOnly } from "../resource/model/spec.ts";
 import { expectedAccount } from "../resource/queries/account.ts";
@@ -115,7 +115,7 @@ export async function readById(
     return { kind: "present", database, sentAt: sentAt() };
   } catch (error) {
     if (error instanceof ProviderError && error.errorClass === "absent") {
-      return { kind: "absent", id, sentAt: sentAt() };
+      return absenceOf(id, error, sentAt());
     }
     throw error;
   }

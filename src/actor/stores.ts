@@ -10,7 +10,7 @@ import { isRefusal } from "../resource/conditions/failure.ts";
 import type { Context, Host, Stores } from "../resource/context.ts";
 import { withClass } from "../resource/model/class.ts";
 import type { OwnSecret } from "../resource/model/connection_secret.ts";
-import type { Observation } from "../resource/model/database.ts";
+import { type Observation, withoutRecoveryTarget } from "../resource/model/database.ts";
 import { incarnationOf, isTerminating, isUserChange, reconcileDue } from "../resource/model/resource.ts";
 import { desiredSpec, specProblem } from "../resource/model/spec.ts";
 import { openAttempts } from "../resource/model/update_attempts.ts";
@@ -117,7 +117,7 @@ export class ActorStores implements Stores {
 
   /** Caches the database's observed state, from either a direct read or a poll. */
   putObservation(observation: Observation): void {
-    this.cache.put(observation, this.env.clock.monotonic());
+    this.cache.put(withoutRecoveryTarget(observation), this.env.clock.monotonic());
     if (this.cache.observation !== observation || observation.kind === "absent") return;
     const { database } = observation;
     const { id, state, updates: { pending, disruptive } = {} } = database;

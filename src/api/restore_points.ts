@@ -10,6 +10,10 @@ import { isSameDatabase, recordedFirstId } from "./provider_id.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
 import type { IntentOf, TransferIntent } from "./transfer_request.ts";
 
+/** What to do about a backup that the operator cannot load. */
+export const UNLOADABLE_ADVICE =
+  "To get its rows, follow docs/tasks/administrator/recover.md#if-a-backup-does-not-load.";
+
 /** One restore point of a resource. Times are in RFC 3339 format. */
 export interface RestorePoint {
   /** What `kubectl edb restore --from` takes. No two kinds can share a name. */
@@ -101,10 +105,10 @@ function momentOf(copy: ExternalDatabase): string {
 }
 
 /**
- * Returns the point with the newest data that can be restored now. Nobody knows how new a returned database is, and
- * an empty backup never stands in for one with data.
+ * Returns the point to suggest to a person for a restore in place. No command takes it unless it is named.
+ * Nobody knows how new a returned database is, and an empty backup never stands in for one with data.
  */
-export function bestPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
+export function suggestedPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
   const candidates = points.some(isBackupWithData) ? points.filter(({ backup }) => !backup?.empty) : points;
   return candidates.find((point) => point.kind !== "Returned" && isRestorable(point));
 }
@@ -128,4 +132,9 @@ export function restoreCommand({ metadata }: ExternalDatabase, point: Pick<Resto
 export function pointNameOf(intent: IntentOf<"Restore" | "Recovery">): string {
   if ("backup" in intent) return BACKUP_PREFIX + intent.backup;
   return "copy" in intent ? intent.copy.name : intent.leftBehind;
+}
+
+/** Returns whether the status says which data a recovery takes, or why a person must choose. */
+export function offersRecovery({ status }: ExternalDatabase): boolean {
+  return status?.recoveryPoint !== undefined || status?.recoveryProblem !== undefined;
 }

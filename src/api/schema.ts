@@ -359,7 +359,10 @@ export const statusSchema = z.object({
     "ID of the last database that went missing and was replaced by a new one.",
   ),
   recoveryPoint: z.string().max(63).optional().describe(
-    "While the resource awaits a recovery, the restore point that kubectl edb recover uses. Unset if it has none.",
+    "While the resource awaits a recovery, the restore point that kubectl edb recover uses. It always has the newest data.",
+  ),
+  recoveryProblem: z.string().max(1024).optional().describe(
+    "While the resource awaits a recovery, why it has no recoveryPoint, and what to do.",
   ),
   providerState: z.string().max(253).optional().describe(
     "State of the database as reported by the provider.",

@@ -44,6 +44,8 @@ const recovery = z.strictObject({
   kind: z.literal("Recovery"),
   /** In a new cluster, the resource has no database. */
   providerId: common.providerId.optional(),
+  /** The roles whose grants may be lost if the new server lacks them. */
+  withoutRoles: z.array(z.string().max(63)).max(1_000).optional(),
 });
 
 const requestSchema = z.union([

@@ -262,6 +262,8 @@ export class ProviderError extends Error {
       readonly retryAfterMs?: number | undefined;
       /** Set if `info` failed because no server is usable. */
       readonly servers?: readonly ServerStatus[] | undefined;
+      /** For an `absent` error: whether the server lacks the operator's record of the database too. */
+      readonly lacksRecord?: boolean | undefined;
       /** Whether an update with fewer fields might succeed. @default true if `rejected` */
       readonly retryByField?: boolean | undefined;
       /** Where the message is cut. Raise it only for statements that must arrive whole. @default 512 */
@@ -277,7 +279,9 @@ export class ProviderError extends Error {
     this.retryAfterMs = options.retryAfterMs;
     this.retryByField = options.retryByField ?? errorClass === "rejected";
     this.servers = options.servers;
+    this.lacksRecord = options.lacksRecord ?? false;
   }
+  readonly lacksRecord: boolean;
   readonly servers: readonly ServerStatus[] | undefined;
   readonly retryByField: boolean;
   readonly code: string | undefined;

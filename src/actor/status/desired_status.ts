@@ -17,6 +17,7 @@ import { backedUp } from "../../resource/conditions/backups.ts";
 import { type ConditionValue, oneLine } from "../../resource/conditions/condition.ts";
 import { progressOf } from "../../resource/conditions/progress.ts";
 import { isSameMessage } from "../../resource/conditions/provider_messages.ts";
+import { whyNoRecoveryPoint } from "../../resource/conditions/recovery_advice.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
 import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
 import { connectionsStatus } from "../../resource/model/connections.ts";
@@ -35,7 +36,8 @@ import { lastBackupAt } from "../../resource/queries/backup_times.ts";
 import { backupsStatus } from "../../resource/queries/backups.ts";
 import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
-import { leftBehindStatus, recoveryPoint } from "../../resource/queries/restore_points.ts";
+import { newestData } from "../../resource/queries/recovery_point.ts";
+import { leftBehindStatus } from "../../resource/queries/restore_points.ts";
 import { supportsRecovery } from "../../resource/view.ts";
 import { CONDITION_TYPES, type ConditionType } from "../../resource/vocabulary.ts";
 import { equal } from "../../util/equal.ts";
@@ -234,9 +236,11 @@ function setRestorePoints(status: Draft, ctx: Context): void {
     : undefined;
   if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;
   else drop(status.internal, "lastBackupAt");
-  const point = recoveryPoint(ctx);
-  if (point !== undefined) status.recoveryPoint = point.name;
+  const [newest, problem] = [newestData(ctx), whyNoRecoveryPoint(ctx)];
+  if (newest?.kind === "usable") status.recoveryPoint = newest.point.name;
   else drop(status, "recoveryPoint");
+  if (problem !== undefined) status.recoveryProblem = problem;
+  else drop(status, "recoveryProblem");
 }
 
 function setBindings(status: Draft, ctx: Context): void {

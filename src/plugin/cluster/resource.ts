@@ -4,6 +4,7 @@
  * @module
  */
 import { canonicalEngine } from "../../api/engines.ts";
+import { offersRecovery } from "../../api/restore_points.ts";
 import type { Binding, Condition, ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
 import type { Access } from "../../api/users.ts";
@@ -67,8 +68,10 @@ export function missingSecret(database: ExternalDatabase): Error {
   return new Error(`${database.metadata.name} has no connection Secret. ${cause}`);
 }
 
-/** Returns whether the resource's database is lost with its server. Its recovery may have begun. */
-export function isLost({ status }: ExternalDatabase): boolean {
+/** Returns whether the resource's database is lost with its server or its record. Its recovery may have begun. */
+export function isLost(resource: ExternalDatabase): boolean {
+  const { status } = resource;
+  if (offersRecovery(resource)) return true;
   if (isOpen(status?.transfer) && status.transfer.kind === "Recovery") return true;
   return status?.conditions?.some(({ type, reason }) =>
     type === "Ready" && ["AwaitingRecovery", "Recovering"].includes(reason)

@@ -81,6 +81,8 @@ export interface RecoveryPlan {
     readonly access: Access;
     readonly username?: string | undefined;
   }[];
+  /** The roles whose grants may be lost if the server lacks them. */
+  readonly withoutRoles?: readonly string[] | undefined;
 }
 
 /** Returns whether a transfer puts a left-behind database back into service where it is. */

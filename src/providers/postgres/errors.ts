@@ -107,9 +107,10 @@ export function asProviderError(call: Call, error: unknown): unknown {
 }
 
 /** The error for an id that the server does not have. */
-export function absent(id: DatabaseId): ProviderError {
+export function absent(id: DatabaseId, { lacksRecord = false } = {}): ProviderError {
   return new ProviderError("absent", `The server has no database "${printable(id.name)}"`, {
     code: "NotFound",
+    lacksRecord,
   });
 }
 

@@ -4,28 +4,15 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { restoreCommand } from "../../api/restore_points.ts";
 import { newestFirst } from "../../backups/manifest.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import { newDatabaseText, specOf } from "../model/spec.ts";
-import { openTransfer } from "../model/transfer.ts";
 import { lostBackups, lostSeries, outdatedBy } from "../queries/loss.ts";
-import { recoveryPoint } from "../queries/restore_points.ts";
 import { type ConditionValue, no, transient, unknown } from "./condition.ts";
 import { otherTenant } from "./predecessors.ts";
 import { causeThen } from "./provider_failure.ts";
-
-/** Returns a sentence with the command that recovers the resource's database, unless that has begun. */
-export function recoveryAdvice(ctx: Context): string {
-  const { object } = ctx;
-  if (openTransfer(object)?.kind === "Recovery") return "A recovery is under way.";
-  const point = recoveryPoint(ctx);
-  const { name, namespace } = object.metadata;
-  return point === undefined
-    ? `If the server is lost, look for a restore point with "kubectl edb status ${name} -n ${namespace}".`
-    : `If the server is lost, recover the data of ${point.dataTime} with "${restoreCommand(object, point)}".`;
-}
+import { recoveryAdvice } from "./recovery_advice.ts";
 
 /** Returns the condition of a new resource whose earlier database has only its backups left. */
 export function backupsExist(ctx: Context): ConditionValue {

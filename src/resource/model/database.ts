@@ -5,7 +5,7 @@
  */
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import type { Database } from "../../providers/provider.ts";
+import type { Database, ProviderError } from "../../providers/provider.ts";
 
 /** The result of a read by ID. `sentAt` is the time of the request, in monotonic milliseconds. */
 export type Observation =
@@ -16,7 +16,25 @@ export type Observation =
     /** Set if the database was read for an ObserveOnly resource that is authorized to observe it. */
     readonly onlyObserved?: true;
   }
-  | { readonly kind: "absent"; readonly id: string; readonly sentAt: number };
+  | {
+    readonly kind: "absent";
+    readonly id: string;
+    readonly sentAt: number;
+    /** Set if the server is known to lack the operator's record of the database too. */
+    readonly lacksRecord?: true;
+  };
+
+/** Returns the observation for an `absent` error. */
+export function absenceOf(id: string, { lacksRecord }: ProviderError, sentAt: number): Observation {
+  return { kind: "absent", id, sentAt, ...(lacksRecord && { lacksRecord }) };
+}
+
+/** A recovery onto the same server makes a database with the lost one's ID. That counts only once it is opened. */
+export function withoutRecoveryTarget(observation: Observation): Observation {
+  if (observation.kind === "absent") return observation;
+  const { database: { id, copy }, sentAt } = observation;
+  return copy?.move?.from === id ? { kind: "absent", id, sentAt, lacksRecord: true } : observation;
+}
 
 /** The result of searching for the databases that are tagged with the resource's UID. */
 export interface Lookup {

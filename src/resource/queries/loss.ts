@@ -5,6 +5,8 @@
  */
 import { TAG } from "../../api/constants.ts";
 import { databaseNameIn, firstIdOf, isSameDatabase, serverOf } from "../../api/provider_id.ts";
+import { offersRecovery } from "../../api/restore_points.ts";
+import { isCommitted } from "../../api/transfer.ts";
 import type { SeriesContents } from "../../backups/catalog.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { Context } from "../context.ts";
@@ -12,9 +14,11 @@ import { isOfSuccessor } from "../model/backups.ts";
 import { hasSkipped } from "../model/predecessors.ts";
 import { incarnationOf, isTerminating } from "../model/resource.ts";
 import { isObserveOnly, requestedId } from "../model/spec.ts";
+import { openTransfer } from "../model/transfer.ts";
 import type { View } from "../view.ts";
 import { backupsOf, isBucketPending } from "./backups.ts";
 import { mayBeUndo } from "./discovery.ts";
+import { observationOf } from "./observation.ts";
 import { recoveryTarget } from "./recovery.ts";
 
 /** Returns whether the server of the database with this ID is gone: it is not listed, and no silent server may be it. */
@@ -23,16 +27,37 @@ export function isGone({ servers }: Pick<View, "servers">, id: string | undefine
   return servers.every(({ identity, spare }) => identity === undefined ? spare : identity !== serverOf(id));
 }
 
-/** Returns whether the resource's server is gone, or it is new and expects the data of a lost database. */
+/** Returns whether the resource's database is lost, or it is new and expects the data of a lost database. */
 export function awaitsRecovery(ctx: Context): boolean {
-  return isLostWithServer(ctx) || lostSeries(ctx).length > 0;
+  return isLostWithServer(ctx) || isLostWithRecord(ctx) || lostSeries(ctx).length > 0;
 }
 
-/** Returns whether the resource manages a database whose server is gone, and its provider can recover that. */
-export function isLostWithServer({ object, view }: Context): boolean {
-  const { providerId, internal } = object.status ?? {};
-  return isGone(view, providerId) && view.provider?.fields?.includes("restoreFrom.database") === true &&
-    !isObserveOnly(object) && !internal?.observeOnly && !isTerminating(object);
+/** Returns whether the resource's server is gone, and it may recover its database. */
+export function isLostWithServer(ctx: Context): boolean {
+  return isGone(ctx.view, ctx.object.status?.providerId) && mayBeRecovered(ctx);
+}
+
+/**
+ * Returns whether the resource's server responds, but has neither the database nor its record, as after it went back
+ * to a snapshot. A restore needs that record, so only a recovery can help.
+ */
+export function isLostWithRecord(ctx: Context): boolean {
+  const id = ctx.object.status?.providerId;
+  if (id === undefined || !lacksRecord(ctx) || !mayBeRecovered(ctx)) return false;
+  return ctx.view.servers?.some(({ identity, problem }) => identity === serverOf(id) && !problem) === true;
+}
+
+function lacksRecord(ctx: Context): boolean {
+  const observation = observationOf(ctx);
+  if (observation !== undefined) return observation.kind === "absent" && observation.lacksRecord === true;
+  // After a restart, the status applies until the first read, which precedes every step of a recovery.
+  const transfer = openTransfer(ctx.object);
+  return transfer?.kind === "Recovery" ? !isCommitted(transfer) : offersRecovery(ctx.object);
+}
+
+function mayBeRecovered({ object, view }: Context): boolean {
+  return view.provider?.fields?.includes("restoreFrom.database") === true && !isObserveOnly(object) &&
+    !object.status?.internal?.observeOnly && !isTerminating(object);
 }
 
 /** Returns whether a new resource cannot tell yet if the bucket has its data. */

@@ -3,14 +3,8 @@
  *
  * @module
  */
-import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
-import {
-  bestPoint,
-  isBackupWithData,
-  restoreCommand,
-  type RestorePoint,
-  restorePointsOf,
-} from "../../api/restore_points.ts";
+import { firstIdOf } from "../../api/provider_id.ts";
+import { restoreCommand, restorePointsOf, suggestedPoint } from "../../api/restore_points.ts";
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
 import { MAX_KEPT_DATA } from "../../api/transfer_schema.ts";
 import { isLeftBehind } from "../../providers/database.ts";
@@ -22,7 +16,7 @@ import { predatesRecreation, replacedWindowSeconds } from "../model/replaced.ts"
 import { isObserveOnly } from "../model/spec.ts";
 import { supportsRecovery } from "../view.ts";
 import { backupsStatus } from "./backups.ts";
-import { awaitsRecovery, lostBackups } from "./loss.ts";
+import { lostBackups } from "./loss.ts";
 import { presentDatabase } from "./observation.ts";
 import { tenantOf } from "./recovery.ts";
 
@@ -82,7 +76,7 @@ export function restoresInPlace({ object, view }: Pick<Context, "object" | "view
   return hasCopies && supportsRecovery(view) && !isObserveOnly(object);
 }
 
-/** Returns a sentence with the command that restores the newest data, if the resource has a restore point. */
+/** Returns a sentence with the command that restores the suggested point, if there is one. */
 export function restoreAdvice(ctx: Context): string | undefined {
   const { object, view } = ctx;
   if (!restoresInPlace(ctx)) return undefined;
@@ -90,28 +84,9 @@ export function restoreAdvice(ctx: Context): string | undefined {
     ...object,
     status: { ...object.status, leftBehind: leftBehindStatus(ctx), backups: backupsStatus(ctx) },
   };
-  const point = bestPoint(restorePointsOf(current, view.neighbors?.() ?? []));
-  return point && `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".`;
-}
-
-/** Returns the advice for missing data: the restore command, if there is a restore point, and then `otherwise`. */
-export function restoreFirst(ctx: Context, otherwise: string): string {
-  const advice = restoreAdvice(ctx);
-  return advice === undefined ? otherwise : `${advice} Otherwise: ${otherwise}`;
-}
-
-/** Returns the newest of the lost database's backups and of what its moves left behind, if the resource awaits a recovery. */
-export function recoveryPoint(ctx: Context): RestorePoint | undefined {
-  if (!awaitsRecovery(ctx)) return undefined;
-  const [newest] = lostBackups(ctx);
-  const firstId = newest === undefined ? recordedFirstId(ctx.object) : firstIdOf(newest.database);
-  const isOfLost = ({ providerId }: { providerId: string }) => isSameDatabase(providerId, firstId);
-  const status = {
-    backups: backupsStatus(ctx)?.filter(isOfLost),
-    leftBehind: leftBehindStatus(ctx)?.filter((each) => each.kind === "Moved" && isOfLost(each)),
-  };
-  const points = restorePointsOf({ ...ctx.object, status }, []);
-  // Only a person knows whether the database was emptied on purpose.
-  if (points[0]?.backup?.empty && points.some(isBackupWithData)) return undefined;
-  return bestPoint(points);
+  const points = restorePointsOf(current, view.neighbors?.() ?? []);
+  const point = suggestedPoint(points);
+  if (point === undefined) return undefined;
+  const caveat = point === points[0] ? "" : " That is not the newest restore point.";
+  return `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".${caveat}`;
 }

@@ -8,8 +8,8 @@ import { ANNOTATION } from "../../api/constants.ts";
 import { type CreateRequest, serverOf } from "../../providers/provider.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { type ConditionValue, no, normalize, unknown } from "../conditions/condition.ts";
-import { recoveryAdvice } from "../conditions/loss.ts";
 import { ACCOUNT_ADVICE, causeThen, readFailureReason } from "../conditions/provider_failure.ts";
+import { recoveryAdvice } from "../conditions/recovery_advice.ts";
 import type { Context } from "../context.ts";
 import { isTerminating } from "../model/resource.ts";
 import { isObserveOnly, observedId } from "../model/spec.ts";
@@ -50,7 +50,7 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const atEndpoint = [...unidentified, ...servers].filter((server) => server.endpoint === endpoint);
   const { problem, closed, reachable } = [...matches.filter(({ spare }) => !spare), ...atEndpoint][0] ?? {};
   const cause = problem?.message ?? closed ?? notListed(own, endpoint, unidentified);
-  if (isLostWithServer(ctx)) return no("AwaitingRecovery", causeThen(normalize(cause), recoveryAdvice(ctx)));
+  if (isLostWithServer(ctx)) return lostWithServer(ctx, closed === undefined ? cause : replaced(endpoint));
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
   const mayReturnSoon = (problem !== undefined || unidentified.length > 0) &&
     now - serversChangedAt < LONG_OUTAGE_MS;
@@ -63,6 +63,16 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   );
   // A server that rejects the operator's password probably still serves applications.
   return reason === "ProviderUnavailable" ? no(reason, message) : unknown(reason, message);
+}
+
+function lostWithServer(ctx: Context, cause: string): ConditionValue {
+  return no("AwaitingRecovery", causeThen(normalize(cause), recoveryAdvice(ctx)));
+}
+
+/** The class's condition has the identities, and the fix for a server whose data was carried over. */
+function replaced(endpoint: string | undefined): string {
+  return `The server at ${endpoint} was replaced. Ask an administrator to check that the database was not ` +
+    "carried over to the new one, as the class's Ready condition explains";
 }
 
 /** Describes a server that is missing from the list, unless it is one of those that have never responded. */

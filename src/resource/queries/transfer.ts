@@ -43,7 +43,7 @@ import { isTurnFree, type Turn, turnFor } from "../model/turns.ts";
 import { isOtherAccount } from "./account.ts";
 import { whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
-import { awaitsRecovery, isGone } from "./loss.ts";
+import { awaitsRecovery, isGone, isLostWithRecord } from "./loss.ts";
 import { destinationOutage, moveObstacle } from "./move.ts";
 import { presentDatabase } from "./observation.ts";
 import { awaitedScheduledTurns } from "./schedule.ts";
@@ -216,7 +216,7 @@ export function outageWaitEndsAt(ctx: Context): number {
 
 function obstacleTo(ctx: Context, kind: TransferKind, providerId: string | undefined): string | undefined {
   const { object } = ctx;
-  if (kind === "Recovery" && providerId !== undefined && ctx.view.servers && !isGone(ctx.view, providerId)) {
+  if (kind === "Recovery" && providerId !== undefined && mayStillExist(ctx, providerId)) {
     return NOT_GONE;
   }
   const suspension = transferSuspensionOf(ctx, kind);
@@ -226,6 +226,10 @@ function obstacleTo(ctx: Context, kind: TransferKind, providerId: string | undef
   if (kind === "Recovery") return providerId === undefined ? classLimit(ctx)?.message : undefined;
   if (commitsInBucket(kind)) return whyNoBackups(ctx);
   return kind === "Move" ? moveObstacle(ctx) : undefined;
+}
+
+function mayStillExist(ctx: Context, providerId: string): boolean {
+  return ctx.view.servers !== undefined && !isGone(ctx.view, providerId) && !isLostWithRecord(ctx);
 }
 
 function exceededLimit({ object, view, backoff }: Context, transfer: OpenTransfer): string | undefined {

@@ -6,6 +6,7 @@
 import { TAG } from "../../api/constants.ts";
 import { pollFailure } from "../../resource/conditions/readiness.ts";
 import type { Context } from "../../resource/context.ts";
+import { isGone } from "../../resource/queries/loss.ts";
 import { wantsCopy } from "../../resource/queries/transfer.ts";
 import { hasUnknownState } from "../../resource/model/database.ts";
 import { driftOf, isEmpty, limitIn, observedInStatus } from "../../resource/model/drift.ts";
@@ -102,6 +103,11 @@ export function hasOutdatedPolicies(ctx: Context): boolean {
   const database = presentDatabase(ctx);
   return database !== undefined && !isObserveOnly(ctx.object) &&
     outdatedPolicies(ctx, database) !== undefined;
+}
+
+/** The class no longer lists the database's server, or another server responds at its address. */
+export function hasLostServer({ object, view }: Context): boolean {
+  return isGone(view, object.status?.providerId);
 }
 
 /** The last read did not find the database. */

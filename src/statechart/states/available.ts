@@ -29,7 +29,7 @@ export const Available: StateConfig = {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": "Drifted",
     "resource.transferring": ".transferring",
-    "resource.suspended": ".suspended",
+    "resource.suspended": [{ guard: "hasLostServer", target: "Drifted" }, { target: ".suspended" }],
     "resource.repointed": "Drifted",
     "database.inSync": [
       { guard: "isUnreachable", target: ".unreachable" },

@@ -8,9 +8,9 @@ import { copyRequestOf } from "../../api/copy_request.ts";
 import { no } from "../../resource/conditions/condition.ts";
 import { copyGone } from "../../resource/conditions/predecessors.ts";
 import { causeThen } from "../../resource/conditions/provider_failure.ts";
+import { restoreFirst } from "../../resource/conditions/recovery_advice.ts";
 import { MAX_ATTEMPTS } from "../../resource/model/transfer.ts";
 import { quotedId } from "../../resource/queries/observation.ts";
-import { restoreFirst } from "../../resource/queries/restore_points.ts";
 import { IGNORE, type StateConfig, waiting } from "../setup.ts";
 
 /** The state of a copy whose transfer has failed. */

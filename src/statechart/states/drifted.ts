@@ -5,6 +5,7 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
+import { restoreFirst } from "../../resource/conditions/recovery_advice.ts";
 import { NEVER, NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { quote, quoteAll, truncateText } from "../../util/text.ts";
@@ -45,7 +46,6 @@ import {
   quotedId,
 } from "../../resource/queries/observation.ts";
 import { recoveryObstacle } from "../../resource/queries/recovery.ts";
-import { restoreFirst } from "../../resource/queries/restore_points.ts";
 import { failedAttempts, unexplainedAttempts } from "../../resource/queries/rollback.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";

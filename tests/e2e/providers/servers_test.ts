@@ -326,8 +326,9 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     await cluster.apply("new", { ...spec, ifExists: "Create" });
     await cluster.restart();
     for (const cure of [`identity=${identity}`, ANNOTATION.abandon]) {
-      await Promise.all([classIs("False", cure), notReady("on-a", cure), notReady("new", cure)]);
+      await Promise.all([classIs("False", cure), notReady("new", cure)]);
     }
+    await notReady("on-a", "carried over");
     assertEquals(await a.databases(), before);
     await list(`${a.url}&identity=${identity}`);
     await rotates("on-a");

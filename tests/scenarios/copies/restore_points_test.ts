@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { restorePointsOf } from "../../../src/api/restore_points.ts";
 import { move } from "../../../src/plugin/commands/move.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
@@ -331,9 +331,6 @@ pointsTest(
     goBack();
     await rig.expire();
     const advice = world.message("orders", "Ready");
-    await assertRejects(() => rig.follow(advice), Error, "set spec.onMissing to Recreate");
-    rig.edit({ onMissing: "Recreate" });
-    await world.until("a new database", () => world.condition("orders", "Ready") === "True/Available", HOUR);
     await rig.follow(advice);
     assert(hasRow());
   },

@@ -114,7 +114,7 @@ export class Storage {
   read(id: string): Stored {
     const stored = this.find(id);
     if (stored?.cloud.account === this.world.cloud.settings.account) return stored;
-    throw new ProviderError("absent", `Database ${id} does not exist`);
+    throw new ProviderError("absent", `Database ${id} does not exist`, { lacksRecord: true });
   }
 
   /** Like `read`, but also returns a record that was removed, as a backup still describes it. */

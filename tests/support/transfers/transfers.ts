@@ -161,6 +161,13 @@ export class SimulatedTransfers implements Backend {
     return {
       ...inner,
       ...changes,
+      get: (id, options) =>
+        inner.get(id, options).catch((error: unknown) => {
+          if (
+            !(error instanceof ProviderError) || error.errorClass !== "absent" || storage.find(id)
+          ) throw error;
+          throw new ProviderError("absent", error.message, { lacksRecord: true });
+        }),
       info: async (options) => {
         const info = await inner.info(options);
         return {

@@ -44,6 +44,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "providerId",
     "providerState",
     "recoveryPoint",
+    "recoveryProblem",
     "replaced",
     "scheduledTransfer",
     "state",

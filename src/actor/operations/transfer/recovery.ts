@@ -65,6 +65,7 @@ export async function planRecovery(
       sizeGb,
       username,
       users: await readUsers(run),
+      withoutRoles: intent.withoutRoles,
     },
   };
 }
@@ -143,8 +144,12 @@ function targetsFor(
     id: lost.id,
     version: Number.parseInt(running) > Number.parseInt(database.version) ? running : database.version,
   };
-  // A server that a move has left is the last choice, because its roles are those from before the move.
-  const rank = (id: string) => oldDatabases(ctx).some((old) => old.id === id) ? 1 : 0;
+  const rank = (id: string) => {
+    // On its own server, the database keeps its address.
+    if (id === lost.id) return -1;
+    // A server that a move has left is the last choice, because its roles are those from before the move.
+    return oldDatabases(ctx).some((old) => old.id === id) ? 1 : 0;
+  };
   // Replaced data keeps the names of the roles on its own server.
   const [best, ...others] = destinationsOf(ctx, placed, intent).map(({ id }) => id).filter((id) =>
     !isOwnOld || id !== database.id
@@ -204,6 +209,7 @@ export function recoveredStatus(ctx: Context, database: Database): ExternalDatab
   return mergeStatus(first, {
     endpoint: database.endpoint,
     recoveryPoint: undefined,
+    recoveryProblem: undefined,
     internal: earlierIds(object, database),
   });
 }

@@ -100,9 +100,7 @@ export function failAttempt(
   return advance(run, transfer, { phase: "Aborting", next, failures: transfer.failures + 1, message });
 }
 
-const RESTORE_WITHOUT_RECORD =
-  "Ask an administrator for a later backup of the server. Without one, stop the " +
-  "applications, set spec.onMissing to Recreate, wait until the resource is Ready, and restore again.";
+const RESTORE_WITHOUT_RECORD = "Run the command again, which then recovers the database.";
 
 /** Returns what an error of a step means for its attempt. Rethrows a cancellation or a bug. */
 export function failureOf(

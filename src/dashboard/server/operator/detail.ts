@@ -31,11 +31,12 @@ import { transferViews } from "./transfers.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
 import { deletionEffect } from "../../../api/deletion_effect.ts";
 import {
-  bestPoint,
   isRestorable,
+  offersRecovery,
   restoreCommand,
   type RestorePoint,
   restorePointsOf,
+  suggestedPoint,
 } from "../../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../../api/schema.ts";
 import { restoresInPlace } from "../../../resource/queries/restore_points.ts";
@@ -95,8 +96,8 @@ export function detailOf(
 
 function pointViews(runner: RunnerView, points: readonly RestorePoint[]): RestorePointView[] {
   const { object, stores } = runner;
-  const isLost = storedCondition(object, "Ready")?.reason === "AwaitingRecovery";
-  const advised = isLost ? object.status?.recoveryPoint : bestPoint(points)?.name;
+  const isLost = storedCondition(object, "Ready")?.reason === "AwaitingRecovery" || offersRecovery(object);
+  const advised = isLost ? object.status?.recoveryPoint : suggestedPoint(points)?.name;
   return points.map(({ intent, ...point }) => {
     // Replaced data is on the database's own server.
     const unready = isLost && intent.kind === "Undo" ? "on the lost server" : point.unready;

@@ -21,7 +21,7 @@ const name = text.min(1).max(63);
 const list = <T extends z.ZodType>(item: T, max = 10_000) => z.array(item).max(max);
 const encoding = PER_DATABASE.encoding.schema;
 const limit = z.int32().min(-1);
-const mentions = list(z.object({ role: name, objects: list(text, 4) }));
+const mentions = list(z.object({ role: name, objects: list(text, 4), isManaged: z.boolean() }));
 const settings = z.record(text.min(1).refine((key) => !new RegExp(NEVER_CARRIED, "i").test(`${key}=`)), text);
 
 const extension = z.object({

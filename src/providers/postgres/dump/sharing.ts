@@ -14,7 +14,7 @@ import { groupOf } from "../catalog/rows.ts";
 import { versionOf } from "../catalog/versions.ts";
 import type { Session } from "../session.ts";
 import { createRole, disableLogin, identifier } from "../statements.ts";
-import { IS_CREATED, IS_TENANT } from "../usernames.ts";
+import { IS_CREATED, IS_OPERATOR, IS_TENANT } from "../usernames.ts";
 import { ownRoles } from "../users/users.ts";
 import { cannotCopy, listed } from "./fidelity.ts";
 import { GRANTS } from "./grants.ts";
@@ -24,6 +24,8 @@ import type { CopyPlan } from "./program.ts";
 interface Mention {
   readonly role: string;
   readonly objects: readonly string[];
+  /** Whether the role was a tenant's or the operator's on the source's server. */
+  readonly isManaged: boolean;
 }
 
 /** What a source shares, and with whom. */
@@ -41,8 +43,11 @@ export const IS_TENANTS_OWN = (role: string) =>
   `(${IS_CREATED(`pg_get_userbyid(${role})`)}
     OR ${role} IN (SELECT datdba FROM pg_database) AND ${IS_TENANT(role)})`;
 
+const IS_MANAGED = `${IS_TENANTS_OWN("named.oid")} OR ${IS_OPERATOR("named.oid")}`;
+
 const mentions = (query: string) =>
-  `array(SELECT json_build_object('role', role, 'objects', (array_agg(DISTINCT left(name, 200)))[1:4])
+  `array(SELECT json_build_object('role', role, 'objects', (array_agg(DISTINCT left(name, 200)))[1:4],
+      'isManaged', EXISTS (SELECT FROM pg_roles named WHERE named.rolname = q.role AND (${IS_MANAGED})))
     FROM (${query}) q (role, name) GROUP BY role)`;
 
 const GRANTED = `SELECT role, CASE prefix WHEN '' THEN name ELSE 'future objects' END FROM ${GRANTS}`;

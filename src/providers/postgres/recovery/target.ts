@@ -15,6 +15,7 @@ import { hasRecord, sizeOf, Step, type Steps } from "../transfer/step.ts";
 import { blueprintFor } from "./blueprint.ts";
 import { checkRefill, commitRefill, prepareRefill, readRefillable } from "./refill.ts";
 import { preventReopening } from "./reopening.ts";
+import { requireRoles } from "./roles.ts";
 
 /** Returns the target that rebuilds a lost database. */
 export function recoveryTarget(
@@ -26,6 +27,7 @@ export function recoveryTarget(
     check: (source, options) =>
       change(id, options, async (step) => {
         const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
+        await requireRoles(step, blueprint, transfer.recovery?.withoutRoles);
         return await (old ? checkRefill(step, old, transfer, source) : check(step, transfer, blueprint));
       }),
     // There is no record to write yet. Once a request has committed, its database refuses every other.
@@ -37,6 +39,7 @@ export function recoveryTarget(
     prepare: (source, login, options) =>
       change(id, options, async (step) => {
         const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
+        await requireRoles(step, blueprint, transfer.recovery?.withoutRoles);
         if (old) return await prepareRefill(step, old, transfer, login, source);
         return await prepare(step, transfer, login, { ...blueprint, connection: source.connection });
       }),

@@ -278,8 +278,9 @@ export class Server extends SqlServer<ServerInfo> {
    */
   async get(call: Call, session: Session, id: DatabaseId): Promise<CatalogEntry> {
     const found = await this.read(call, session, id);
-    if (found?.database.id === formatId(id) && found.database.providerState !== DROPPED) return found;
-    throw absent(id);
+    if (found?.database.id !== formatId(id)) throw absent(id, { lacksRecord: true });
+    if (found.database.providerState === DROPPED) throw absent(id);
+    return found;
   }
 
   /** Like {@linkcode get}, but reads whichever database has the id's name. */

@@ -38,7 +38,8 @@ export class Step {
   /** Reads the record, even if the database was dropped. Throws `absent` if there is none. */
   readonly readRecord = async (): Promise<Recorded> => {
     const found = await this.readAny();
-    if (!hasRecord(found) || found.database.id !== formatId(this.id)) throw absent(this.id);
+    if (found?.database.id !== formatId(this.id)) throw absent(this.id, { lacksRecord: true });
+    if (!hasRecord(found)) throw absent(this.id);
     return found;
   };
 }

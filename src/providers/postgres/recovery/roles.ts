@@ -1,0 +1,66 @@
+/**
+ * Stops a recovery before it loses the grants to an administrator's role that the new server lacks.
+ *
+ * @module
+ */
+import { askToRun } from "../../sql/servers.ts";
+import { listed } from "../dump/fidelity.ts";
+import { IS_TENANTS_OWN } from "../dump/sharing.ts";
+import type { Blueprint } from "../move/source.ts";
+import { identifier } from "../statements.ts";
+import { cannotRestore } from "../transfer/checks.ts";
+import type { Step } from "../transfer/step.ts";
+
+/** How many characters of statements fit into a refusal, which `MAX_ADVICE` limits. One statement always does. */
+const MAX_SQL = 560;
+
+const EXISTING = `SELECT rolname::text AS name, ${IS_TENANTS_OWN("r.oid")} AS "isTenants"
+  FROM pg_roles r WHERE rolname = ANY($1)`;
+
+/** Throws `rejected` unless the server has each role that the source needs. `waived` are those that a person gives up. */
+export async function requireRoles(
+  { session }: Step,
+  source: Blueprint,
+  waived: readonly string[] = [],
+): Promise<void> {
+  // Without one of its policies, a table could show rows that it must hide.
+  const isInPolicy = (name: string) => source.sharing.policies.some(({ role }) => role === name);
+  const needed = administratorsRoles(source).filter((name) => isInPolicy(name) || !waived.includes(name));
+  const existing = await session.query<{ name: string; isTenants: boolean }>(EXISTING, [needed]);
+  const alternative = (names: readonly string[]) =>
+    "To give up a role's grants, add --without-role=NAME" +
+    (names.some(isInPolicy) ? ", but a role that a policy names must exist." : ".");
+
+  const taken = existing.filter(({ isTenants }) => isTenants).map(({ name }) => name);
+  if (taken.length > 0) {
+    throw cannotRestore(
+      `The database has grants or policies for ${listed(taken)}, which on this server is a tenant's role. ` +
+        `Ask an administrator to add another server. ${alternative(taken)}`,
+    );
+  }
+  const missing = needed.filter((role) => !existing.some(({ name }) => name === role));
+  if (missing.length === 0) return;
+  const statements = missing.map((name) => `CREATE ROLE ${asciiIdentifier(name)} NOLOGIN`);
+  let length = 0;
+  const shown = statements.filter((statement) => (length += `${statement}; `.length) <= MAX_SQL);
+  throw cannotRestore(
+    `The server lacks ${missing.length} of the roles that have grants or policies in the database. ` +
+      `${alternative(missing)} ` +
+      askToRun(shown.join("; "), shown.length < missing.length ? "the next try names the rest" : undefined),
+  );
+}
+
+/** Returns the roles that the source names, except those of tenants and of the operator. */
+function administratorsRoles({ sharing, globals, owner }: Blueprint): string[] {
+  const inside = [...sharing.grants, ...sharing.policies].filter(({ isManaged }) => !isManaged);
+  const named = new Set([...inside, ...globals.grants].map(({ role }) => role));
+  const own = new Set(["public", owner, ...globals.roles.map(({ name }) => name)]);
+  return [...named.difference(own)].sort();
+}
+
+/** Quotes a name so that it survives a message and a terminal, which both change control characters. */
+function asciiIdentifier(name: string): string {
+  if (/^[ -~]*$/.test(name)) return identifier(name);
+  const escape = (character: string) => `\\+${character.codePointAt(0)!.toString(16).padStart(6, "0")}`;
+  return `U&${identifier(name.replace(/[^ -~]|\\/gu, escape))}`;
+}

@@ -1,0 +1,87 @@
+/**
+ * Decides which data `kubectl edb recover` takes: the newest, or none. Only a person may choose older data.
+ *
+ * @module
+ */
+import { BACKUP_PREFIX } from "../../api/backups.ts";
+import { firstIdOf, isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
+import { isBackupWithData, type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
+import { databaseKeyOf, timeInBackupId } from "../../backups/layout.ts";
+import type { Context } from "../context.ts";
+import { lastBackupAt } from "./backup_times.ts";
+import { backupsStatus, isBucketPending } from "./backups.ts";
+import { awaitsRecovery, lostBackups, lostSeries } from "./loss.ts";
+import { leftBehindStatus } from "./restore_points.ts";
+
+/** Why a backup is recovered only if a person names it, if at all. */
+export type BackupFlaw = "unreadable" | "trialFailed" | "needsAdministrator" | "recreated" | "emptied";
+
+/** What is known about the newest data of a lost database. */
+export type NewestData =
+  | { readonly kind: "usable"; readonly point: RestorePoint }
+  /** `older` is the newest point without a known flaw. */
+  | {
+    readonly kind: "flawed";
+    readonly name: string;
+    readonly flaw: BackupFlaw;
+    readonly older: RestorePoint | undefined;
+  }
+  /** The bucket fails, or was removed from the class. */
+  | { readonly kind: "unknown" }
+  | { readonly kind: "none" };
+
+/** Returns `undefined` if the resource awaits no recovery, or if the bucket's first response is still to come. */
+export function newestData(ctx: Context): NewestData | undefined {
+  if (!awaitsRecovery(ctx) || isBucketPending(ctx)) return undefined;
+  const { backups } = ctx.view;
+  const mayHaveBackups = backups !== undefined || lastBackupAt(ctx) !== undefined;
+  if (mayHaveBackups && backups?.series === undefined) return { kind: "unknown" };
+
+  const points = pointsOfLost(ctx);
+  const [newest] = points;
+  const older = points.find((point) => flawOf(ctx, point, points) === undefined);
+  const unreadable = unreadableAfter(ctx, newest);
+  if (unreadable !== undefined) return { kind: "flawed", name: unreadable, flaw: "unreadable", older };
+  if (newest === undefined) return { kind: "none" };
+  const flaw = flawOf(ctx, newest, points);
+  if (flaw === undefined) return { kind: "usable", point: newest };
+  return { kind: "flawed", name: newest.name, flaw, older };
+}
+
+/** Returns the lost database's backups and what its moves left behind, newest first. A new resource can have several. */
+function pointsOfLost(ctx: Context): RestorePoint[] {
+  const firstIds = [recordedFirstId(ctx.object), ...lostBackups(ctx).map((each) => firstIdOf(each.database))];
+  const isOfLost = ({ providerId }: { providerId: string }) =>
+    firstIds.some((id) => isSameDatabase(providerId, id));
+  const status = {
+    backups: backupsStatus(ctx)?.filter(isOfLost),
+    leftBehind: leftBehindStatus(ctx)?.filter((each) => each.kind === "Moved" && isOfLost(each)),
+  };
+  return restorePointsOf({ ...ctx.object, status }, []);
+}
+
+function flawOf(
+  { view }: Context,
+  { backup }: RestorePoint,
+  all: readonly RestorePoint[],
+): BackupFlaw | undefined {
+  if (backup === undefined) return undefined;
+  const manifest = view.backups?.series?.flatMap(({ backups }) => backups).find(({ id }) => id === backup.id);
+  if (backup.trialFailedAt !== undefined) return "trialFailed";
+  if (manifest?.obstacle?.needsAdministrator) return "needsAdministrator";
+  if (manifest?.database.isRecreated) return "recreated";
+  return backup.empty && all.some(isBackupWithData) ? "emptied" : undefined;
+}
+
+/** Returns the name of the newest backup that cannot be read, unless `point` is newer. Only its ID tells its time. */
+function unreadableAfter(ctx: Context, point: RestorePoint | undefined): string | undefined {
+  const firstId = recordedFirstId(ctx.object);
+  const keys = firstId === undefined
+    ? lostSeries(ctx).map(({ databaseKey }) => databaseKey)
+    : [databaseKeyOf(firstId)];
+  const series = ctx.view.backups?.series?.filter(({ databaseKey }) => keys.includes(databaseKey)) ?? [];
+  const id = series.flatMap(({ unreadable }) => unreadable.map(({ id }) => id)).sort().at(-1);
+  if (id === undefined) return undefined;
+  const isOlder = point !== undefined && Date.parse(timeInBackupId(id)) < Date.parse(point.dataTime);
+  return isOlder ? undefined : BACKUP_PREFIX + id;
+}
