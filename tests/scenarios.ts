@@ -59,6 +59,7 @@ import "./scenarios/recovery/loss_interruptions_test.ts";
 import "./scenarios/recovery/lost_cluster_test.ts";
 import "./scenarios/recovery/lost_server_test.ts";
 import "./scenarios/recovery/other_cluster_test.ts";
+import "./scenarios/recovery/recover_command_test.ts";
 import "./scenarios/recovery/recovery_test.ts";
 import "./scenarios/recovery/rename_test.ts";
 import "./scenarios/recovery/retain_test.ts";

@@ -234,6 +234,9 @@ export const classStatusSchema = z.object({
   ),
   observedGeneration: z.int32().min(0).optional()
     .describe("The metadata.generation that the operator last reconciled."),
+  lastHandledReconcile: z.string().max(262144).optional().describe(
+    "The last value of the class's reconcile annotation after which the operator has read the servers and the bucket, or failed to.",
+  ),
   conditions: z.array(classConditionSchema).max(16).meta(mapList("type")).optional().describe(
     "Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can use the provider and all of its servers.",
   ),

@@ -5,6 +5,7 @@
  */
 import { assert, fail } from "@std/assert";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
+import type { JsonPatchOperation } from "../../src/kube/port.ts";
 import { parseCommand } from "../../src/plugin/cli/parse.ts";
 import type { Command, Invocation } from "../../src/plugin/invocation.ts";
 import type { ClusterAccess } from "../../src/plugin/cluster/kubectl.ts";
@@ -50,7 +51,9 @@ function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
     inNamespace: () => accessTo(world, classes),
     databaseClass: (name) => Promise.resolve(classes?.get(name) ?? fail(`There is no class ${name}`)),
     classes: () => fail("The test world has no servers to manage"),
-    patchClass: () => fail("The test world has no servers to manage"),
+    async patchClass(name, operations) {
+      await classes!.patch(name, operations as JsonPatchOperation[]);
+    },
     namespace: () => fail("The test world has no servers to manage"),
     storedSecret: () => fail("The test world has no servers to manage"),
     patchSecret: () => fail("The test world has no servers to manage"),

@@ -425,10 +425,12 @@ export class ClassRegistry {
   /** Returns whether the class needs nothing more until something changes. */
   async #syncClass(runtime: ClassRuntime, signal: AbortSignal): Promise<boolean> {
     runtime.tick();
+    runtime.refresh.advance(runtime.object);
     if (runtime.object !== undefined) {
       const hasStatus = await this.#syncStatus(runtime, runtime.object, signal);
       const hasFinalizers = await this.#syncFinalizers(runtime, signal);
-      return hasStatus && hasFinalizers && !runtime.awaitsSecret && runtime.deletedAt === undefined;
+      const isWaiting = runtime.awaitsSecret || runtime.refresh.isPending;
+      return hasStatus && hasFinalizers && !isWaiting && runtime.deletedAt === undefined;
     }
     if (!runtime.idle) return false;
     if (this.#o.resourcesOf(runtime.account).next().done) {

@@ -22,6 +22,7 @@ import { sleep } from "../../util/wait.ts";
 import type { ClassesPort } from "../../kube/class_port.ts";
 import type { ClassRequest } from "../../providers/definition.ts";
 import { type DatabaseProvider, noCredentials, ProviderError } from "../../providers/provider.ts";
+import { ClassRefresh } from "./refresh.ts";
 import { SecretWatch } from "./secret_watch.ts";
 import type { ClassState } from "./status.ts";
 import type { AccountSettings, ProviderAccount } from "../../account/account.ts";
@@ -67,6 +68,7 @@ export interface ClassRuntimeOptions extends SharedClassOptions {
 export class ClassRuntime {
   readonly name: string;
   readonly account: ProviderAccount;
+  readonly refresh: ClassRefresh;
   /** When the spec last changed, in monotonic milliseconds. */
   changedAt: number = LONG_AGO;
   readonly #o: ClassRuntimeOptions;
@@ -90,6 +92,7 @@ export class ClassRuntime {
     this.#o = options;
     this.name = options.name;
     this.account = options.createAccount(options.name, absentProvider(options.name));
+    this.refresh = new ClassRefresh(this.account, options.clock);
   }
 
   /** When the deletion of the class was requested, if it waits for finalizers. */
@@ -201,6 +204,7 @@ export class ClassRuntime {
       clamped: this.#check.clamped,
       credentials: this.#secret?.problem,
       observedSecret: this.#observedSecret(),
+      handledReconcile: this.refresh.handled,
       warnings: ignored ? [NO_RECOVERY, ...info.warnings ?? []] : info?.warnings,
       unchecked:
         this.account.identity.checkedAt < Math.max(this.account.identity.replacedAt, this.#referencedAt),

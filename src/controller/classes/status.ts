@@ -24,6 +24,8 @@ export interface ClassState {
   /** The name of the class, if it is being deleted. */
   readonly terminating?: string | undefined;
   readonly isDefault?: boolean;
+  /** The last value of the reconcile annotation that this process has answered. */
+  readonly handledReconcile?: string | undefined;
   /** Name of a newer default class that takes precedence. */
   readonly newerDefault?: string | undefined;
   /** The reason that the credentials Secret is unavailable, if it is. */
@@ -223,7 +225,7 @@ export function classConditions(state: ClassState): ConditionFields[] {
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
 export function statusFingerprint(state: ClassState): string {
   const shown = [...classConditions(state), state.account?.name, serversOf(state, []), state.observedSecret];
-  return withoutVarying(JSON.stringify(shown));
+  return withoutVarying(JSON.stringify(shown)) + (state.handledReconcile ?? "");
 }
 
 /** Returns the desired status of a class. `time` is the transition time for conditions that changed. */
@@ -258,6 +260,7 @@ export function classStatusOf(
     ...(servers === undefined ? {} : { servers }),
     ...(state.observedSecret && { observedSecret: { ...status.observedSecret, ...state.observedSecret } }),
     ...(account === undefined ? {} : { account }),
+    ...(state.handledReconcile !== undefined && { lastHandledReconcile: state.handledReconcile }),
     observedGeneration: metadata.generation,
     conditions: [
       ...own,

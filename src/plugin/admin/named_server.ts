@@ -19,3 +19,12 @@ export function namedServer<S extends Pick<ClassServer, "address" | "identity">>
     `Name one server of the class ${className}: ${servers.map(({ address }) => address).join(", ")}.`,
   );
 }
+
+/** Returns whether another listed server has the same identity, and is in use. */
+export function isStandby(address: string, servers: readonly ClassServer[]): boolean {
+  const { identity } = servers.find((each) => each.address === address) ?? {};
+  return identity !== undefined &&
+    servers.some((each) =>
+      each.address !== address && each.identity === identity && each.message === undefined
+    );
+}

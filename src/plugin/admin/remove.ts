@@ -3,16 +3,18 @@
  *
  * @module
  */
-import type { ClassServer } from "../../api/class_schema.ts";
+import type { ClassServer, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { serverOf } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
 import type { StoredSecret } from "../../kube/secrets_port.ts";
 import type { Invocation } from "../invocation.ts";
 import { nameOf } from "../cluster/resource.ts";
+import { DetailedError } from "../terminal/detailed_error.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { writeCordon } from "./cordon.ts";
-import { namedServer } from "./named_server.ts";
+import { isStandby, namedServer } from "./named_server.ts";
+import { refreshClass } from "./refresh.ts";
 import {
   awaitCheck,
   type EditableSecret,
@@ -33,6 +35,7 @@ export async function removeServer(invocation: Invocation): Promise<void> {
       `${server.address} is the class's only server. Add another one first or, if it is lost, add --lost.`,
     );
   }
+  if (lost) await requireLost(invocation, secret, server);
   const stored = lost ? secret.stored : await requireEmpty(invocation, secret, server);
   await awaitCheck(
     invocation,
@@ -42,6 +45,36 @@ export async function removeServer(invocation: Invocation): Promise<void> {
   const add = kubectlCommand(invocation, `edb server add ${name}`);
   if (lost) print(`Its databases are no longer managed. To undo this, give its URL to "${add}".`);
   if (isLast) print(`The class does nothing until it has a server. Run "${add}".`);
+}
+
+/** Throws if the server responds and has Ready resources, unless `--confirm` repeats its address. */
+async function requireLost(
+  invocation: Invocation,
+  { classes }: EditableSecret,
+  { address }: ListedServer,
+): Promise<void> {
+  const { kubectl, name, confirmedAddress } = invocation;
+  if (confirmedAddress === address) return;
+  if (confirmedAddress !== undefined) {
+    throw new Error(`--confirm must repeat the server's address, ${address}. Nothing was changed.`);
+  }
+  const readyResources = async ({ status: { servers = [] } = {} }: ExternalDatabaseClass) => {
+    const { identity, reachable } = servers.find((each) => each.address === address) ?? {};
+    if (!reachable || isStandby(address, servers)) return [];
+    return (await kubectl.listAll()).filter(({ status: { className, providerId = "", conditions } = {} }) =>
+      classes.some(({ metadata }) => metadata.name === className) && serverOf(providerId) === identity &&
+      conditions?.some(({ type, status }) => type === "Ready" && status === "True")
+    );
+  };
+  if ((await readyResources(await kubectl.databaseClass(name))).length === 0) return;
+  // The server can have failed since the operator last checked it.
+  const ready = await readyResources(await refreshClass(invocation));
+  if (ready.length === 0) return;
+  throw new DetailedError(`${address} responds, and these resources on it are Ready:`, [
+    ...ready.map((each) => `  ${nameOf(each)}`),
+    "A recovery would give them older data while this server still takes writes. Nothing was changed.",
+    `If it is the right server, turn it off first, or add --confirm=${address}`,
+  ]);
 }
 
 /** Cordons the server, so that no database arrives after the operator has listed them. Returns that Secret. */
@@ -81,11 +114,7 @@ export function reasonsToKeep(
   resources: readonly ExternalDatabase[],
 ): string[] {
   const { identity, held, message } = servers.find((each) => each.address === address) ?? {};
-  const isStandby = identity !== undefined &&
-    servers.some((each) =>
-      each.address !== address && each.identity === identity && each.message === undefined
-    );
-  if (isStandby) return [];
+  if (isStandby(address, servers)) return [];
   if (message !== undefined || held === undefined) {
     return [message ?? `The operator has not read ${address}.`];
   }

@@ -5,6 +5,7 @@
  */
 import { pointNameOf } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import type { IntentOf } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Incoming } from "./chosen_data.ts";
 import { finishMove } from "../commands/move.ts";
@@ -21,7 +22,7 @@ export async function recoverOne(
   database: ExternalDatabase,
   { intent: point, description }: Incoming,
 ): Promise<void> {
-  const { name, version, yes, print } = invocation;
+  const { name, yes, print } = invocation;
   if (point.kind !== "Restore") {
     throw new Error(`The replaced data of ${name} is lost with its server. ${unreadiness(database)}`);
   }
@@ -30,12 +31,13 @@ export async function recoverOne(
     return await followRecovery(invocation, database);
   }
   const applications = await findApplications(invocation, database);
-  const intent = { ...point, kind: "Recovery", version } as const;
+  const intent = recoveryOf(invocation, point);
   const checked = await check(invocation, database, intent);
   print(`This recovers ${nameOf(database)} from ${description}. ${checked.message}`);
   print(
     "Every later write is lost. The Secrets get the new address. Only a lost Secret gets a new password.",
   );
+  if (database.status?.recoveryProblem) print(`Warning: ${database.status.recoveryProblem}`);
   announceRestart(invocation, applications);
   for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
   await printCopyGaps(invocation, point);
@@ -51,9 +53,13 @@ export async function previewRecovery(
   { intent: point }: Incoming,
 ): Promise<void> {
   if (point.kind !== "Restore" || isBusy(database)) return;
-  const { version, print } = invocation;
-  const { notices = [] } = await check(invocation, database, { ...point, kind: "Recovery", version });
+  const { print } = invocation;
+  const { notices = [] } = await check(invocation, database, recoveryOf(invocation, point));
   for (const notice of notices) print(`Warning: ${notice}`);
+}
+
+function recoveryOf({ version, withoutRoles }: Invocation, point: IntentOf<"Restore">): IntentOf<"Recovery"> {
+  return { ...point, kind: "Recovery", version, withoutRoles: [...withoutRoles] };
 }
 
 /** Returns the name of the point that an open recovery reads, if there is one. */

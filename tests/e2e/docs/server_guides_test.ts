@@ -103,7 +103,7 @@ Deno.test("the guides for database servers work on PostgreSQL", async (t) => {
     await runOrThrow("sh", ["-c", "kubectl edb server add postgres"], { env, stdin: spare.urlOf(OPERATOR) });
     for (const heading of ["Remove a server", "Retire a server without moves"]) {
       const section = await readSection("docs/tasks/administrator/move-databases.md", heading);
-      await follow(section.replace("db1.example.com:5432", `${env.SERVER} --lost`));
+      await follow(section.replace("db1.example.com:5432", `${env.SERVER} --lost --confirm=${env.SERVER}`));
     }
     assertEquals([await cluster.get("orders"), await sql(server, "TABLE t", { database })], [undefined, [{
       n: 1,

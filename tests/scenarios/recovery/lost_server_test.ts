@@ -3,14 +3,11 @@
  *
  * @module
  */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
-import { recover } from "../../../src/plugin/commands/recover.ts";
 import { withoutResource } from "../../../src/plugin/transfer/remaining.ts";
-import { sleep } from "../../../src/util/wait.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
-import { runPlugin } from "../../support/plugin.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { lossTest } from "./loss_rig.ts";
@@ -19,6 +16,7 @@ lossTest("a lost database is neither recreated nor recovered after a mere check"
   rig.edit({ onMissing: "Recreate" });
   const id = await rig.lose();
   await rig.skip(15 * DAY);
+  assertEquals(rig.status().state, "Drifted");
   assertEquals(await rig.ask(rig.advised(), "orders", { generation: undefined }), "Checked");
   assertEquals([rig.open(), rig.stored()], [["a"], [backup]]);
   await rig.bringBack(id);
@@ -51,42 +49,6 @@ lossTest("a recovered database's backup gives way to other recoveries, but not f
   assert(!isBackedUp());
   await world.waitFor(isBackedUp, 30 * MINUTE, 10_000);
   assertEquals(rig.status("other/slow").transfer?.phase, "Filling");
-});
-
-lossTest("the advised point is never a backup whose trial failed", async (rig, backup) => {
-  rig.jobs.fate = () => ["unloadable", 2_000];
-  await rig.skip(8 * DAY);
-  assert(rig.status().backups!.at(-1)!.trialFailedAt);
-  await rig.lose();
-  assertEquals(rig.status().recoveryPoint, BACKUP_PREFIX + backup);
-  assertEquals([await rig.ask({ kind: "Recovery", backup: rig.stored().at(-1)! }), rig.open()], ["Failed", [
-    "a",
-  ]]);
-  await rig.recover();
-});
-
-lossTest(
-  "no point is advised if the newest backup is empty, but an older one is not",
-  async (rig, backup) => {
-    rig.dropTables();
-    await rig.skip(DAY);
-    await rig.lose();
-    assertEquals(rig.status().recoveryPoint, undefined);
-    await rig.recover({ kind: "Recovery", backup });
-  },
-);
-
-lossTest("an empty backup is advised only if none has data", async (rig) => {
-  rig.transfers.oracle.emptyMs = SWEEP;
-  rig.jobs.fate = () => ["unloadable", 0];
-  for (const name of ["unused", "broken"]) rig.create(name);
-  await rig.world.run(2 * SWEEP);
-  await rig.ask({ kind: "Backup" }, "broken");
-  await rig.world.reaches("broken", "BackedUp", "False/TrialFailed");
-  await rig.lose();
-  await rig.world.run(SWEEP);
-  assertEquals(rig.status("unused").recoveryPoint, BACKUP_PREFIX + rig.listed("unused")[0]);
-  assertEquals(rig.status("broken").recoveryPoint, undefined);
 });
 
 lossTest("all backups from before a recovery stay until a later one passes a trial", async (rig) => {
@@ -219,38 +181,4 @@ lossTest("a lost database's last backup stays until a new one is verified", asyn
   rig.jobs.fate = () => ["succeeds", 2_000];
   await rig.skip(8 * DAY);
   assert(!rig.stored().includes(backup));
-});
-
-lossTest("recover, run before the operator has noticed the loss, works when it is repeated", async (rig) => {
-  const run = () => runPlugin(rig.world, recover, "gold --yes", [], rig.classes);
-  rig.server(rig.status().providerId!).lose();
-  assertStringIncludes(await run(), "repeat the command");
-  assertEquals(rig.status().transfer, undefined);
-  await rig.waits();
-  await run();
-  assertEquals(rig.status().transfer?.phase, "Complete");
-});
-
-lossTest("recover says once that nothing has answered while no operator runs", async (rig) => {
-  rig.process.crash();
-  rig.create("unseen");
-  const output = await runPlugin(rig.world, recover, "gold --yes", [], rig.classes);
-  assertEquals(output.match(/^Nothing has answered/gm)?.length, 1);
-  assertStringIncludes(output, "default/unseen");
-});
-
-lossTest("recover succeeds although the class's status shows the new server late", async (rig) => {
-  const { world, classes } = rig;
-  rig.server("b").lose();
-  rig.server("c").cordoned = true;
-  await rig.lose();
-  const patchStatus = classes.patchStatus.bind(classes);
-  classes.patchStatus = async (...patch) => {
-    while (rig.status().transfer?.phase !== "Complete") await sleep(world.clock, 1_000);
-    await sleep(world.clock, 10_000);
-    return await patchStatus(...patch);
-  };
-  await rig.bringBack("b");
-  assertStringIncludes(await runPlugin(world, recover, "gold --yes", [], classes), "No resource");
-  assertEquals(rig.server(rig.status().providerId!).identity, "b");
 });

@@ -706,6 +706,10 @@ spec:
                   type: integer
                   minimum: 0
                   format: int32
+                lastHandledReconcile:
+                  description: The last value of the class's reconcile annotation after which the operator has read the servers and the bucket, or failed to.
+                  type: string
+                  maxLength: 262144
                 conditions:
                   description: Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can use the provider and all of its servers.
                   maxItems: 16

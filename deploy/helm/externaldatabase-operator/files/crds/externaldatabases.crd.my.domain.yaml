@@ -1133,9 +1133,13 @@ spec:
                   type: string
                   maxLength: 253
                 recoveryPoint:
-                  description: While the resource awaits a recovery, the restore point that kubectl edb recover uses. Unset if it has none.
+                  description: While the resource awaits a recovery, the restore point that kubectl edb recover uses. It always has the newest data.
                   type: string
                   maxLength: 63
+                recoveryProblem:
+                  description: While the resource awaits a recovery, why it has no recoveryPoint, and what to do.
+                  type: string
+                  maxLength: 1024
                 providerState:
                   description: State of the database as reported by the provider.
                   type: string

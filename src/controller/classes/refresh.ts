@@ -1,0 +1,74 @@
+/**
+ * Answers the reconcile annotation of a class, with which a command has the servers and the bucket read again.
+ *
+ * @module
+ */
+import type { ProviderAccount } from "../../account/account.ts";
+import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
+import { ANNOTATION } from "../../api/constants.ts";
+import { storedCondition } from "../../resource/conditions/condition.ts";
+import { isObserveOnly } from "../../resource/model/spec.ts";
+import type { Clock } from "../../util/clock.ts";
+
+/** A request that has no answer yet. Times are monotonic milliseconds. */
+interface Request {
+  readonly value: string;
+  readonly seenAt: number;
+  serversReadAt?: number;
+}
+
+/** How long an answer waits for resources to report that the poll lacked their databases, in milliseconds. */
+const REPORT_PATIENCE_MS = 60_000;
+
+/** Follows the requests for one class. A failed read also answers one, because the status then has its cause. */
+export class ClassRefresh {
+  /** The value for `status.lastHandledReconcile`, if this process has answered a request. */
+  handled: string | undefined;
+  #request: Request | undefined;
+
+  constructor(private readonly account: ProviderAccount, private readonly clock: Clock) {}
+
+  get isPending(): boolean {
+    return this.#request !== undefined;
+  }
+
+  /** Takes the next step. Call after each change of the class, each check, and periodically while it is pending. */
+  advance(object: ExternalDatabaseClass | undefined): void {
+    const value = object?.metadata.annotations?.[ANNOTATION.reconcile];
+    if (value === undefined || value === (this.handled ?? object?.status?.lastHandledReconcile)) {
+      this.#request = undefined;
+    } else if (value !== this.#request?.value) {
+      this.#request = { value, seenAt: this.clock.monotonic() };
+      this.account.identity.requestRefresh();
+      this.account.poller.retry();
+    } else this.#follow(this.#request);
+  }
+
+  #follow(request: Request): void {
+    const { backups } = this.account;
+    if (!this.#hasReadServers(request.seenAt)) return;
+    if (request.serversReadAt === undefined) {
+      // Which databases exist only in the bucket depends on the poll, so the list comes second.
+      request.serversReadAt = this.clock.monotonic();
+      backups.requestSweep();
+    }
+    const isPatient = this.clock.monotonic() < request.serversReadAt + REPORT_PATIENCE_MS;
+    if (isPatient && this.#hasOutdatedResource()) return;
+    this.handled = request.value;
+    this.#request = undefined;
+  }
+
+  #hasReadServers(since: number): boolean {
+    const { identity, poller } = this.account;
+    return identity.checkedAt >= since && (identity.failure !== undefined || poller.listedAt >= since);
+  }
+
+  /** Returns whether a resource is still Ready, although the poll did not list its database. */
+  #hasOutdatedResource(): boolean {
+    const { resources, inventory } = this.account;
+    return [...resources.own()].some((object) =>
+      storedCondition(object, "Ready")?.status === "True" && !isObserveOnly(object) &&
+      !inventory.named(object.metadata).some(({ id }) => id === object.status?.providerId)
+    );
+  }
+}

@@ -1,0 +1,35 @@
+/**
+ * Has the operator read a class's servers and bucket, for the commands that must not rely on its last poll.
+ *
+ * @module
+ */
+import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
+import { ANNOTATION } from "../../api/constants.ts";
+import type { Invocation } from "../invocation.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
+import { poll } from "../waiting/poll.ts";
+
+/** How long the operator has to answer, in milliseconds. A silent server and a silent bucket each cost a timeout. */
+const ANSWER_TIMEOUT_MS = 300_000;
+
+/** Returns the command's class once its status is newer than this call. Throws if the operator does not answer. */
+export async function refreshClass(invocation: Invocation): Promise<ExternalDatabaseClass> {
+  const { kubectl, name, clock } = invocation;
+  const read = () => kubectl.databaseClass(name);
+  const before = await read();
+  const value = new Date(clock.now()).toISOString();
+  await kubectl.patchClass(name, [
+    before.metadata.annotations === undefined
+      ? { op: "add", path: "/metadata/annotations", value: { [ANNOTATION.reconcile]: value } }
+      : { op: "add", path: `/metadata/annotations/${ANNOTATION.reconcile.replace("/", "~1")}`, value },
+  ]);
+  // Another command can replace the request. The answer to that one is just as new.
+  const earlier = [before.metadata.annotations?.[ANNOTATION.reconcile], before.status?.lastHandledReconcile];
+  const isDone = ({ status }: ExternalDatabaseClass) => !earlier.includes(status?.lastHandledReconcile);
+  const after = await poll(invocation, { read, isDone, limitMs: ANSWER_TIMEOUT_MS });
+  if (isDone(after)) return after;
+  const describe = kubectlCommand(invocation, `describe edbclass ${name}`);
+  throw new Error(
+    `The operator has not read the servers and the bucket. Make sure that it runs, and check "${describe}".`,
+  );
+}

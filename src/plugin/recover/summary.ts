@@ -1,0 +1,95 @@
+/**
+ * Decides whether all of a class's databases are back, and says what to do about each that is not.
+ *
+ * @module
+ */
+import type { ClassServer, ClassStatus } from "../../api/class_schema.ts";
+import { restorePointsOf, UNLOADABLE_ADVICE } from "../../api/restore_points.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { isStandby } from "../admin/named_server.ts";
+import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "../cluster/resource.ts";
+import { outageOf } from "../cluster/transfer_status.ts";
+import type { Invocation } from "../invocation.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
+import { hasOnlyEmptyBackups } from "./plan.ts";
+import type { Survey } from "./survey.ts";
+
+const UNDECIDED = "The operator has not checked it yet. Repeat the command.";
+
+/** How many restore points of one resource the summary names. */
+const POINTS_SHOWN = 5;
+
+/** What the command has done so far, by `namespace/name`. */
+export interface Attempts {
+  /** Each resource as it was before its recovery. */
+  readonly planned: Map<string, ExternalDatabase>;
+  readonly failures: Map<string, string>;
+}
+
+/** Returns whether a moment's wait would not change the summary. */
+export function isSettled({ resources }: Survey): boolean {
+  return resources.every((each) => currentCondition(each, "Ready")?.reason !== "SecretPending");
+}
+
+/** Prints the summary, and returns whether everything is back. */
+export function printSummary(
+  invocation: Invocation,
+  survey: Survey,
+  { planned, failures }: Attempts,
+): boolean {
+  const { name: className, print } = invocation;
+  for (const [name, resource] of planned) {
+    if (hasOnlyEmptyBackups(resource) && !failures.has(name)) {
+      print(`${name} is empty, because it had only empty backups.`);
+    }
+  }
+  const problems = [
+    ...remainingResources(survey, failures),
+    ...unreachableServers(survey.status).map(({ address }) => {
+      const remove = kubectlCommand(invocation, `edb server remove ${className} ${address} --lost`);
+      return `${address} is unreachable. If it is lost, run "${remove}", and repeat the command.`;
+    }),
+  ];
+  for (const line of problems) print(line);
+  if (problems.length === 0) print(`No resource of the class ${className} awaits a recovery.`);
+  return problems.length === 0;
+}
+
+function unreachableServers({ servers = [] }: ClassStatus): ClassServer[] {
+  return servers.filter(({ address, reachable }) => !reachable && !isStandby(address, servers));
+}
+
+function remainingResources({ resources, undecided }: Survey, failures: Attempts["failures"]): string[] {
+  const lines = resources.flatMap((each) => {
+    const failure = failures.get(nameOf(each));
+    if (failure === undefined && isBack(each) && !undecided.includes(each)) return [];
+    const cause = failure ?? problemOf(each) ?? UNDECIDED;
+    const advice = isLost(each) ? otherWays(each, failure) : [];
+    return [`  ${nameOf(each)}: ${cause}`, ...advice.map((line) => `    ${line}`)];
+  });
+  return lines.length === 0 ? [] : ["These resources remain:", ...lines];
+}
+
+function isBack(resource: ExternalDatabase): boolean {
+  if (isLost(resource) || outageOf(resource) !== undefined) return false;
+  if (resource.metadata.deletionTimestamp !== undefined) return true;
+  // With DatabaseExists, a ready resource has started empty although its name has earlier data.
+  return unreadiness(resource) === undefined &&
+    currentCondition(resource, "Synced")?.reason !== "DatabaseExists";
+}
+
+function otherWays(resource: ExternalDatabase, failure: string | undefined): string[] {
+  const { transfer } = resource.status ?? {};
+  const lines = [];
+  if (failure !== undefined && transfer?.phase === "Failed" && transfer.source.backup !== undefined) {
+    lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);
+  }
+  // Replaced data was on the lost server.
+  const points = restorePointsOf(resource, []).filter(({ intent }) => intent.kind === "Restore");
+  const names = points.slice(0, POINTS_SHOWN).map(({ name, backup }) => {
+    if (backup?.trialFailedAt !== undefined) return `${name} (trial failed)`;
+    return backup?.empty ? `${name} (empty)` : name;
+  });
+  if (names.length > 0) lines.push(`Its newest points for kubectl edb restore --from: ${names.join(", ")}`);
+  return lines;
+}

@@ -1,0 +1,69 @@
+/**
+ * Reads which of a class's databases are lost, and waits while the operator is still finding out.
+ *
+ * @module
+ */
+import type { ClassStatus } from "../../api/class_schema.ts";
+import { serverOf } from "../../api/provider_id.ts";
+import { offersRecovery } from "../../api/restore_points.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { currentCondition, isLost } from "../cluster/resource.ts";
+import type { Invocation } from "../invocation.ts";
+import { runningPoint } from "../transfer/recovery.ts";
+import { poll } from "../waiting/poll.ts";
+
+/** How long the operator may go without deciding about another resource, in milliseconds. */
+const DECISION_TIMEOUT_MS = 60_000;
+
+/** A class's status and its resources. */
+export interface Survey {
+  readonly status: ClassStatus;
+  readonly resources: readonly ExternalDatabase[];
+  /** The resources for which the operator has not yet said whether they are lost, or which data they get. */
+  readonly undecided: readonly ExternalDatabase[];
+}
+
+/** Returns the first survey that `isDone` or, once the operator makes no more progress, the last one. */
+export async function awaitSurvey(
+  invocation: Invocation,
+  isDone: (survey: Survey) => boolean,
+): Promise<Survey> {
+  const read = () => readSurvey(invocation);
+  let survey = await read();
+  if (!isDone(survey)) invocation.print("Waiting for the operator to check the class's resources.");
+  let before = Infinity;
+  while (!isDone(survey) && survey.undecided.length < before) {
+    before = survey.undecided.length;
+    survey = await poll(invocation, { read, isDone, limitMs: DECISION_TIMEOUT_MS });
+  }
+  return survey;
+}
+
+/** Returns the name of the point that `recover` takes for a resource, if it takes any. */
+export function chosenPoint(resource: ExternalDatabase): string | undefined {
+  return runningPoint(resource) ?? resource.status?.recoveryPoint;
+}
+
+async function readSurvey({ kubectl, name }: Invocation): Promise<Survey> {
+  const { status = {} } = await kubectl.databaseClass(name);
+  const resources = (await kubectl.listAll()).filter((each) => {
+    const className = each.status?.className ?? each.spec.className;
+    return className === undefined ? isPending(each) : className === name;
+  });
+  return { status, resources, undecided: resources.filter((each) => isUndecided(each, status)) };
+}
+
+function isUndecided(resource: ExternalDatabase, { servers = [] }: ClassStatus): boolean {
+  const { metadata, spec, status: { providerId } = {} } = resource;
+  if (isPending(resource)) return true;
+  if (isLost(resource)) return !offersRecovery(resource) && runningPoint(resource) === undefined;
+  if (providerId === undefined || metadata.deletionTimestamp || spec.managementPolicy === "ObserveOnly") {
+    return false;
+  }
+  // Its server is gone, and its status does not show that yet.
+  return servers.every(({ identity }) => identity !== undefined && identity !== serverOf(providerId));
+}
+
+function isPending(resource: ExternalDatabase): boolean {
+  return (currentCondition(resource, "Ready")?.reason ?? "Pending") === "Pending";
+}

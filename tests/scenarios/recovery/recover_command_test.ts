@@ -1,0 +1,169 @@
+/**
+ * Which data `kubectl edb recover` takes, and when it exits with 0. The oracles check the rows.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
+import { recover as recoverClass } from "../../../src/plugin/commands/recover.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import type { Invocation } from "../../../src/plugin/invocation.ts";
+import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { runPlugin } from "../../support/plugin.ts";
+import { DAY, SWEEP } from "../backups/backup_rig.ts";
+import { type LossRig, lossTest } from "./loss_rig.ts";
+
+/** Runs the command, checks its exit code, and returns its output. */
+async function exitsWith(expected: number, { world, classes }: LossRig): Promise<string> {
+  let code: number | undefined;
+  const recover = async (invocation: Invocation) => code = await recoverClass(invocation);
+  const output = await runPlugin(world, recover, "gold --yes", [], classes);
+  assertEquals(code, expected, output);
+  return output;
+}
+
+/** Runs the restore command in a message. */
+async function follow({ world }: LossRig, message: string): Promise<void> {
+  const [, args] = /"kubectl edb restore (.*?)"/.exec(message) ?? [];
+  assert(args, message);
+  await runPlugin(world, restore, `${args} --yes`);
+  await world.available("orders");
+}
+
+/** Takes the server of a resource back to before its database was created. */
+function loseWithRecord({ world, transfers: { storage, oracle }, status }: LossRig, name = "orders"): string {
+  const id = status(name).providerId!;
+  oracle.setBack(storage.read(id));
+  world.cloud.remove(id);
+  storage.forget(id);
+  return id;
+}
+
+const FLAWS: Record<string, (rig: LossRig) => Promise<unknown>> = {
+  "failed its trial"(rig) {
+    rig.jobs.fate = () => ["unloadable", 2_000];
+    return rig.skip(8 * DAY);
+  },
+  "is empty"(rig) {
+    rig.dropTables();
+    return rig.skip(DAY);
+  },
+  "is of a database that was created again by hand"(rig) {
+    rig.transfers.recreate(rig.status().providerId!);
+    return rig.skip(DAY);
+  },
+  async "is unreadable"(rig) {
+    await rig.skip(DAY);
+    rig.bucket.objects.delete(rig.fileOf(rig.stored().at(-1)!, "description"));
+  },
+};
+for (const [flaw, spoil] of Object.entries(FLAWS)) {
+  for (const loss of ["lose", "loseAll"] as const) {
+    const where = loss === "lose" ? "" : ", in a new cluster";
+    lossTest(`recover takes nothing if the newest backup ${flaw}${where}`, async (rig, older) => {
+      await spoil(rig);
+      await rig[loss]();
+      const output = await exitsWith(1, rig);
+      assertStringIncludes(output, rig.stored().at(-1)!);
+      assertEquals([rig.status().transfer, rig.open()], [undefined, ["a"]]);
+      await follow(rig, output);
+      assertEquals(rig.status().transferHistory![0]!.source.backup, older);
+      await exitsWith(0, rig);
+    });
+  }
+}
+
+lossTest("recover tries no older backup after the newest has failed to load", async (rig, older) => {
+  rig.jobs.fate = () => ["unloadable", 2_000];
+  await rig.ask({ kind: "Backup" });
+  await rig.lose();
+  const output = await exitsWith(1, rig);
+  for (const advice of [older, UNLOADABLE_ADVICE]) assertStringIncludes(output, advice);
+  assertEquals([rig.status().transfer?.phase, rig.open()], ["Failed", ["a"]]);
+});
+
+lossTest(
+  "recover does not take what a move left behind while newer backups are out of sight",
+  async (rig) => {
+    assertEquals(await rig.ask({ kind: "Move" }), "Complete");
+    await rig.skip(DAY);
+    rig.configure({}, { backups: undefined });
+    await rig.lose();
+    await exitsWith(1, rig);
+    assertEquals(rig.open(), ["b"]);
+    rig.configure({});
+  },
+);
+
+lossTest("recover takes an empty backup only if none has data, and says so twice", async (rig) => {
+  rig.transfers.oracle.emptyMs = SWEEP;
+  rig.jobs.fate = () => ["unloadable", 0];
+  for (const name of ["unused", "broken"]) rig.create(name);
+  await rig.world.run(2 * SWEEP);
+  await rig.ask({ kind: "Backup" }, "broken");
+  await rig.world.reaches("broken", "BackedUp", "False/TrialFailed");
+  await rig.lose();
+  const output = await exitsWith(1, rig);
+  assertEquals(output.match(/^\S+(?= .* only empty backups)/gm), ["default/unused", "default/unused"]);
+  assertStringIncludes(output, UNLOADABLE_ADVICE);
+  assertEquals(["unused", "broken"].map((name) => rig.world.condition(name, "Ready")), [
+    "True/Available",
+    "False/AwaitingRecovery",
+  ]);
+});
+
+lossTest("recover names a server that has just crashed, even one without resources", async (rig) => {
+  for (const server of [rig.server("a"), rig.server("c")]) {
+    await exitsWith(0, rig);
+    server.stop();
+    assertStringIncludes(await exitsWith(1, rig), `server remove gold ${server.endpoint} --lost`);
+    server.start();
+  }
+});
+
+lossTest("recover works before the operator has noticed the loss", async (rig) => {
+  rig.server("a").lose();
+  await exitsWith(0, rig);
+  assertEquals(rig.status().transfer?.phase, "Complete");
+});
+
+lossTest("recover fails while no operator runs", async (rig) => {
+  rig.process.crash();
+  await assertRejects(() => exitsWith(1, rig), Error, "has not read the servers");
+});
+
+lossTest("recover fails for a database that was just dropped, and names its restore", async (rig) => {
+  rig.world.cloud.remove(rig.status().providerId!);
+  await follow(rig, await exitsWith(1, rig));
+  assertEquals(rig.status().transfer?.kind, "Restore");
+});
+
+lossTest("recover brings back many databases that are missing with their records, in place", async (rig) => {
+  const others = ["b", "c", "d", "e", "f"];
+  for (const name of others) await rig.backedUp(name);
+  const names = ["orders", ...others];
+  const ids = names.map((name) => loseWithRecord(rig, name));
+  await exitsWith(0, rig);
+  assertEquals(names.map((name) => rig.status(name).transferHistory?.[0]?.target), ids);
+});
+
+lossTest(
+  "a recovery in place survives polls and a restart, and can be repeated after a failure",
+  async (rig) => {
+    const { world } = rig;
+    rig.edit({ onMissing: "Report" });
+    loseWithRecord(rig);
+    await world.run(2 * SWEEP);
+    rig.jobs.fate = () => ["fails", 3 * SWEEP];
+    await rig.begin();
+    await world.run(SWEEP);
+    rig.process.restart();
+    await world.run(SWEEP);
+    assertEquals([rig.status().state, rig.status().transfer?.phase], ["Drifted", "Filling"]);
+    rig.jobs.fate = () => ["fails", 0];
+    await world.waitFor(() => rig.status().transfer?.phase === "Failed", HOUR, 1_000);
+    await world.run(MINUTE);
+    rig.jobs.fate = () => ["succeeds", 0];
+    await follow(rig, world.message("orders", "Ready"));
+  },
+);
