@@ -16,7 +16,7 @@ export class ClassScope {
   recovery: ClassRecovery | undefined;
 
   constructor(
-    private readonly className: string,
+    readonly className: string,
     readonly clusterId: () => string,
     private readonly resources: Pick<AccountResources, "isWatched">,
   ) {}

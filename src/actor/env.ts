@@ -30,7 +30,7 @@ import type { ActorStores, OperationContext } from "./stores.ts";
 /** The dependencies that are specific to a provider account. */
 export interface AccountEnv {
   readonly client: ProviderClient;
-  readonly backups: Pick<BackupKeeper, "use" | "markEnded" | "requestSweep">;
+  readonly backups: Pick<BackupKeeper, "use" | "markEnded" | "dismiss" | "requestSweep">;
   readonly view: (uid: string) => View;
   /**
    * Requests an early poll of all databases in the provider account. The result shows whether only one

@@ -65,6 +65,46 @@ export function backupSettingsOf(spec: z.infer<typeof classBackupsSchema>): Back
   };
 }
 
+/** How many databases a class's `status.backups` lists. */
+export const MAX_UNRECOVERED = 50;
+/** How many clusters it lists. */
+export const MAX_OTHER_CLUSTERS = 20;
+
+/** Schema of a class's `status.backups`. */
+export const classBackupsStatusSchema = z.object({
+  complete: z.boolean().describe(
+    "False while a server or a part of the bucket has not been read, so that there may be more unrecovered databases.",
+  ),
+  unrecoveredCount: z.int32().min(0).describe(
+    "Number of unrecovered databases, including those that are not listed.",
+  ),
+  unrecovered: z.array(z.object({
+    namespace: z.string().max(63).describe("Namespace of its last resource."),
+    name: z.string().max(253).describe("Name of its last resource."),
+    id: z.string().max(253).describe(
+      "ID of the database, or its key in the bucket if its last backup cannot be read.",
+    ),
+    paths: z.array(z.string().max(1024)).describe("URLs of the folders with its backups."),
+    lastBackupAt: time.describe("When its last backup began."),
+  })).max(MAX_UNRECOVERED).describe(
+    "The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into another database or replaced.",
+  ),
+  otherClusters: z.array(z.object({
+    id: z.string().max(63).describe("ID of the cluster."),
+    lastBackupAt: time.describe("When its last backup began."),
+    databases: z.int32().min(0).describe("Number of databases that have backups there."),
+    bytes: z.int().min(0).describe("Total size of their newest dumps."),
+    server: z.string().max(300).optional().describe(
+      "The server that its last backup is from, if that can be read.",
+    ),
+  })).max(MAX_OTHER_CLUSTERS).describe(
+    "The other clusters that have backups in the bucket, except for those in previousClusters.",
+  ),
+});
+
+/** A class's `status.backups`. */
+export type ClassBackupsStatus = z.infer<typeof classBackupsStatusSchema>;
+
 /** Schema of the kind of a trial. */
 export const trialKindSchema = z.enum(TRIAL_KINDS).describe(
   "Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.",

@@ -30,6 +30,9 @@ export const MAX_REQUESTED_BACKUPS = 10;
 /** How many backups `status.backups` lists. An older one can still be restored by its ID. */
 export const MAX_LISTED_BACKUPS = 64;
 
+/** How many paths in the bucket a class's condition names. */
+export const PATHS_SHOWN = 5;
+
 /** A class's `spec.backups` with its defaults. */
 export interface BackupSettings {
   readonly url: string;

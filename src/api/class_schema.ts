@@ -4,7 +4,7 @@
  * @module
  */
 import * as z from "zod";
-import { classBackupsSchema, classSecretRefSchema } from "./backup_schema.ts";
+import { classBackupsSchema, classBackupsStatusSchema, classSecretRefSchema } from "./backup_schema.ts";
 import {
   COPY_GRANT_RULES,
   KEEP_COVERS_INTERVAL,
@@ -224,6 +224,9 @@ export const classStatusSchema = z.object({
       "Why the server is not used or takes no new databases.",
     ),
   })).max(1024).optional().describe("The servers of a postgres or mysql class, sorted by address."),
+  backups: classBackupsStatusSchema.optional().describe(
+    "What the bucket has beyond the backups of existing databases. kubectl edb recover reports it.",
+  ),
   observedSecret: z.object({
     namespace: z.string().max(63).describe("Namespace in which the operator looks for it."),
     resourceVersion: z.string().max(128).optional().describe(
@@ -238,7 +241,7 @@ export const classStatusSchema = z.object({
     "The last value of the class's reconcile annotation after which the operator has read the servers and the bucket, or failed to.",
   ),
   conditions: z.array(classConditionSchema).max(16).meta(mapList("type")).optional().describe(
-    "Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can use the provider and all of its servers.",
+    "Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can use the provider and all of its servers, and that the bucket does not block new databases.",
   ),
 });
 

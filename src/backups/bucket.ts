@@ -29,10 +29,10 @@ export class BucketError extends Error {
   }
 }
 
-/** A longer list fails, so that whoever can write to the bucket cannot exhaust the operator's memory. */
+/** A list ends here, so that whoever can write to the bucket cannot exhaust the operator's memory. */
 export const MAX_OBJECTS = 200_000;
 
-/** With more objects, no backup begins. Neither a restore nor the expiry would work without the list. */
+/** With more objects in a cluster's folder, no backup begins there, so that its list stays complete. */
 export const CROWDED_OBJECTS = 0.9 * MAX_OBJECTS;
 
 /** An object in a list. */
@@ -43,6 +43,13 @@ export interface ListedObject {
   readonly version: string;
 }
 
+/** The objects below a folder, with those of each subfolder next to each other. */
+export interface ObjectList {
+  readonly objects: readonly ListedObject[];
+  /** False if the folder has more than fit in memory. */
+  readonly isComplete: boolean;
+}
+
 /** What a streamer is to do with the dump of the backup in `folder`. */
 export type StreamTask =
   | { readonly direction: "upload"; readonly folder: string; readonly sourceBytes: number }
@@ -50,8 +57,10 @@ export type StreamTask =
 
 /** A bucket and its keys. Requests reject with a {@linkcode BucketError}. The caller sets deadlines and retries. */
 export interface Bucket {
-  /** Lists every object below a folder, which is empty or ends with a slash. */
-  list(folder: string, signal: AbortSignal): Promise<ListedObject[]>;
+  /** Lists the objects below a folder, which is empty or ends with a slash. */
+  list(folder: string, signal: AbortSignal): Promise<ObjectList>;
+  /** Returns the names of the folders directly below the prefix. */
+  folders(signal: AbortSignal): Promise<string[]>;
   /** Returns the JSON value that {@linkcode write} stored under this very key, with the current or an older identity. */
   read(key: string, signal: AbortSignal): Promise<unknown>;
   /** Signs, encrypts and stores a JSON value, either completely or not at all. */

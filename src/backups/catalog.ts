@@ -1,103 +1,167 @@
 /**
  * What a bucket holds. The bucket is the only record of backups, and this is a cache of it.
  *
+ * A list tells which series have backups. Their documents are read on request, and kept.
+ *
  * @module
  */
-import type * as z from "zod";
-import { keyText, type ObjectKey } from "../api/schema.ts";
-import { type Bucket, BucketError, type ListedObject } from "./bucket.ts";
-import { END_MARKER, FILES, type Folder, placeOf, type Series } from "./layout.ts";
-import {
-  type Backup,
-  endMarkerSchema,
-  type Manifest,
-  manifestSchema,
-  newestFirst,
-  trialSchema,
-} from "./manifest.ts";
+import type { ObjectKey } from "../api/schema.ts";
+import { type Bucket, BucketError, type ListedObject, MAX_OBJECTS } from "./bucket.ts";
+import { FILES, isClusterFolder, placeOf, type Series } from "./layout.ts";
+import { type Entry, Listing } from "./listing.ts";
+import { schemaOf } from "./manifest.ts";
+import { contentsOf, isTrusted, type Origin, type SeriesContents, summaryOf } from "./series.ts";
 
-/** How many documents are read at once. */
+/** How many documents one call reads at once. */
 const CONCURRENT_READS = 8;
 
-/** The documents that the catalog reads, by their file name. */
-const SCHEMAS: Readonly<Record<string, z.ZodType>> = {
-  [FILES.manifest]: manifestSchema,
-  [FILES.trial]: trialSchema,
-  [END_MARKER]: endMarkerSchema,
-};
+/** As `since`, it accepts a list of any age. */
+export const ANY_LIST = 0;
 
-/** What the bucket has of one database under one resource name. */
-export interface SeriesContents extends Series {
-  /** Newest first. */
-  readonly backups: readonly Backup[];
-  /** The folders whose manifest cannot be read, or whose files do not fit it. */
-  readonly unreadable: readonly Folder[];
-  /** The folders without a manifest. */
-  readonly incomplete: readonly Folder[];
-  /** Set if the database was purged, or was about to be. */
-  readonly ended: z.infer<typeof endMarkerSchema> | undefined;
+/** Which documents of a series to read. See {@linkcode summaryOf}. */
+export type Depth = "summary" | "all";
+
+/** The result of the last list of a folder. */
+interface FolderList {
+  readonly startedAt: number;
+  readonly isComplete: boolean;
+  /** The number of objects that the catalog does not hold. */
+  readonly ignored: number;
 }
 
-interface Entry extends ListedObject {
-  /** The content of a valid document. */
-  readonly value?: unknown;
-}
-
-/** The objects of one bucket, as of the last list and this process's changes since. */
+/**
+ * The objects of one bucket. A parameter `since` is a result of {@linkcode Catalog.now}: a folder whose last list began
+ * after that is not listed again. Requests reject with a {@linkcode BucketError}, and keep what they have learned.
+ */
 export class Catalog {
-  /** Whether the whole bucket has been listed. */
+  /** Whether the folders of this cluster and the previous ones have been listed. */
   isListed = false;
-  /** The length of the last list, including objects that belong to no backup. */
-  listedObjects = 0;
-  /** The objects of each series, by key. */
-  #objects = new Map<string, Map<string, Entry>>();
-  /** The changes since the last list began, which that list may lack. `undefined` stands for a deletion. */
-  readonly #changes = new Map<string, Entry | undefined>();
-  readonly #contents = new Map<string, SeriesContents>();
-  /** The series of each `namespace/name`, and of each database key. */
-  readonly #index = new Map<string, Set<string>>();
+  /** Whether every cluster's folder has been listed to its end. */
+  isFullyListed = false;
+  readonly #trusted: readonly string[];
+  #others = { clusters: [] as readonly string[], startedAt: ANY_LIST };
+  /** By database key. */
+  readonly #contents = new Map<string, SeriesContents[]>();
+  readonly #listing = new Listing((databaseKey) => this.#contents.delete(databaseKey));
+  /** By folder, which is a cluster's or a name's. */
+  readonly #lists = new Map<string, FolderList>();
+  /** The folders of names that may differ from their last list. */
+  readonly #stale = new Set<string>();
 
-  constructor(readonly bucket: Bucket) {}
+  constructor(readonly bucket: Bucket, readonly cluster: string, previousClusters: readonly string[]) {
+    this.#trusted = [...new Set([cluster, ...previousClusters.filter(isClusterFolder)])];
+  }
+
+  now(): number {
+    return this.#listing.tick();
+  }
 
   get all(): SeriesContents[] {
-    return [...this.#contents.values()];
+    const keys = new Set(this.#listing.below("").map(({ place }) => place.databaseKey));
+    return [...keys].flatMap((key) => this.ofDatabase(key));
   }
 
   /** Returns the series of every database that a resource with this name has had. */
   named(key: ObjectKey): SeriesContents[] {
-    return this.#lookUp(keyText(key));
+    return this.#listing.named(key).flatMap(({ place }) =>
+      this.ofDatabase(place.databaseKey).filter(({ series }) => series === place.series)
+    );
   }
 
   /** Returns the series of a database, under any name. */
-  ofDatabase(databaseKey: string): SeriesContents[] {
-    return this.#lookUp(databaseKey);
+  ofDatabase(databaseKey: string): readonly SeriesContents[] {
+    const contents = this.#contents.get(databaseKey) ??
+      contentsOf(this.#listing.ofDatabase(databaseKey), (cluster) => this.#originOf(cluster));
+    if (contents.length > 0) this.#contents.set(databaseKey, contents);
+    return contents;
   }
 
-  /** Returns whether a series has backups, readable or not, and its database was neither purged nor backed up under a later name. */
-  isUnended({ ended, backups, unreadable, databaseKey }: SeriesContents): boolean {
-    if (ended !== undefined) return false;
-    if (backups.length === 0) return unreadable.length > 0;
-    return this.ofDatabase(databaseKey).flatMap((each) => each.backups).sort(newestFirst)[0] === backups[0];
+  /** Returns the trusted series of a namespace that have a backup with this ID, whether it has been read or not. */
+  withBackup(namespace: string, id: string): SeriesContents[] {
+    return this.all.filter((each) =>
+      isTrusted(each) && each.namespace === namespace && this.has(each, `${id}/${FILES.manifest}`)
+    );
   }
 
-  /** Lists the bucket, and reads the documents that have changed. Calls must not overlap. */
-  async refresh(signal: AbortSignal): Promise<void> {
-    this.#changes.clear();
-    const listed = await this.bucket.list("", signal);
-    const entries: Entry[] = [];
-    const queue = listed.values();
-    await Promise.all(Array.from({ length: CONCURRENT_READS }, async () => {
-      for (const object of queue) entries.push(...await this.#load(object, signal));
-    }));
-    signal.throwIfAborted();
-    this.#objects = new Map();
-    this.#contents.clear();
-    this.#index.clear();
-    for (const entry of entries) this.#put(entry.key, entry);
-    for (const [key, entry] of this.#changes) this.#put(key, entry);
-    for (const series of this.#objects.keys()) this.#describe(series);
+  /** Returns whether a series has an object at a relative path. */
+  has(series: Series, path: string): boolean {
+    return this.objectsOf(series).has(`${series.series}/${path}`);
+  }
+
+  objectsOf(series: Series): ReadonlyMap<string, Entry> {
+    return this.#listing.objectsOf(series);
+  }
+
+  /** Counts the objects in this cluster's folder, including those that belong to no backup. */
+  countOwnObjects(): number {
+    const { isComplete = true, ignored = 0 } = this.#lists.get(`${this.cluster}/`) ?? {};
+    return isComplete ? ignored + this.#countHeld("own") : Infinity;
+  }
+
+  /** Returns whether the trusted series of a name are known. The list of an overfull folder can end before them. */
+  isNameListed(key: ObjectKey): boolean {
+    return this.#trusted.every((cluster) => this.#isNameListedIn(cluster, key, ANY_LIST));
+  }
+
+  /** Lists the folders of this cluster and the previous ones, and those that were marked as stale. */
+  async listTrusted(since: number, signal: AbortSignal): Promise<void> {
+    for (const cluster of this.#trusted) await this.#listCluster(cluster, since, signal);
     this.isListed = true;
-    this.listedObjects = listed.length;
+    for (const folder of [...this.#stale]) await this.#list(folder, signal);
+  }
+
+  /** Lists the folders of all other clusters, as far as they fit in memory. */
+  async listOthers(since: number, signal: AbortSignal): Promise<void> {
+    const found = await this.#otherClusters(since, signal);
+    const held = this.#listing.below("").map(({ place }) => place.cluster);
+    for (const cluster of new Set([...held, ...found])) {
+      if (held.includes(cluster) || this.#countHeld("other") < MAX_OBJECTS) {
+        await this.#listCluster(cluster, since, signal);
+      }
+    }
+    this.isFullyListed = [...this.#trusted, ...found].every((each) =>
+      this.#lists.get(`${each}/`)?.isComplete
+    );
+  }
+
+  /** Lists the series of one name. */
+  async listName(
+    key: ObjectKey,
+    clusters: "trusted" | "all",
+    since: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (const cluster of this.#trusted) {
+      await this.#orStale({ ...key, cluster }, () => this.#listNameIn(cluster, key, since, signal));
+    }
+    if (clusters === "trusted") return;
+    for (const cluster of await this.#otherClusters(since, signal)) {
+      await this.#listNameIn(cluster, key, since, signal);
+    }
+  }
+
+  /** Has the next {@linkcode listTrusted} list a name's folder again. */
+  markStale(place: ObjectKey & Pick<Series, "cluster">): void {
+    this.#stale.add(nameFolder(place.cluster, place));
+  }
+
+  isRead(series: readonly Series[], depth: Depth): boolean {
+    return series.every((each) => this.#unread(each, depth).length === 0);
+  }
+
+  /** Reads the documents of these series that are new or have changed. */
+  async readSeries(series: readonly Series[], depth: Depth, signal: AbortSignal): Promise<void> {
+    const queue = series.flatMap((place) => this.#unread(place, depth).map((entry) => ({ place, entry })))
+      .values();
+    const results = await Promise.allSettled(Array.from({ length: CONCURRENT_READS }, async () => {
+      for (const { place, entry } of queue) await this.#load(place, entry, signal);
+    }));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  /** Reads a document from the bucket, and not from the cache. */
+  read(key: string, signal: AbortSignal): Promise<unknown> {
+    return this.#orStale(placeOf(key), () => this.bucket.read(key, signal));
   }
 
   /** Writes a document. `beside` lists other new objects of its series. */
@@ -107,87 +171,121 @@ export class Catalog {
     signal: AbortSignal,
     beside: readonly ListedObject[] = [],
   ): Promise<void> {
-    await this.bucket.write(key, value, signal);
-    for (const entry of [...beside, { key, bytes: 0, version: "", value }]) this.#change(entry.key, entry);
+    await this.#orStale(placeOf(key), () => this.bucket.write(key, value, signal));
+    const written = { key, bytes: 0, version: "", value: schemaOf(key) && value };
+    for (const entry of [...beside, written]) this.#listing.change(entry.key, entry);
   }
 
   async delete(key: string, signal: AbortSignal): Promise<void> {
-    await this.bucket.delete(key, signal);
-    this.#change(key, undefined);
+    await this.#orStale(placeOf(key), () => this.bucket.delete(key, signal));
+    this.#listing.change(key, undefined);
   }
 
-  #change(key: string, entry: Entry | undefined): void {
-    this.#changes.set(key, entry);
-    const series = this.#put(key, entry);
-    if (series !== undefined) this.#describe(series);
+  #originOf(cluster: string): Origin {
+    if (cluster === this.cluster) return "own";
+    return this.#trusted.includes(cluster) ? "previous" : "other";
   }
 
-  #put(key: string, entry: Entry | undefined): string | undefined {
-    const series = placeOf(key)?.series;
-    if (series === undefined) return undefined;
-    const objects = this.#objects.get(series) ?? new Map<string, Entry>();
-    if (entry === undefined) objects.delete(key);
-    else objects.set(key, entry);
-    this.#objects.set(series, objects);
-    return series;
+  #countHeld(origin: Origin): number {
+    return this.#listing.below("").filter(({ place }) => this.#originOf(place.cluster) === origin)
+      .reduce((sum, { objects }) => sum + objects.size, 0);
   }
 
-  async #load(object: ListedObject, signal: AbortSignal): Promise<Entry[]> {
-    const { key, version } = object;
-    const place = placeOf(key);
-    if (place === undefined) return [];
-    const known = this.#objects.get(place.series)?.get(key);
-    if (known?.version === version) return [known];
-    const schema = SCHEMAS[key.slice(key.lastIndexOf("/") + 1)];
-    if (schema === undefined) return [object];
+  /** A failed change may have taken effect, and a failed read may have found damage. */
+  async #orStale<T>(
+    place: ObjectKey & Pick<Series, "cluster"> | undefined,
+    request: () => Promise<T>,
+  ): Promise<T> {
     try {
-      return [{ ...object, value: schema.safeParse(await this.bucket.read(key, signal)).data }];
+      return await request();
+    } catch (error) {
+      if (place !== undefined) this.markStale(place);
+      throw error;
+    }
+  }
+
+  async #otherClusters(since: number, signal: AbortSignal): Promise<readonly string[]> {
+    if (this.#others.startedAt > since) return this.#others.clusters;
+    const startedAt = this.now();
+    const folders = await this.bucket.folders(signal);
+    const clusters = folders.filter((each) => isClusterFolder(each) && this.#originOf(each) === "other");
+    this.#others = { clusters, startedAt };
+    return clusters;
+  }
+
+  async #listCluster(cluster: string, since: number, signal: AbortSignal): Promise<void> {
+    const folder = `${cluster}/`;
+    if ((this.#lists.get(folder)?.startedAt ?? ANY_LIST) > since) return;
+    const { startedAt, isComplete } = await this.#list(folder, signal);
+    if (!isComplete) return;
+    for (const [each, list] of this.#lists) {
+      if (each.startsWith(folder) && list.startedAt < startedAt) this.#lists.delete(each);
+    }
+  }
+
+  #isNameListedIn(cluster: string, key: ObjectKey, since: number): boolean {
+    return [`${cluster}/`, nameFolder(cluster, key)].map((folder) => this.#lists.get(folder))
+      .some((list) => list?.isComplete && list.startedAt > since);
+  }
+
+  async #listNameIn(cluster: string, key: ObjectKey, since: number, signal: AbortSignal): Promise<void> {
+    if (this.#isNameListedIn(cluster, key, since)) return;
+    const folder = nameFolder(cluster, key);
+    if ((await this.#list(folder, signal)).isComplete) return;
+    throw new BucketError(
+      "unavailable",
+      `The folder ${folder} has too many objects. An administrator must remove some.`,
+    );
+  }
+
+  async #list(folder: string, signal: AbortSignal): Promise<FolderList> {
+    using list = this.#listing.beginList();
+    const { objects, isComplete } = await this.bucket.list(folder, signal);
+    signal.throwIfAborted();
+    const groups = Map.groupBy(objects, ({ key }) => placeOf(key)?.series);
+    const result = { startedAt: list.startedAt, isComplete, ignored: groups.get(undefined)?.length ?? 0 };
+    groups.delete(undefined);
+    // The list may have ended in the middle of its last series.
+    if (!isComplete) groups.delete([...groups.keys()].at(-1));
+    for (const group of groups.values()) {
+      const place = placeOf(group[0]!.key)!;
+      this.#listing.replace(
+        place,
+        this.#originOf(place.cluster) === "other" ? summaryOf(group) : group,
+        list,
+      );
+    }
+    for (const { place } of isComplete ? this.#listing.below(folder) : []) {
+      if (!groups.has(place.series)) this.#listing.replace(place, [], list);
+    }
+    this.#lists.set(folder, result);
+    this.#stale.delete(folder);
+    return result;
+  }
+
+  #unread(series: Series, depth: Depth): Entry[] {
+    const objects = [...this.objectsOf(series).values()];
+    return (depth === "all" ? objects : summaryOf(objects)).filter(({ isUnread }) => isUnread);
+  }
+
+  async #load(series: Series, entry: Entry, signal: AbortSignal): Promise<void> {
+    const { key, bytes, version } = entry;
+    let found: Entry | undefined;
+    try {
+      found = {
+        key,
+        bytes,
+        version,
+        value: schemaOf(key)?.safeParse(await this.bucket.read(key, signal)).data,
+      };
     } catch (error) {
       if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
-      return error.kind === "absent" ? [] : [object];
+      if (error.kind === "unreadable") found = { key, bytes, version };
     }
-  }
-
-  #describe(series: string): void {
-    const contents = contentsOf(this.#objects.get(series) ?? new Map());
-    if (contents === undefined) return void this.#contents.delete(series);
-    this.#contents.set(series, contents);
-    for (const key of [keyText(contents), contents.databaseKey]) {
-      this.#index.set(key, (this.#index.get(key) ?? new Set<string>()).add(series));
-    }
-  }
-
-  #lookUp(key: string): SeriesContents[] {
-    return [...this.#index.get(key) ?? []].flatMap((series) => this.#contents.get(series) ?? []);
+    if (this.objectsOf(series).get(key) === entry) this.#listing.set(key, found);
   }
 }
 
-/** Sorts the objects of one series into backups and the rest. */
-function contentsOf(objects: ReadonlyMap<string, Entry>): SeriesContents | undefined {
-  const places = [...objects.keys()].sort().flatMap((key) => placeOf(key) ?? []);
-  if (places[0] === undefined) return undefined;
-  const { series, namespace, name, databaseKey } = places[0];
-  const folders = new Map(
-    places.filter((place): place is Folder => "folder" in place).map((place) => [place.id, place]),
-  );
-  const [backups, unreadable, incomplete]: [Backup[], Folder[], Folder[]] = [[], [], []];
-  for (const folder of folders.values()) {
-    const file = (name: keyof typeof FILES) => objects.get(`${folder.folder}/${FILES[name]}`);
-    const manifest = file("manifest")?.value as Manifest | undefined;
-    if (manifest !== undefined && hasFiles(manifest, file)) {
-      backups.push({ ...manifest, ...folder, trial: file("trial")?.value as Backup["trial"] });
-    } else (file("manifest") === undefined ? incomplete : unreadable).push(folder);
-  }
-  backups.sort(newestFirst);
-  const ended = objects.get(`${series}/${END_MARKER}`)?.value as SeriesContents["ended"];
-  return { series, namespace, name, databaseKey, backups, unreadable, incomplete, ended };
-}
-
-/** Returns whether a backup's folder has the files of its manifest, in their full size. */
-export function hasFiles(
-  { digests }: Pick<Manifest, "digests">,
-  file: (name: keyof typeof FILES) => ListedObject | undefined,
-): boolean {
-  return file("description") !== undefined && file("dump")?.bytes === digests.dump.bytes &&
-    file("privileges")?.bytes === digests.privileges.bytes;
+function nameFolder(cluster: string, { namespace, name }: ObjectKey): string {
+  return `${cluster}/${namespace}/${name}/`;
 }

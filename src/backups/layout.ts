@@ -2,9 +2,10 @@
  * Where a backup's objects are, below the bucket's prefix.
  *
  * ```text
- * NAMESPACE/NAME/DATABASE-KEY/                 a series
- *                             ended.age        the database was purged
- *                             ID/              a backup's folder, with the FILES
+ * CLUSTER-ID/NAMESPACE/NAME/DATABASE-KEY/                a series
+ *                                        ended.age       the database was purged
+ *                                        dismissed.age   a tenant does not need it back
+ *                                        ID/             a backup's folder, with the FILES
  * ```
  *
  * @module
@@ -30,14 +31,30 @@ export const FILES = {
 /** The object in a series that says that its database was purged. */
 export const END_MARKER = "ended.age";
 
+/** The object in a series that says that its database was skipped, restored into another, or replaced. */
+export const DISMISSAL = "dismissed.age";
+
+/** Returns whether a cluster's ID is safe as a part of a path. Every UID and every valid `--cluster-id` is. */
+export function isClusterFolder(id: string): boolean {
+  return /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(id);
+}
+
 /** Returns the part of a path that tells a database from its namesakes. No transfer changes it, given `firstIdOf`. */
 export function databaseKeyOf(providerId: string): string {
   return checksum(lastingId(providerId)).slice(0, 20);
 }
 
 /** Returns the folder that has a database's backups from the time when its resource had this name. */
-export function seriesOf({ namespace, name }: ObjectKey, providerId: string): string {
-  return `${namespace}/${name}/${databaseKeyOf(providerId)}`;
+export function seriesOf(cluster: string, key: ObjectKey, providerId: string): string {
+  return seriesIn(cluster, { ...key, databaseKey: databaseKeyOf(providerId) });
+}
+
+/** Returns the path that a series has in a cluster's folder. */
+export function seriesIn(
+  cluster: string,
+  { namespace, name, databaseKey }: Pick<Series, "namespace" | "name" | "databaseKey">,
+): string {
+  return `${cluster}/${namespace}/${name}/${databaseKey}`;
 }
 
 /** Returns the ID of a backup that begins at `time`, in milliseconds since the epoch. `unique` names its attempt. */
@@ -53,6 +70,8 @@ export function timeInBackupId(id: string): string {
 /** The parts of a series' path. */
 export interface Series extends ObjectKey {
   readonly series: string;
+  /** The ID of the cluster that wrote it. */
+  readonly cluster: string;
   readonly databaseKey: string;
 }
 
@@ -62,14 +81,15 @@ export interface Folder extends Series {
   readonly folder: string;
 }
 
-const KEY = /^(([a-z0-9-]{1,63})\/([a-z0-9][a-z0-9.-]{0,252})\/([0-9a-f]{20}))\/(?:([^/]+)\/)?([a-z]+\.age)$/;
+const KEY =
+  /^(([^/]+)\/([a-z0-9-]{1,63})\/([a-z0-9][a-z0-9.-]{0,252})\/([0-9a-f]{20}))\/(?:([^/]+)\/)?([a-z]+\.age)$/;
 
 /** Returns where an object belongs, or `undefined` if the operator never writes such a key. */
 export function placeOf(key: string): Series | Folder | undefined {
-  const [, series, namespace = "", name = "", databaseKey = "", id, file] = KEY.exec(key) ?? [];
+  const [, series, cluster = "", namespace = "", name = "", databaseKey = "", id, file] = KEY.exec(key) ?? [];
   if (series === undefined) return undefined;
-  const place = { series, namespace, name, databaseKey };
-  if (id === undefined) return file === END_MARKER ? place : undefined;
+  const place = { series, cluster, namespace, name, databaseKey };
+  if (id === undefined) return file === END_MARKER || file === DISMISSAL ? place : undefined;
   const isKnown = BACKUP_ID.test(id) && Object.values(FILES).some((each) => each === file);
   return isKnown ? { ...place, id, folder: `${series}/${id}` } : undefined;
 }

@@ -5,7 +5,7 @@
  */
 import * as z from "zod";
 import { TRIAL_KINDS } from "../api/backups.ts";
-import type { Folder } from "./layout.ts";
+import { DISMISSAL, END_MARKER, FILES, type Folder } from "./layout.ts";
 
 const time = z.iso.datetime();
 const tags = z.record(z.string(), z.string());
@@ -31,6 +31,8 @@ const database = z.object({
   id: z.string().max(253),
   engine: z.string().max(63),
   version: z.string().max(63),
+  /** The address of its server, by which a person can tell clusters apart. */
+  endpoint: z.string().max(300).optional(),
   tags,
   usedBytes: z.int().min(0),
   /** See `TransferRecord.generation`. */
@@ -70,7 +72,7 @@ export const manifestSchema = z.object({
 export type Manifest = z.infer<typeof manifestSchema>;
 
 /** Schema of a trial's result. It has an `error` if the dump could not be loaded. */
-export const trialSchema = z.object({
+const trialSchema = z.object({
   time,
   kind: z.enum(TRIAL_KINDS),
   error: z.string().max(1_024).optional(),
@@ -79,8 +81,27 @@ export const trialSchema = z.object({
 /** The result of a trial. */
 export type Trial = z.infer<typeof trialSchema>;
 
-/** Schema of an end marker. */
-export const endMarkerSchema = z.object({ time, tags });
+const endMarkerSchema = z.object({ time, tags });
+
+/** The record of a purge, with the database's last tags. */
+export type EndMarker = z.infer<typeof endMarkerSchema>;
+
+const dismissalSchema = z.object({ time, tags, reason: z.enum(["Skipped", "Restored", "Replaced"]) });
+
+/** The record that the tenant in `tags` does not need a database back. */
+export type Dismissal = z.infer<typeof dismissalSchema>;
+
+const SCHEMAS: Readonly<Record<string, z.ZodType>> = {
+  [FILES.manifest]: manifestSchema,
+  [FILES.trial]: trialSchema,
+  [END_MARKER]: endMarkerSchema,
+  [DISMISSAL]: dismissalSchema,
+};
+
+/** Returns the schema of an object, if it is a document that the operator keeps in memory. */
+export function schemaOf(key: string): z.ZodType | undefined {
+  return SCHEMAS[key.slice(key.lastIndexOf("/") + 1)];
+}
 
 /** A complete backup. */
 export interface Backup extends Folder, Manifest {

@@ -13,7 +13,7 @@ import type {
   HeldDatabase,
 } from "../api/class_schema.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import type { SeriesContents } from "../backups/catalog.ts";
+import type { SeriesContents } from "../backups/series.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
 import type { ObservedSecret } from "./model/connection_secret.ts";
 import type { ProviderFailure } from "./conditions/provider_failure.ts";
@@ -87,11 +87,16 @@ interface ProviderView extends Pick<ProviderInfo, "account" | "validate" | Capab
 /** What the statechart knows about its class's bucket. */
 export interface BackupsView {
   readonly settings: BackupSettings;
-  /** Why no backup can be written now. */
+  /** Why the bucket does not work. */
   readonly problem: string | undefined;
-  /** The series with the resource's name or database, of any tenant. Undefined until the bucket has been listed. */
+  /** Set if the cluster's folder is full. That stops only new backups. */
+  readonly limitProblem?: string | undefined;
+  /** The trusted series with the resource's name or database, of any tenant. Undefined until they have been read. */
   readonly series: readonly SeriesContents[] | undefined;
-  /** For a resource without a database, those of them whose database should still exist under this name. */
+  /**
+   * The series of other databases that should still exist under this name, even if they were dismissed. Only a resource
+   * without a database also gets those of untrusted clusters.
+   */
   readonly unended?: readonly SeriesContents[];
 }
 

@@ -6,8 +6,8 @@
 import type { BackupSettings } from "../../api/backups.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
-import type { SeriesContents } from "../../backups/catalog.ts";
-import type { Folder, Series } from "../../backups/layout.ts";
+import type { SeriesContents } from "../../backups/series.ts";
+import { DISMISSAL, END_MARKER, type Folder, type Series } from "../../backups/layout.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { Database } from "../../providers/provider.ts";
 import {
@@ -24,8 +24,10 @@ import type { ClassScope } from "../scope.ts";
 
 /** What is known about one database that has objects in the bucket. Times are in milliseconds. */
 export interface BackedUpDatabase {
-  /** One for each name that its resources have had. */
+  /** Those in this cluster's folder, one for each name that its resources have had. */
   readonly series: readonly SeriesContents[];
+  /** Whether another cluster's folder may have backups of it, for which this cluster's markers count too. */
+  readonly hasBackupsElsewhere: boolean;
   /** The database, if a server was seen to have its data. It can be locked or retained. */
   readonly database: Database | undefined;
   /** The resource in the database's owner tag, if that exists. */
@@ -40,28 +42,31 @@ export interface Expiry {
   readonly backups: readonly Backup[];
   /** What failed attempts and interrupted removals have left. */
   readonly leftovers: readonly Folder[];
-  /** The series whose end marker is wrong, or has outlasted their backups. */
-  readonly markers: readonly Series[];
-  /** The series that never expire, because they have neither a database nor an end marker. */
-  readonly unclaimed: readonly Series[];
+  /** The markers that are wrong, or have outlasted their backups, if they exist. */
+  readonly markers: readonly { readonly series: Series; readonly file: string }[];
 }
 
-/** Returns what has expired. A class removes only what it has written, in this cluster or one that this replaces. */
-export function expiryOf({ series, database, resource, scope, settings, now }: BackedUpDatabase): Expiry {
+/** Returns what has expired. A class removes only what it has written in this cluster. */
+export function expiryOf(
+  { series, hasBackupsElsewhere, database, resource, scope, settings, now }: BackedUpDatabase,
+): Expiry {
   const ownIn = (each: SeriesContents) => each.backups.filter((backup) => scope.includes(backup.database));
   const expired = (backups: Backup[], keepsLast: boolean) =>
     [...expiryTimes(backups, { now, settings, database, keepsLast })].filter(([, at]) => at <= now).map((
       [backup],
     ) => backup);
   const ended = series.filter((each) => each.ended !== undefined && scope.includes(each.ended));
+  const markers = [
+    ...ended.map((series) => ({ series, file: END_MARKER })),
+    ...series.map((series) => ({ series, file: DISMISSAL })),
+  ];
   if (database === undefined) {
     return {
       backups: expired(ended.flatMap(ownIn), false),
       leftovers: ended.flatMap(({ incomplete }) => incomplete),
-      markers: ended.filter((each) =>
-        each.backups.length + each.unreadable.length + each.incomplete.length === 0
+      markers: markers.filter(({ series }) =>
+        !hasBackupsElsewhere && series.lastBackupAt === undefined && series.incomplete.length === 0
       ),
-      unclaimed: series.filter((each) => !ended.includes(each) && ownIn(each).length > 0),
     };
   }
   // A lost database that has returned must not decide about the backups of the one that replaced it.
@@ -79,8 +84,7 @@ export function expiryOf({ series, database, resource, scope, settings, now }: B
       ...expired(own.filter((each) => !current.includes(each)), false),
     ],
     leftovers: scope.includes(database) ? series.flatMap(({ incomplete }) => incomplete) : [],
-    markers: isBack ? ended : [],
-    unclaimed: [],
+    markers: isBack ? markers : [],
   };
 }
 

@@ -1,9 +1,10 @@
 /**
- * Gives a bucket's requests their deadlines, and lets only the leader change it.
+ * Gives a bucket's requests their deadlines, and lets only the leader change it, and only in its cluster's folder.
  *
  * @module
  */
 import { type Bucket, BucketError } from "../../backups/bucket.ts";
+import { isClusterFolder } from "../../backups/layout.ts";
 import type { Clock } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { messageOf } from "../../util/text.ts";
@@ -11,11 +12,18 @@ import { DeadlineError, withDeadline } from "../../util/wait.ts";
 
 /** An actor can be waiting for a request, and does nothing else meanwhile. */
 const REQUEST_MS = 15_000;
-/** A list of the whole bucket has many pages. */
+/** A list of a cluster's whole folder has many pages. */
 const FULL_LIST_MS = 120_000;
 
 /** Wraps a bucket. `fence` throws if this process may change nothing. */
-export function guardedBucket(bucket: Bucket, clock: Clock, fence: () => void): Bucket {
+export function guardedBucket(bucket: Bucket, cluster: string, clock: Clock, fence: () => void): Bucket {
+  if (!isClusterFolder(cluster)) {
+    throw new Error("The cluster's ID cannot name a folder. An administrator must set --cluster-id.");
+  }
+  const requireOwn = (path: string) => {
+    const [first, ...rest] = path.split("/");
+    if (first !== cluster || rest.includes("..")) throw new Error(`${path} is outside this cluster's folder`);
+  };
   const send = <T>(signal: AbortSignal, request: (signal: AbortSignal) => Promise<T>, ms = REQUEST_MS) =>
     withDeadline({ clock, ms, signal, action: "A request to the bucket" }, request).catch(
       (cause: unknown) => {
@@ -26,7 +34,12 @@ export function guardedBucket(bucket: Bucket, clock: Clock, fence: () => void): 
         throw new BucketError("unavailable", message, { cause });
       },
     );
-  const change = async (signal: AbortSignal, request: (signal: AbortSignal) => Promise<void>) => {
+  const change = async (
+    path: string,
+    signal: AbortSignal,
+    request: (signal: AbortSignal) => Promise<void>,
+  ) => {
+    requireOwn(path);
     try {
       fence();
     } catch (cause) {
@@ -36,12 +49,20 @@ export function guardedBucket(bucket: Bucket, clock: Clock, fence: () => void): 
   };
   return {
     list: (folder, signal) =>
-      send(signal, (s) => bucket.list(folder, s), folder === "" ? FULL_LIST_MS : REQUEST_MS),
+      send(
+        signal,
+        (s) => bucket.list(folder, s),
+        isClusterFolder(folder.slice(0, -1)) ? FULL_LIST_MS : REQUEST_MS,
+      ),
+    folders: (signal) => send(signal, (s) => bucket.folders(s)),
     read: (key, signal) => send(signal, (s) => bucket.read(key, s)),
-    write: (key, value, signal) => change(signal, (s) => bucket.write(key, value, s)),
-    delete: (key, signal) => change(signal, (s) => bucket.delete(key, s)),
-    abortUploads: (folder, signal) => change(signal, (s) => bucket.abortUploads(folder, s)),
-    streamerEnv: (task) => bucket.streamerEnv(task),
+    write: (key, value, signal) => change(key, signal, (s) => bucket.write(key, value, s)),
+    delete: (key, signal) => change(key, signal, (s) => bucket.delete(key, s)),
+    abortUploads: (folder, signal) => change(folder, signal, (s) => bucket.abortUploads(folder, s)),
+    streamerEnv(task) {
+      if (task.direction === "upload") requireOwn(task.folder);
+      return bucket.streamerEnv(task);
+    },
     close: () => bucket.close(),
   };
 }

@@ -5,9 +5,10 @@
  */
 import type { BackupSettings } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
-import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
+import { firstIdOf } from "../../api/provider_id.ts";
 import type { Catalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, END_MARKER, FILES, type Folder } from "../../backups/layout.ts";
+import type { SeriesContents } from "../../backups/series.ts";
 import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -25,16 +26,17 @@ export interface SweepOptions {
   readonly resources: AccountResources;
 }
 
-/** Sweeps a bucket that has just been listed. Returns the series that have no database, resource or end marker. */
+/** Sweeps this cluster's folder. `require` returns whether series have been read, and otherwise has that done. */
 export async function sweep(
   { clock, log, scope, inventory, resources }: SweepOptions,
   catalog: Catalog,
   settings: BackupSettings,
+  require: (series: readonly SeriesContents[]) => boolean,
   signal: AbortSignal,
-): Promise<string[]> {
-  const ids = new Map(
-    inventory.databases.filter(hasLiveData).map((each) => [databaseKeyOf(firstIdOf(each)), each.id]),
-  );
+): Promise<void> {
+  const ids = liveDatabases(inventory);
+  const ownSeries = (databaseKey: string) =>
+    catalog.ofDatabase(databaseKey).filter(({ origin }) => origin === "own");
   const isFree = (folder: Folder) =>
     ![...resources.all()].some((each) =>
       isInUse(folder, resources.latest(each.metadata.uid) ?? each, clock.now())
@@ -42,8 +44,16 @@ export async function sweep(
   const expiryNow = (databaseKey: string) => {
     const database = inventory.get(ids.get(databaseKey) ?? "");
     const resource = resources.latest(database?.tags[TAG.uid] ?? "");
+    const series = ownSeries(databaseKey);
+    // Of a database that is neither here nor purged, nothing expires, so its documents are not needed.
+    const mayExpire = database !== undefined ||
+      series.some((each) => catalog.has(each, END_MARKER) || each.lastBackupAt === undefined);
     return expiryOf({
-      series: catalog.ofDatabase(databaseKey),
+      series: mayExpire && require(series) ? series : [],
+      hasBackupsElsewhere: !catalog.isFullyListed ||
+        catalog.ofDatabase(databaseKey).some(({ origin, lastBackupAt }) =>
+          origin !== "own" && lastBackupAt !== undefined
+        ),
       database,
       resource,
       scope,
@@ -51,10 +61,14 @@ export async function sweep(
       now: clock.now(),
     });
   };
-  const recorded = new Set([...resources.all()].map((each) => databaseKeyOf(recordedFirstId(each) ?? "")));
-  const unclaimed: string[] = [];
   for (const databaseKey of new Set(catalog.all.map((series) => series.databaseKey))) {
     const { backups, leftovers } = expiryNow(databaseKey);
+    if ([...backups, ...leftovers].some(isFree)) {
+      // Since the last list, a manifest may have arrived late, or the backups that are to stay may have been damaged.
+      const since = catalog.now();
+      for (const series of ownSeries(databaseKey)) await catalog.listName(series, "trusted", since, signal);
+      await catalog.readSeries(ownSeries(databaseKey), "all", signal);
+    }
     for (const due of [...backups, ...leftovers]) {
       // During the earlier removals, an attempt may have committed, or a trial may have failed.
       const current = expiryNow(databaseKey);
@@ -65,11 +79,15 @@ export async function sweep(
       log.log("info", "Removed an expired or incomplete backup", { code: "BackupRemoved", path: due.folder });
       if (leftovers.includes(due)) await catalog.bucket.abortUploads(due.folder, signal);
     }
-    const rest = expiryNow(databaseKey);
-    for (const { series } of rest.markers) await catalog.delete(`${series}/${END_MARKER}`, signal);
-    if (!recorded.has(databaseKey)) unclaimed.push(...rest.unclaimed.map(({ series }) => series));
+    for (const { series, file } of expiryNow(databaseKey).markers) {
+      if (catalog.has(series, file)) await catalog.delete(`${series.series}/${file}`, signal);
+    }
   }
-  return unclaimed.sort();
+}
+
+/** Returns the IDs of the databases whose data a server was seen to have, by their key in the bucket. */
+export function liveDatabases({ databases }: Inventory): Map<string, string> {
+  return new Map(databases.filter(hasLiveData).map((each) => [databaseKeyOf(firstIdOf(each)), each.id]));
 }
 
 function hasLiveData(database: Database): boolean {

@@ -26,10 +26,10 @@ export interface BackupSource {
  * Finds the backup with this ID among those of the resource's namespace. `of` is the resource that the user named.
  *
  * @throws {OperationError} `NotAllowed` if it is missing, damaged or another tenant's.
- * @throws {BucketError} If the bucket has not been listed.
+ * @throws {BucketError} If the bucket cannot be read.
  */
 export async function findBackup(
-  { env, ctx: { object, view } }: OperationRun,
+  { env, ctx: { object, view }, signal }: OperationRun,
   { uid: namespaceUid }: NamespaceInfo,
   id: string,
   of: ObjectKey = object.metadata,
@@ -37,8 +37,15 @@ export async function findBackup(
   const { namespace, uid } = object.metadata;
   const tenant = { clusterId: env.clusterId(), namespace, namespaceUid };
   const mayRead = (backup: Backup) => isBackupOf(tenant, backup, env.view(uid).class.recovery);
-  const series = view.backups === undefined ? [] : await env.backups.use((catalog) => catalog.all);
-  const backup = series.filter((each) => each.namespace === of.namespace).flatMap(({ backups }) => backups)
+  const series = view.backups === undefined ? [] : await env.backups.use(object, signal, async (catalog) => {
+    const find = () => catalog.withBackup(of.namespace, id);
+    if (find().length === 0 && of.namespace === namespace) {
+      await catalog.listName(of, "trusted", catalog.now(), signal);
+    }
+    await catalog.readSeries(find(), "all", signal);
+    return find();
+  });
+  const backup = series.flatMap(({ backups }) => backups)
     .find((each) => each.id === id && mayRead(each));
   if (backup === undefined) {
     // The same text for every cause, so that it reveals nothing about another tenant.

@@ -4,15 +4,18 @@
  * @module
  */
 import type { Clock } from "../../util/clock.ts";
-import { type Bucket, BucketError, type ListedObject, MAX_OBJECTS } from "../bucket.ts";
+import { type Bucket, BucketError, type ListedObject, MAX_OBJECTS, type ObjectList } from "../bucket.ts";
 import { locationOf } from "../store/location.ts";
 import { openStore } from "../store/open.ts";
 import type { StreamerConfig } from "../streamer/streamer.ts";
 import { openDocument, sealDocument } from "./documents.ts";
 import { parseKeys } from "./keys.ts";
-import { noRetry } from "../store/retry.ts";
+import { retryBriefly } from "../store/retry.ts";
 
-const MAX_KEY_CHARACTERS = MAX_OBJECTS * 200;
+const MAX_KEY_CHARACTERS = MAX_OBJECTS * 250;
+
+/** Each costs a new resource one request. */
+const MAX_FOLDERS = 1_000;
 
 /** See `OpenBucket`. */
 export async function openEncryptedBucket(
@@ -22,9 +25,10 @@ export async function openEncryptedBucket(
 ): Promise<Bucket> {
   const location = locationOf(url, secret);
   const keys = await parseKeys(secret.ageIdentity);
-  const store = await openStore(location, clock, noRetry);
+  const store = await openStore(location, clock, retryBriefly(clock));
   return {
     list: (folder, signal) => collect(store.list(folder, signal)),
+    folders: (signal) => collectFolders(store.folders(signal)),
     read: async (key, signal) => openDocument(key, (await store.get(key, signal)).body, keys),
     write: async (key, value, signal) => store.put(key, await sealDocument(key, value, keys), signal),
     delete: (key, signal) => store.delete(key, signal),
@@ -39,17 +43,26 @@ export async function openEncryptedBucket(
   };
 }
 
-async function collect(objects: AsyncIterable<ListedObject>): Promise<ListedObject[]> {
-  const list: ListedObject[] = [];
+async function collect(listed: AsyncIterable<ListedObject>): Promise<ObjectList> {
+  const objects: ListedObject[] = [];
   let characters = 0;
-  for await (const object of objects) {
-    list.push(object);
+  for await (const object of listed) {
     characters += object.key.length;
-    if (list.length > MAX_OBJECTS || characters > MAX_KEY_CHARACTERS) {
-      const message = "The bucket has too many objects below spec.backups.url. " +
-        "An administrator must remove some, or give the class a prefix of its own.";
-      throw new BucketError("unavailable", message);
+    if (objects.length === MAX_OBJECTS || characters > MAX_KEY_CHARACTERS) {
+      return { objects, isComplete: false };
     }
+    objects.push(object);
   }
-  return list;
+  return { objects, isComplete: true };
+}
+
+async function collectFolders(listed: AsyncIterable<string>): Promise<string[]> {
+  const folders: string[] = [];
+  for await (const folder of listed) {
+    if (folders.push(folder) <= MAX_FOLDERS) continue;
+    const message = `The bucket has over ${MAX_FOLDERS} folders directly below spec.backups.url. ` +
+      "An administrator must move those that hold no backups to another prefix.";
+    throw new BucketError("unavailable", message);
+  }
+  return folders;
 }

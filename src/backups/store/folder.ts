@@ -30,6 +30,11 @@ export class FolderStore implements Store {
     }
   }
 
+  async *folders(signal: AbortSignal): AsyncIterable<string> {
+    const entries = await this.#request(() => readdir(this.root, { withFileTypes: true }), signal);
+    yield* entries.filter((each) => each.isDirectory()).map(({ name }) => name);
+  }
+
   get(key: string, signal?: AbortSignal): Promise<StoredObject> {
     return this.#request(async () => {
       const path = join(this.root, key);

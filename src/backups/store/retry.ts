@@ -1,5 +1,5 @@
 /**
- * Lets a Job wait out an outage of its bucket, so that one does not waste hours of work.
+ * Repeats failed requests, so that one error wastes neither hours of a Job's work nor the earlier pages of a list.
  *
  * @module
  */
@@ -15,8 +15,23 @@ const BACKOFF = { baseMs: 200, capMs: 5_000 };
 /** Runs `work`, and may repeat it after a transient error. Rejects with the last error. */
 export type Retry = <T>(work: () => Promise<T>, isTransient: (error: unknown) => boolean) => Promise<T>;
 
-/** For the operator, which has its own backoffs. */
-export const noRetry: Retry = (work) => work();
+/** The waits between the operator's attempts, in milliseconds. It has its own backoffs for an outage. */
+const BRIEF_WAITS_MS = [100, 400];
+
+/** Returns a {@linkcode Retry} that outlasts a single error, but not an outage. */
+export function retryBriefly(clock: Clock): Retry {
+  return async (work, isTransient) => {
+    for (const ms of BRIEF_WAITS_MS) {
+      try {
+        return await work();
+      } catch (error) {
+        if (!isTransient(error)) throw error;
+        await sleep(clock, ms);
+      }
+    }
+    return await work();
+  };
+}
 
 /** Returns a {@linkcode Retry} that gives up after {@linkcode PATIENCE_MS}. */
 export function retryThroughOutage(clock: Clock, random: Random): Retry {

@@ -38,21 +38,45 @@ export class S3Store implements Store {
   }
 
   async *list(folder: string, abortSignal: AbortSignal): AsyncIterable<ListedObject> {
+    for await (const { objects } of this.#pages(folder, undefined, abortSignal)) yield* objects;
+  }
+
+  async *folders(abortSignal: AbortSignal): AsyncIterable<string> {
+    for await (const { folders } of this.#pages("", "/", abortSignal)) yield* folders;
+  }
+
+  async *#pages(folder: string, Delimiter: string | undefined, abortSignal: AbortSignal) {
     const { Bucket, Key: Prefix } = this.#object(folder);
     let ContinuationToken: string | undefined;
     do {
       // Without an encoding, one key with a control character would make the whole page invalid XML.
-      const command = new ListObjectsV2Command({ Bucket, Prefix, ContinuationToken, EncodingType: "url" });
+      const command = new ListObjectsV2Command({
+        Bucket,
+        Prefix,
+        Delimiter,
+        ContinuationToken,
+        EncodingType: "url",
+      });
       const page = await this.#request("s3:ListBucket", async () => {
         const page = await this.#client.send(command, { abortSignal });
         // The SDK reads the response of any web server as an empty list.
         if (page.IsTruncated === false || page.NextContinuationToken) return page;
         throw new Error("the response is not a complete list");
       });
-      for (const { Key = "", Size = 0, ETag = "" } of page.Contents ?? []) {
-        const path = page.EncodingType === "url" ? unescape(Key.replaceAll("+", " ")) : Key;
-        yield { key: path.slice(this.location.prefix.length), bytes: Size, version: ETag };
-      }
+      const { Contents = [], CommonPrefixes = [], EncodingType } = page;
+      const relative = (key = "") =>
+        (EncodingType === "url" ? unescape(key.replaceAll("+", " ")) : key).slice(
+          this.location.prefix.length,
+        );
+      // Without the copy, each string would keep the text of its whole page in memory.
+      yield structuredClone({
+        objects: Contents.map(({ Key, Size = 0, ETag = "" }) => ({
+          key: relative(Key),
+          bytes: Size,
+          version: ETag,
+        })),
+        folders: CommonPrefixes.map(({ Prefix }) => relative(Prefix).slice(0, -1)),
+      });
       ContinuationToken = page.NextContinuationToken;
     } while (ContinuationToken);
   }

@@ -16,6 +16,7 @@ export interface StoredObject {
 /** Requests reject with a {@linkcode BucketError}. An object is stored either completely or not at all. */
 export interface Store {
   list(folder: string, signal: AbortSignal): AsyncIterable<ListedObject>;
+  folders(signal: AbortSignal): AsyncIterable<string>;
   get(key: string, signal?: AbortSignal): Promise<StoredObject>;
   put(key: string, data: Uint8Array, signal: AbortSignal): Promise<void>;
   /** Stores a stream of unknown length. One that is longer than `maxBytes` can fail. */

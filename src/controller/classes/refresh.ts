@@ -50,8 +50,9 @@ export class ClassRefresh {
     if (request.serversReadAt === undefined) {
       // Which databases exist only in the bucket depends on the poll, so the list comes second.
       request.serversReadAt = this.clock.monotonic();
-      backups.requestSweep();
+      backups.requestList();
     }
+    if (backups.settings !== undefined && backups.checkedAt < request.serversReadAt) return;
     const isPatient = this.clock.monotonic() < request.serversReadAt + REPORT_PATIENCE_MS;
     if (isPatient && this.#hasOutdatedResource()) return;
     this.handled = request.value;

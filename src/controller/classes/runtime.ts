@@ -183,7 +183,7 @@ export class ClassRuntime {
     }
     this.account.setRecovery(spec?.recovery);
     if (object !== undefined) this.account.configure(this.#settings());
-    this.#applyBackups(spec?.backups, previous?.backups);
+    this.#applyBackups(spec, previous);
     if (spec !== undefined && (recreated || this.#needsProvider(spec, previous))) this.#replaceProvider(spec);
     if (pollMs !== this.#check.pollMs) this.#stop(); // restarted below with the new interval
     this.#update();
@@ -307,15 +307,17 @@ export class ClassRuntime {
     return watch;
   }
 
-  #applyBackups(backups: ClassSpec["backups"], previous: ClassSpec["backups"]): void {
+  #applyBackups(spec: ClassSpec | undefined, previous: ClassSpec | undefined): void {
+    const backups = spec?.backups;
     this.account.backups.settings = backups && backupSettingsOf(backups);
-    const hasOtherSecret = !equal(backups?.secretRef, previous?.secretRef);
+    const hasOtherSecret = !equal(backups?.secretRef, previous?.backups?.secretRef);
     if (hasOtherSecret) {
       this.#bucketSecret?.stop();
       this.#bucketSecret = this.#watchSecret(backups?.secretRef, () => this.#connectBucket());
     }
-    if (hasOtherSecret || backups?.url !== previous?.url) this.#connectBucket();
-    else this.account.backups.requestSweep();
+    const hasOtherClusters = !equal(spec?.recovery?.previousClusters, previous?.recovery?.previousClusters);
+    if (hasOtherSecret || hasOtherClusters || backups?.url !== previous?.backups?.url) this.#connectBucket();
+    else this.account.backups.requestList();
   }
 
   #connectBucket(): void {

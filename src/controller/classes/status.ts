@@ -14,6 +14,7 @@ import type { ServerView } from "../../resource/view.ts";
 import { normalize } from "../../resource/conditions/condition.ts";
 import { type ProviderFailure, readFailureReason } from "../../resource/conditions/provider_failure.ts";
 import { sentence } from "../../util/text.ts";
+import { backupsReady, backupsStatusOf, blockedCreates, knowsLess } from "./bucket_status.ts";
 
 /** The state from which a class's status is computed. */
 export interface ClassState {
@@ -73,7 +74,10 @@ function accepted({ specError, clamped, isDefault, newerDefault }: ClassState): 
 
 /** A fault keeps its reason while the class is being deleted, because the deletion may wait for its repair. */
 function ready(state: ClassState): ConditionFields {
-  const condition = usable(state);
+  const provider = usable(state);
+  const condition = provider.status === "True" && state.bucket
+    ? { ...provider, ...blockedCreates(state.bucket) }
+    : provider;
   if (state.terminating === undefined) return condition;
   const note = "The class is being deleted, and takes no new databases. To keep it, run " +
     `kubectl patch edbclass ${state.terminating} --type=merge -p '{"metadata":{"finalizers":null}}' ` +
@@ -109,7 +113,12 @@ function usable(
 }
 
 /** The reasons of Ready that can clear without an administrator. */
-const TEMPORARY: ReadonlySet<string> = new Set(["Pending", "ProviderUnavailable", "Throttled"]);
+const TEMPORARY: ReadonlySet<string> = new Set([
+  "Pending",
+  "ProviderUnavailable",
+  "Throttled",
+  "BucketUnavailable",
+]);
 
 /** Returns the kstatus condition that Helm and Flux wait for, unless the class is ready. */
 function progress(ready: Condition): Condition[] {
@@ -163,7 +172,8 @@ function verified({ insecureServers }: ClassState): ConditionFields[] {
   return [condition("False", "Unverified", message)];
 }
 
-function configured({ warnings }: ClassState): ConditionFields[] {
+function configured({ warnings: ofProvider, bucket }: ClassState): ConditionFields[] {
+  const warnings = bucket?.warning === undefined ? ofProvider : [...ofProvider ?? [], bucket.warning];
   if (warnings === undefined) return [];
   const type = "Configured";
   return warnings.length === 0
@@ -171,61 +181,25 @@ function configured({ warnings }: ClassState): ConditionFields[] {
     : [{ type, status: "False", reason: "Warning", message: warnings.map(normalize).join(" ") }];
 }
 
-/** How many paths in the bucket a message names. */
-const PATHS_SHOWN = 5;
-
-function somePaths(paths: readonly string[]): string {
-  const more = paths.length > PATHS_SHOWN ? ` and ${paths.length - PATHS_SHOWN} more` : "";
-  return paths.slice(0, PATHS_SHOWN).join(", ") + more;
-}
-
-function unclaimedNote({ url, unclaimed }: BucketReport): string {
-  if (unclaimed.length === 0) return "";
-  const path = `${url}/${unclaimed[0]}/`;
-  const command = url.startsWith("s3:")
-    ? `aws s3 rm --recursive ${path}`
-    : `rm -r '${path.slice("file://".length)}'`;
-  return ` The backups in ${
-    somePaths(unclaimed)
-  } never expire, because their database was not purged and is on no ` +
-    `listed server. They may be its last data. If nobody needs them, remove each folder, as in "${command}".`;
-}
-
-function backupsReady({ bucket }: ClassState): ConditionFields[] {
-  if (bucket === undefined) return [];
-  const { url, isListed, problem, expiryProblem, unreadable } = bucket;
-  const result = (status: Condition["status"], reason: string, message: string) => [
-    conditionOf("BackupsReady")(status, reason, message + unclaimedNote(bucket)),
-  ];
-  if (problem !== undefined) return result("False", "BucketUnavailable", normalize(problem));
-  if (!isListed) return result("Unknown", "Pending", "Waiting for the bucket to respond.");
-  if (unreadable.length > 0) {
-    return result(
-      "False",
-      "UnreadableBackups",
-      `The backups in ${
-        somePaths(unreadable)
-      } are damaged or archived, or have another key, so they are neither used nor expired. ` +
-        "Add their key to ageIdentity, after the current one. If nobody needs them, remove their folders.",
-    );
-  }
-  if (expiryProblem === undefined) return result("True", "Available", `Backups are stored in ${url}.`);
-  return result(
-    "False",
-    "ExpiryFailed",
-    `Backups go on, but none can be removed. ${normalize(expiryProblem)}`,
-  );
-}
-
 /** Returns the conditions that the state alone decides, starting with Accepted and Ready. */
 export function classConditions(state: ClassState): ConditionFields[] {
-  return [accepted(state), ready(state), ...verified(state), ...configured(state), ...backupsReady(state)];
+  const backups = state.bucket ? [{ type: "BackupsReady", ...backupsReady(state.bucket) }] : [];
+  return [accepted(state), ready(state), ...verified(state), ...configured(state), ...backups];
 }
 
 /** Returns a fingerprint of the desired status that ignores volatile details such as request IDs. */
 export function statusFingerprint(state: ClassState): string {
   const shown = [...classConditions(state), state.account?.name, serversOf(state, []), state.observedSecret];
-  return withoutVarying(JSON.stringify(shown)) + (state.handledReconcile ?? "");
+  const bucket = state.bucket && [backupsStatusOf(state.bucket), state.bucket.isReading];
+  return withoutVarying(JSON.stringify(shown)) + JSON.stringify([state.handledReconcile, bucket]);
+}
+
+/** Returns whether a stored condition stays for now. Reading a bucket can be slow, and a restart is no news about it. */
+function awaitsBucket(state: ClassState, stored: Condition): boolean {
+  if (state.bucket === undefined) return false;
+  if (stored.type === "BackupsReady") return knowsLess(state.bucket, stored);
+  return stored.type === "Ready" && ["Available", "BucketUnavailable"].includes(stored.reason) &&
+    usable(state).status === "True" && ready(state).status === "Unknown";
 }
 
 /** Returns the desired status of a class. `time` is the transition time for conditions that changed. */
@@ -239,9 +213,9 @@ export function classStatusOf(
   const own = classConditions(state).map(
     (c): Condition => {
       const same = before.find((b) => b.type === c.type);
-      // The first list of a bucket can be slow, and a restart is no news about it.
-      const isListing = c.type === "BackupsReady" && c.status === "Unknown";
-      if (isListing && same !== undefined && same.observedGeneration === metadata.generation) return same;
+      if (
+        same !== undefined && same.observedGeneration === metadata.generation && awaitsBucket(state, same)
+      ) return same;
       const unchanged = same?.status === c.status && same.reason === c.reason &&
         isSameMessage(same.message, c.message);
       return {
@@ -255,8 +229,11 @@ export function classStatusOf(
   );
   const account = state.account?.name ?? status.account;
   const servers = serversOf(state, status.servers);
+  const { backups: storedBackups, ...rest } = status;
+  const backups = state.bucket && (backupsStatusOf(state.bucket) ?? storedBackups);
   return {
-    ...status,
+    ...rest,
+    ...(backups && { backups }),
     ...(servers === undefined ? {} : { servers }),
     ...(state.observedSecret && { observedSecret: { ...status.observedSecret, ...state.observedSecret } }),
     ...(account === undefined ? {} : { account }),

@@ -25,10 +25,11 @@ export function backedUp(ctx: Context): ConditionValue | undefined {
   if (specOf(object).paused) {
     return no("Paused", "A paused resource gets no backups. Set spec.paused to false.");
   }
-  if (backups.problem !== undefined) {
+  const problem = backups.problem ?? backups.limitProblem;
+  if (problem !== undefined) {
     return no(
       "BucketUnavailable",
-      `No backup can be taken until the class's bucket works. ${backups.problem}`,
+      `No backup can be taken until the class's bucket works. ${problem}`,
     );
   }
   const pending = unknown(

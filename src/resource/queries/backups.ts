@@ -32,7 +32,7 @@ import {
 import { isObserveOnly } from "../model/spec.ts";
 import { presentDatabase } from "./observation.ts";
 
-/** Returns whether the class's bucket has neither been listed nor failed yet. Its first response wakes the actor. */
+/** Returns whether the resource's series are still being read. A result or a failure wakes the actor. */
 export function isBucketPending({ view: { backups } }: Context): boolean {
   return backups !== undefined && backups.series === undefined && backups.problem === undefined;
 }
@@ -140,7 +140,7 @@ export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
       bytes: digests.dump.bytes,
       ...(!wasScheduled(backup) && { requested: true }),
       ...(!hasData(backup) && { empty: true }),
-      ...(purgeAt !== NEVER && { purgeAt: rfc3339(purgeAt) }),
+      ...(purgeAt !== NEVER && backup.cluster === view.clusterId && { purgeAt: rfc3339(purgeAt) }),
       ...(trial &&
         {
           trial: trial.kind,

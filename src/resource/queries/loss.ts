@@ -7,7 +7,7 @@ import { TAG } from "../../api/constants.ts";
 import { databaseNameIn, firstIdOf, isSameDatabase, serverOf } from "../../api/provider_id.ts";
 import { offersRecovery } from "../../api/restore_points.ts";
 import { isCommitted } from "../../api/transfer.ts";
-import type { SeriesContents } from "../../backups/catalog.ts";
+import type { SeriesContents } from "../../backups/series.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { Context } from "../context.ts";
 import { isOfSuccessor } from "../model/backups.ts";
@@ -84,9 +84,9 @@ export function lostSeries(ctx: Context): readonly SeriesContents[] {
 }
 
 /** Returns the ID of the database that the resource would take back, if a backup shows that a lost one had replaced it. */
-export function outdatedBy(ctx: Context, { backups: [newest] }: SeriesContents): string | undefined {
+export function outdatedBy(ctx: Context, { origin, backups: [newest] }: SeriesContents): string | undefined {
   const returning = requestedId(ctx.object) === undefined ? recoveryTarget(ctx) : undefined;
-  if (newest === undefined || returning === undefined) return undefined;
+  if (origin === "other" || newest === undefined || returning === undefined) return undefined;
   const { database } = newest;
   const isLater = isGone(ctx.view, database.id) &&
     isOfSuccessor(newest, returning);

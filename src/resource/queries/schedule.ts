@@ -86,6 +86,7 @@ function scheduleOf(ctx: Context): Scheduled[] {
     trialDueAt(ctx, facts, backups.settings),
     diskFullWaitEndsAt(ctx, facts, backups.settings),
   );
+  if (backups.limitProblem !== undefined) return [trial];
   // Whichever has waited longer goes first, so that neither keeps the other from ever running.
   return trial.at < backup.at ? [trial, backup] : [backup, trial];
 }

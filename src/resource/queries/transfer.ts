@@ -162,7 +162,9 @@ export function refusalOf(ctx: Context): string | undefined {
   if (!hasWaited && Math.abs(view.wallNow - Date.parse(request.time)) >= REQUEST_EXPIRY_MS) {
     return expiryMessage(ctx, request.time);
   }
-  const bucketProblem = request.kind === "Backup" ? view.backups?.problem : undefined;
+  const bucketProblem = request.kind === "Backup"
+    ? view.backups?.problem ?? view.backups?.limitProblem
+    : undefined;
   return obstacleTo(ctx, request.kind, request.providerId) ?? bucketProblem;
 }
 

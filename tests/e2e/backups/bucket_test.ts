@@ -33,6 +33,8 @@ async function open(...args: Parameters<typeof openBucket>): Promise<Bucket & Di
   return { ...bucket, [Symbol.dispose]: bucket.close };
 }
 
+const list = async (bucket: Bucket, folder: string) => (await bucket.list(folder, signal)).objects;
+
 async function assertFails(
   request: Promise<unknown>,
   kind: BucketError["kind"],
@@ -75,19 +77,20 @@ async function contract(t: Deno.TestContext, storage: Storage, work: { path: str
   };
 
   await t.step("documents are written, listed, replaced and deleted", async () => {
-    assertEquals(await bucket.list("", signal), []);
+    assertEquals(await list(bucket, ""), []);
     for (const key of ["a/x/one.age", "ab/two.age"]) await bucket.write(key, { n: 1 }, signal);
-    const [listed, ...others] = await bucket.list("a/", signal);
+    assertEquals((await bucket.folders(signal)).sort(), ["a", "ab"]);
+    const [listed, ...others] = await list(bucket, "a/");
     const bytes = (await storage.get("a/x/one.age")).length;
     assertEquals([listed!.key, listed!.bytes, others], ["a/x/one.age", bytes, []]);
     await bucket.write("a/x/one.age", { n: 2 }, signal);
-    assertNotEquals((await bucket.list("a/", signal))[0]!.version, listed!.version);
+    assertNotEquals((await list(bucket, "a/"))[0]!.version, listed!.version);
     assertEquals(await bucket.read("a/x/one.age", signal), { n: 2 });
     for (const key of ["a/x/one.age", "a/x/one.age", "ab/two.age"]) await bucket.delete(key, signal);
     await assertFails(bucket.read("a/x/one.age", signal), "absent");
     await assertFails(bucket.write("large.age", "x".repeat(4 * MIB), signal), "unreadable");
     await assertFails(bucket.write("late.age", 1, AbortSignal.abort()), "unavailable");
-    assertEquals(await bucket.list("", signal), []);
+    assertEquals(await list(bucket, ""), []);
   });
 
   await t.step("a rotation keeps older documents readable, and writes with the new key", async () => {
@@ -135,7 +138,7 @@ async function contract(t: Deno.TestContext, storage: Storage, work: { path: str
 
   await t.step("a stream that merely ends leaves no object", async () => {
     assertEquals((await runJob(upload("c", SEND))).phase, "Failed");
-    assertEquals(await bucket.list("c/", signal), []);
+    assertEquals(await list(bucket, "c/"), []);
     await bucket.abortUploads("c", signal);
     assertEquals(await storage.unfinished(), 0);
   });
@@ -156,7 +159,7 @@ Deno.test("a bucket in S3", async (t) => {
   await t.step("a writer's odd names and headers do not look like an outage", async () => {
     const key = "odd/a +%\u0001&.age";
     await s3.client.putObject({ Bucket, Key: `backups/${key}`, Body: "not gzip", ContentEncoding: "gzip" });
-    assertEquals((await bucket.list("odd/", signal)).map(({ key }) => key), [key]);
+    assertEquals((await list(bucket, "odd/")).map(({ key }) => key), [key]);
     await assertFails(bucket.read(key, signal), "unreadable");
   });
 
@@ -235,7 +238,7 @@ Deno.test("a bucket in a folder", async (t) => {
       using _ = await startJob(upload("c", `${SEND}; sleep 600`));
       await eventually("the upload begins", async () => await storage.unfinished() > 0, 180_000, 50);
     }
-    assertEquals(await bucket.list("c/", signal), []);
+    assertEquals(await list(bucket, "c/"), []);
     await bucket.abortUploads("c", signal);
     assertEquals(await storage.unfinished(), 0);
   });
@@ -280,7 +283,9 @@ Deno.test("a bucket verifies its server, reads every page, and ends a stalled re
   let expire = () => {};
   const clock = {
     ...systemClock,
-    setTimeout: (callback: () => void) => expire = callback,
+    // The short waits are those between attempts.
+    setTimeout: (callback: () => void, ms: number) =>
+      ms < 1_000 ? queueMicrotask(callback) : expire = callback,
     clearTimeout() {},
   };
   const bucket = await bucketOpener({ localJobs: true }, clock)("s3://bucket", {
@@ -290,7 +295,9 @@ Deno.test("a bucket verifies its server, reads every page, and ends a stalled re
   using _ = { [Symbol.dispose]: bucket.close };
   await assertFails(bucket.list("", signal), "unavailable", "s3:ListBucket");
 
+  let pages = 0;
   respond = ({ url }) => {
+    if (++pages === 2) return new Response("", { status: 503 });
     const token = new URL(url).searchParams.get("continuation-token");
     const end = token
       ? "<IsTruncated>false</IsTruncated>"
@@ -299,7 +306,8 @@ Deno.test("a bucket verifies its server, reads every page, and ends a stalled re
       `<ListBucketResult><Contents><Key>${token ?? "a"}</Key></Contents>${end}</ListBucketResult>`,
     );
   };
-  assertEquals((await bucket.list("", signal)).map(({ key }) => key), ["a", "b+="]);
+  assertEquals((await list(bucket, "")).map(({ key }) => key), ["a", "b+="]);
+  assertEquals(pages, 3, "only the page that failed is requested again");
 
   // One such object must not stop the backups and restores of a whole class.
   for (

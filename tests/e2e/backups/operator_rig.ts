@@ -9,7 +9,7 @@ import { processes } from "../../support/jobs.ts";
 import { App, startRig } from "../move/rig.ts";
 import { sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
-import { classReaches, until } from "../support/namespace.ts";
+import { classReaches, request, until } from "../support/namespace.ts";
 import { openBucket, startS3 } from "../support/s3.ts";
 
 export type World = Awaited<ReturnType<typeof startWorld>>;
@@ -20,6 +20,8 @@ export async function startWorld(stack: AsyncDisposableStack) {
   const [rig, bucket] = [await startRig(stack), await s3.newBucket()];
   const app = await App.create(rig);
   const { ns } = app;
+  const clusterId: string =
+    (await request(rig.kube, "GET", "/api/v1/namespaces/kube-system")).body.metadata.uid;
   const secretRef = { namespace: "default", name: "bucket" };
   let settings = { keep: "50d", verifyMaxSizeGb: 1, interval: "" };
   let hours = 1_000;
@@ -76,7 +78,7 @@ export async function startWorld(stack: AsyncDisposableStack) {
       (await app.query("TABLE orders", await app.secret(`${name}-connection`))).length,
     async series(): Promise<string> {
       const { metadata, status } = (await ns.get("db"))!;
-      return seriesOf(metadata, status!.providerId!);
+      return seriesOf(clusterId, metadata, status!.providerId!);
     },
     /** Returns the IDs in the status, oldest first. */
     listed: async () => (await ns.get("db"))!.status?.backups?.map(({ id }) => id) ?? [],

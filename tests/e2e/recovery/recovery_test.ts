@@ -196,7 +196,7 @@ Deno.test("a recovery", async (t) => {
     await ns.apply("shop", SHOP);
     await ns.apply("legacy", { ...legacy, providerId: "legacy" });
     assertStringIncludes(messageOf(await site.awaitsRecovery("shop"), "Ready"), "previousClusters");
-    const id = (await site.bucket.list(`${ns.name}/shop/`))[0]!.split("/").at(-2);
+    const id = (await site.bucket.list(`${FIRST_CLUSTER}/${ns.name}/shop/`))[0]!.split("/").at(-2);
     await site.refused(`restore shop --from=backup/${id} --version=18 --yes`);
     assertEquals(await leftovers(next), []);
 

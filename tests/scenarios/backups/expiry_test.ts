@@ -96,7 +96,7 @@ for (const [reader, read] of Object.entries(READERS)) {
 }
 
 backupTest("a sweep leaves a running backup and unknown objects alone", {}, async (rig) => {
-  rig.bucket.tamper("default/orders/notes.txt");
+  rig.bucket.tamper("cluster-1/default/orders/notes.txt");
   rig.jobs.fate = (kind) => ["succeeds", kind === "Trial" ? 0 : SWEEP];
   await rig.backedUp();
   assertEquals([rig.jobs.started, rig.bucket.having("notes.txt").length], [2, 1]);
@@ -143,7 +143,7 @@ async function deleteWith({ edit, world }: BackupRig, spec: Parameters<BackupRig
 
 function isNamedAsUnclaimed({ classes }: BackupRig): boolean {
   return JSON.stringify(classes.get("gold")!.status!.conditions).includes(
-    "s3://bucket/prefix/default/orders/",
+    "s3://bucket/prefix/cluster-1/default/orders/",
   );
 }
 
@@ -254,7 +254,8 @@ backupTest(
     const backup = await rig.backedUp();
     for (let n = 0; n < 2; n++) await ask({ kind: "Backup" });
     await rig.skip(2 * DAY);
-    for (let n = bucket.objects.size; n <= CROWDED_OBJECTS; n++) bucket.tamper(`${n}`);
+    for (let n = bucket.objects.size; n <= CROWDED_OBJECTS; n++) bucket.tamper(`cluster-1/${n}`);
+    rig.configure({ keep: "13d" });
     await world.reaches("orders", "BackedUp", "False/BucketUnavailable", SWEEP, 1_000);
     assertEquals([await ask({ kind: "Backup" }), await ask({ kind: "Restore", backup })], [
       "Refused",

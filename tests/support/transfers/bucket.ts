@@ -4,7 +4,13 @@
  *
  * @module
  */
-import { BucketError, type OpenBucket, type StreamTask } from "../../../src/backups/bucket.ts";
+import {
+  BucketError,
+  MAX_OBJECTS,
+  type ObjectList,
+  type OpenBucket,
+  type StreamTask,
+} from "../../../src/backups/bucket.ts";
 import { FILES } from "../../../src/backups/layout.ts";
 import type { DumpDigests } from "../../../src/backups/manifest.ts";
 import type { Clock } from "../../../src/util/clock.ts";
@@ -41,6 +47,9 @@ export class FakeBucket {
   fault: BucketFault | undefined;
   /** A request takes effect at once, so its response is this many milliseconds out of date. */
   latencyMs = 0;
+  /** Returns whether to fail one request, which has the form `verb key`. */
+  fails: (request: string) => boolean = () => false;
+  maxListed = MAX_OBJECTS;
   #versions = 0;
 
   constructor(private readonly clock: Clock) {}
@@ -50,14 +59,13 @@ export class FakeBucket {
     if (ageIdentity === undefined) return Promise.reject(new Error("The Secret has no ageIdentity."));
     const identities = ageIdentity.split(/\s+/);
     return Promise.resolve({
-      list: (folder, signal) =>
+      list: (folder, signal) => this.#request("list", folder, signal, () => this.#list(folder)),
+      folders: (signal) =>
         this.#request(
           "list",
-          folder,
+          "",
           signal,
-          () =>
-            [...this.objects].filter(([key]) => key.startsWith(folder))
-              .map(([key, { bytes, version }]) => ({ key, bytes, version })),
+          () => [...new Set(this.objects.keys().map((key) => key.split("/")[0]!))],
         ),
       read: (key, signal) => this.#request("read", key, signal, () => this.#read(key, identities)),
       write: (key, value, signal) =>
@@ -104,6 +112,12 @@ export class FakeBucket {
     return privileges && dump?.value;
   }
 
+  #list(folder: string): ObjectList {
+    const objects = [...this.objects].filter(([key]) => key.startsWith(folder))
+      .map(([key, { bytes, version }]) => ({ key, bytes, version })).sort((a, b) => a.key < b.key ? -1 : 1);
+    return { objects: objects.slice(0, this.maxListed), isComplete: objects.length <= this.maxListed };
+  }
+
   #put(path: string, value: unknown, [identity = ""]: readonly string[]): StoredObject {
     const text = JSON.stringify(value);
     const object = {
@@ -139,7 +153,7 @@ export class FakeBucket {
   ): Promise<T> {
     signal.throwIfAborted();
     this.requests.push(`${verb} ${key}`);
-    const [fault, isRefused] = [this.fault, this.#refuses(verb)];
+    const [fault, isRefused] = [this.fault, this.#refuses(verb) || this.fails(`${verb} ${key}`)];
     const failure = () => new BucketError("unavailable", `The bucket has the fault "${fault}".`);
     if (fault === "slow") await sleep(this.clock, 600_000, signal);
     if (isRefused) throw failure();

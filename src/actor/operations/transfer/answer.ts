@@ -123,8 +123,10 @@ export function acceptTransfer(run: OperationRun): Promise<void> {
     );
     const accepted = { ...first, attempt, failures: 0, time: timestamp(run.env.clock) };
     const taken = intent.kind === "Backup"
-      ? await run.env.backups.use(() =>
-        backupsOf(run.stores.context())?.find((each) => each.request === request)
+      ? await run.env.backups.use(
+        run.ctx.object,
+        run.signal,
+        () => backupsOf(run.stores.context())?.find((each) => each.request === request),
       )
       : undefined;
     if (taken !== undefined) {

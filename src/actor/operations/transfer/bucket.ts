@@ -6,8 +6,8 @@
 import { TAG } from "../../../api/constants.ts";
 import { recordedFirstId } from "../../../api/provider_id.ts";
 import type { OpenTransfer } from "../../../api/transfer.ts";
-import { type Catalog, hasFiles } from "../../../backups/catalog.ts";
-import { FILES, seriesOf } from "../../../backups/layout.ts";
+import type { Catalog } from "../../../backups/catalog.ts";
+import { FILES, seriesIn, seriesOf } from "../../../backups/layout.ts";
 import {
   type Backup,
   type BackupDescription,
@@ -16,6 +16,7 @@ import {
   type Manifest,
   type Trial,
 } from "../../../backups/manifest.ts";
+import { hasFiles, isTrusted } from "../../../backups/series.ts";
 import type { JobRequest, JobState } from "../../../kube/jobs_port.ts";
 import { type Prepared, WAS_EMPTY } from "../../../providers/provider.ts";
 import { oneLine } from "../../../resource/conditions/condition.ts";
@@ -29,15 +30,16 @@ import type { OperationRun } from "../../env.ts";
 type StreamerEnv = NonNullable<JobRequest["streamerEnv"]>;
 
 function folderOf({ ctx }: OperationRun, { target, backup }: OpenTransfer): string {
-  return `${seriesOf(ctx.object.metadata, recordedFirstId(ctx.object) ?? target)}/${backup}`;
+  const series = seriesOf(ctx.view.clusterId, ctx.object.metadata, recordedFirstId(ctx.object) ?? target);
+  return `${series}/${backup}`;
 }
 
 async function readDescription(
-  { bucket }: Catalog,
+  catalog: Catalog,
   folder: string,
   signal: AbortSignal,
 ): Promise<BackupDescription> {
-  const { data } = descriptionSchema.safeParse(await bucket.read(`${folder}/${FILES.description}`, signal));
+  const { data } = descriptionSchema.safeParse(await catalog.read(`${folder}/${FILES.description}`, signal));
   if (data !== undefined) return data;
   throw new OperationError("rejected", "The backup's description is invalid. Choose another restore point.");
 }
@@ -50,13 +52,13 @@ export interface OpenedBackup {
   readonly dataTime: string;
 }
 
-/** Reads what is beside a backup's dump. It reads the manifest again too, because the last list can be minutes old. */
+/** Reads what is beside a backup's dump. It reads the manifest again too, because the last list can be an hour old. */
 export function openBackup(
-  { env, signal }: OperationRun,
+  { env, ctx, signal }: OperationRun,
   { folder, digests, dataTime }: Backup,
 ): Promise<OpenedBackup> {
-  return env.backups.use(async (catalog) => {
-    await catalog.bucket.read(`${folder}/${FILES.manifest}`, signal);
+  return env.backups.use(ctx.object, signal, async (catalog) => {
+    await catalog.read(`${folder}/${FILES.manifest}`, signal);
     const { details } = await readDescription(catalog, folder, signal);
     const streamerEnv = catalog.bucket.streamerEnv({ direction: "download", folder, digests });
     return { description: details, streamerEnv, dataTime };
@@ -74,7 +76,7 @@ export function beginBackup(
   if (database?.id !== transfer.target || database.tags[TAG.uid] !== run.ctx.object.metadata.uid) {
     throw new OperationError("rejected", "The database is missing. See the resource's conditions.");
   }
-  const { id, engine, version, tags, transfers: { generation = 0, recreatedAt } = {} } = database;
+  const { id, engine, version, endpoint, tags, transfers: { generation = 0, recreatedAt } = {} } = database;
   // The resource would never find such a backup, and so would take one after another.
   const namespaceUid = tags[TAG.namespaceUid];
   if (namespaceUid !== (run.stores.resource.namespaceUid ?? namespaceUid)) {
@@ -84,13 +86,22 @@ export function beginBackup(
     );
   }
   const description: BackupDescription = {
-    database: { id, engine, version, tags, usedBytes, generation, ...(recreatedAt && { isRecreated: true }) },
+    database: {
+      id,
+      engine,
+      version,
+      endpoint,
+      tags,
+      usedBytes,
+      generation,
+      ...(recreatedAt && { isRecreated: true }),
+    },
     details,
     prerequisites,
     obstacle: obstacle && { ...obstacle, message: oneLine(obstacle.message) },
   };
   const folder = folderOf(run, transfer);
-  return run.env.backups.use(async (catalog) => {
+  return run.env.backups.use(run.ctx.object, run.signal, async (catalog) => {
     await catalog.write(`${folder}/${FILES.description}`, description, run.signal);
     return catalog.bucket.streamerEnv({ direction: "upload", folder, sourceBytes: usedBytes });
   });
@@ -105,11 +116,11 @@ export async function commitBackup(
   const { env, signal } = run;
   const { kind, request, time, dataTime = time } = transfer;
   const folder = folderOf(run, transfer);
-  await env.backups.use(async (catalog) => {
+  await env.backups.use(run.ctx.object, signal, async (catalog) => {
     if (backupsOf(run.stores.context())?.some((each) => each.folder === folder)) return;
     const digests = digestsSchema.safeParse(tryParseJson(job?.streamerResult ?? "")).data;
     if (job?.phase !== "Succeeded" || digests === undefined) throw lostResult();
-    const objects = await catalog.bucket.list(`${folder}/`, signal);
+    const { objects } = await catalog.bucket.list(`${folder}/`, signal);
     if (!hasFiles({ digests }, (name) => objects.find(({ key }) => key === `${folder}/${FILES[name]}`))) {
       throw new OperationError("rejected", "The bucket lacks a part of what the Job uploaded.");
     }
@@ -131,7 +142,7 @@ export async function commitBackup(
   if (kind === "Backup") env.backups.requestSweep(); // There may now be too many requested backups.
 }
 
-/** Writes what a trial's Job has found beside the backup. */
+/** Writes what a trial's Job has found. That goes into this cluster's folder, even for a previous cluster's backup. */
 export async function commitTrial(
   run: OperationRun,
   { source, trial: kind = "Schema" }: OpenTransfer,
@@ -145,12 +156,15 @@ export async function commitTrial(
     ...(job.phase === "Failed" &&
       { error: oneLine(sentence(withoutUnsafe(job.message ?? "The load failed"))) }),
   };
-  await env.backups.use(async (catalog) => {
+  await env.backups.use(run.ctx.object, signal, async (catalog) => {
+    const { metadata } = run.ctx.object;
+    await catalog.listName(metadata, "trusted", catalog.now(), signal);
+    await catalog.readSeries(catalog.named(metadata).filter(isTrusted), "all", signal);
     const backup = backupsOf(stores.context())?.find(({ id }) => id === source.backup);
     if (backup === undefined) {
       throw new OperationError("rejected", "The backup was removed or damaged meanwhile.");
     }
-    await catalog.write(`${backup.folder}/${FILES.trial}`, trial, signal);
+    await catalog.write(`${seriesIn(catalog.cluster, backup)}/${backup.id}/${FILES.trial}`, trial, signal);
   });
 }
 

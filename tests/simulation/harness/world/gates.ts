@@ -107,6 +107,7 @@ function gatedBucket(inner: Bucket, gate: Gate): Bucket {
   return {
     ...inner,
     list: (folder, signal) => gate.call(`bucket list ${folder}`, () => inner.list(folder, signal)),
+    folders: (signal) => gate.call("bucket folders", () => inner.folders(signal)),
     read: (key, signal) => gate.call(`bucket read ${key}`, () => inner.read(key, signal)),
     write: (key, value, signal) => gate.call(`bucket write ${key}`, () => inner.write(key, value, signal)),
     delete: (key, signal) => gate.call(`bucket delete ${key}`, () => inner.delete(key, signal)),

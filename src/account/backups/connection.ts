@@ -1,0 +1,279 @@
+/**
+ * The work on one open bucket. Each round tests it, lists it if that is due, surveys it, and removes what has expired.
+ *
+ * @module
+ */
+import { type BackupSettings, PATHS_SHOWN } from "../../api/backups.ts";
+import { type Bucket, BucketError } from "../../backups/bucket.ts";
+import { ANY_LIST, Catalog, type Depth } from "../../backups/catalog.ts";
+import type { Folder } from "../../backups/layout.ts";
+import { isTrusted, type SeriesContents } from "../../backups/series.ts";
+import { backoffMs } from "../../util/backoff.ts";
+import { LONG_AGO } from "../../util/clock.ts";
+import type { Random } from "../../util/random.ts";
+import { messageOf, sentence } from "../../util/text.ts";
+import { sleep } from "../../util/wait.ts";
+import { PollTrigger } from "../poll_trigger.ts";
+import { guardedBucket } from "./guarded_bucket.ts";
+import { type Lane, type ReadQueue, readQueues } from "./read_queue.ts";
+import { ResourceReader } from "./resource_reader.ts";
+import { type Survey, survey } from "./survey.ts";
+import { sweep, type SweepOptions } from "./sweep.ts";
+
+/** The object in the cluster's folder that tests the permissions. No namespace can have its name. */
+const PROBE = "_probe.age";
+/** A list of the whole bucket costs one request for every 1,000 objects. */
+const LIST_INTERVAL_MS = 3_600_000;
+const RETRY_BASE_MS = 2_000;
+const INFORMED_MS = { step: 500, limit: 10_000 } as const;
+
+/** Options for a {@linkcode BucketConnection}. */
+export interface ConnectionOptions extends SweepOptions {
+  readonly random: Random;
+  /** Throws if this process may change nothing. */
+  readonly fence: () => void;
+  /** Called when the class's report may have changed. */
+  readonly onChecked: () => void;
+  /** `listed` is whether every server has been read. */
+  readonly account: {
+    readonly periodMs: number;
+    readonly listed: boolean;
+    readonly blockedReason: string | undefined;
+  };
+}
+
+/** What a connection needs from its keeper. */
+interface Owner {
+  readonly settings: BackupSettings | undefined;
+  /** Runs `work`, and then wakes the resources for which it has changed something. */
+  announcing<T>(work: () => Promise<T>): Promise<T>;
+}
+
+/** What is known about one URL, with one version of its Secret and of `previousClusters`. */
+export class BucketConnection {
+  /** Set once the bucket is open. */
+  opened: { readonly catalog: Catalog; readonly reader: ResourceReader } | undefined;
+  /** Why no backup can be written. */
+  problem: string | undefined;
+  /** Whether the last round could not even read the bucket. */
+  isDown = false;
+  /** Why the folders of other clusters cannot be listed. */
+  othersProblem: string | undefined;
+  /** Why nothing can be removed. */
+  expiryProblem: string | undefined;
+  /** The number of objects in this cluster's folder. */
+  ownObjects = 0;
+  survey: Survey | undefined;
+  /** When the last list began that has been surveyed or has failed, in monotonic milliseconds. */
+  checkedAt: number = LONG_AGO;
+  readonly #trigger: PollTrigger;
+  readonly #queues: Record<Lane, ReadQueue>;
+  /** The lanes whose reads the last round lacked. */
+  readonly #awaited = new Set<Lane>();
+  /** When the whole bucket last became due for a list, in monotonic milliseconds and as `Catalog.now`. */
+  #due = { at: LONG_AGO, since: ANY_LIST };
+  #isTested = false;
+  #mayDelete = false;
+  #failures = 0;
+
+  constructor(
+    private readonly options: ConnectionOptions,
+    private readonly owner: Owner,
+    private readonly signal: AbortSignal,
+  ) {
+    this.#trigger = new PollTrigger(options.clock, 1_000);
+    this.#queues = readQueues({
+      ...options,
+      signal,
+      isPaused: () => this.isDown,
+      onFailure: (error) => {
+        this.#warn("Cannot read a database's backups", error);
+        this.requestRound();
+      },
+      onDrained: (lane) => {
+        if (this.#awaited.has(lane)) this.#trigger.request();
+        options.onChecked();
+      },
+    });
+  }
+
+  /** Whether documents that the class may report on are still to be read. */
+  get isReading(): boolean {
+    return this.checkedAt === LONG_AGO || this.#awaited.size > 0;
+  }
+
+  /** The trusted folders that have a manifest, but no usable backup. */
+  get unreadable(): Folder[] {
+    const series = this.opened?.catalog.all.filter(isTrusted) ?? [];
+    return series.flatMap(({ unreadable }) => unreadable).sort((a, b) => a.folder < b.folder ? -1 : 1);
+  }
+
+  /** Begins the next round soon, unless that is a retry. */
+  requestRound(): void {
+    if (this.#failures === 0) this.#trigger.request();
+  }
+
+  /** Begins a round soon that lists the whole bucket. */
+  requestList(): void {
+    this.#due = { ...this.#due, at: LONG_AGO };
+    this.#trigger.request();
+  }
+
+  /** Runs one round per poll interval, until the signal aborts. */
+  async run(open: () => Promise<Bucket>): Promise<void> {
+    const { clock, random, account, onChecked } = this.options;
+    while (!this.signal.aborted) {
+      this.#trigger.reset();
+      if (clock.monotonic() - this.#due.at >= LIST_INTERVAL_MS) {
+        this.#due = { at: clock.monotonic(), since: this.opened?.catalog.now() ?? ANY_LIST };
+      }
+      const { at, since } = this.#due;
+      const catalog = await this.owner.announcing(() => this.#check(open, since));
+      if (catalog !== undefined) await this.owner.announcing(() => this.#listOthers(catalog, since));
+      const isInformed = catalog !== undefined && await this.#becomesInformed();
+      this.#awaited.clear();
+      this.survey = this.#survey(isInformed ? catalog : undefined);
+      this.checkedAt = at;
+      onChecked();
+      if (catalog !== undefined && this.#isTested) {
+        await this.owner.announcing(() => this.#sweep(catalog, isInformed));
+      }
+
+      const hasFailed = (this.problem ?? this.othersProblem) !== undefined;
+      const retry = { baseMs: RETRY_BASE_MS, capMs: account.periodMs };
+      const delayMs = hasFailed ? backoffMs(retry, this.#failures, random) : account.periodMs;
+      this.#failures = hasFailed ? this.#failures + 1 : 0;
+      await this.#trigger.wait(delayMs, this.signal);
+    }
+    this.opened?.catalog.bucket.close();
+  }
+
+  /** Reports that the bucket does not work, until a round has tested it. */
+  fail(error: unknown): void {
+    const problem = sentence(messageOf(error));
+    this.#isTested = false;
+    if (this.problem === problem || this.signal.aborted) return;
+    this.problem = problem;
+    this.#warn("Cannot use the bucket for backups", error);
+    this.options.onChecked();
+    this.options.resources.resync("all");
+  }
+
+  /** Returns the catalog if the bucket can be read. That is enough to restore backups. */
+  async #check(open: () => Promise<Bucket>, since: number): Promise<Catalog | undefined> {
+    try {
+      const { catalog, reader } = this.opened ??= this.#wrap(await open());
+      reader.prune();
+      // The class advises removing these folders, so it must notice that soon.
+      for (const places of [this.unreadable, this.survey?.unclaimed ?? []]) {
+        for (const place of places.slice(0, PATHS_SHOWN)) catalog.markStale(place);
+      }
+      await catalog.listTrusted(since, this.signal);
+      this.ownObjects = catalog.countOwnObjects();
+      await this.#readProbe(catalog);
+      this.isDown = false;
+      for (const queue of Object.values(this.#queues)) queue.resume();
+      if (!this.#isTested) await this.#test(catalog).catch((error: unknown) => this.fail(error));
+      return catalog;
+    } catch (error) {
+      this.isDown = true;
+      this.fail(error);
+      return undefined;
+    }
+  }
+
+  #wrap(bucket: Bucket) {
+    const { clock, fence, scope, resources } = this.options;
+    const cluster = scope.clusterId();
+    const catalog = new Catalog(
+      guardedBucket(bucket, cluster, clock, fence),
+      cluster,
+      scope.recovery?.previousClusters ?? [],
+    );
+    return { catalog, reader: new ResourceReader(catalog, this.#queues, resources, this.signal) };
+  }
+
+  async #test(catalog: Catalog): Promise<void> {
+    await catalog.bucket.write(`${catalog.cluster}/${PROBE}`, {}, this.signal);
+    await this.#readProbe(catalog);
+    this.#isTested = true;
+    this.#mayDelete = false;
+    this.problem = undefined;
+  }
+
+  /** Any answer will do. The probe exists only briefly, and another class may be testing the same folder. */
+  async #readProbe({ bucket, cluster }: Catalog): Promise<void> {
+    await bucket.read(`${cluster}/${PROBE}`, this.signal).catch((error: unknown) => {
+      if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
+    });
+  }
+
+  async #listOthers(catalog: Catalog, since: number): Promise<void> {
+    try {
+      await catalog.listOthers(since, this.signal);
+      this.othersProblem = undefined;
+    } catch (error) {
+      this.othersProblem = sentence(messageOf(error));
+      this.#warn("Cannot list the backups of other clusters", error);
+    }
+  }
+
+  /** Without a catalog, it returns what was last known. */
+  #survey(catalog: Catalog | undefined): Survey {
+    const { settings } = this.owner;
+    if (catalog === undefined || settings === undefined) {
+      return { unrecovered: [], unclaimed: [], otherClusters: [], ...this.survey, complete: false };
+    }
+    return survey(
+      this.options,
+      catalog,
+      settings.url,
+      (series) => this.#require(catalog, series, "summary", "survey"),
+    );
+  }
+
+  async #sweep(catalog: Catalog, isInformed: boolean): Promise<void> {
+    const { settings } = this.owner;
+    try {
+      const require = (series: readonly SeriesContents[]) => this.#require(catalog, series, "all", "routine");
+      if (isInformed && settings !== undefined) {
+        await sweep(this.options, catalog, settings, require, this.signal);
+      }
+      if (!this.#mayDelete) await catalog.bucket.delete(`${catalog.cluster}/${PROBE}`, this.signal);
+      this.#mayDelete = true;
+      if (isInformed) this.expiryProblem = undefined;
+    } catch (error) {
+      this.expiryProblem = sentence(messageOf(error));
+      this.#warn("Cannot remove expired backups", error);
+    }
+    this.ownObjects = catalog.countOwnObjects();
+  }
+
+  /** Returns whether one database's series have been read. If not, it queues that, and another round follows. */
+  #require(catalog: Catalog, series: readonly SeriesContents[], depth: Depth, lane: Lane): boolean {
+    if (catalog.isRead(series, depth)) return true;
+    this.#awaited.add(lane);
+    this.#queues[lane].add(series[0]!.series, () => catalog.readSeries(series, depth, this.signal));
+    return false;
+  }
+
+  /** Waits briefly for the first lists, and for the watch events that have not reached their actors yet. */
+  async #becomesInformed(): Promise<boolean> {
+    const { resources, account, clock } = this.options;
+    for (
+      let waitedMs = 0;
+      waitedMs < INFORMED_MS.limit && !this.signal.aborted;
+      waitedMs += INFORMED_MS.step
+    ) {
+      if (resources.isSynced() && account.listed && account.blockedReason === undefined) return true;
+      await sleep(clock, INFORMED_MS.step, this.signal).catch(() => {}); // the loop checks the signal
+    }
+    return false;
+  }
+
+  #warn(message: string, error: unknown): void {
+    if (!this.signal.aborted) {
+      this.options.log.log("warn", message, { code: "BucketFailed", error: messageOf(error) });
+    }
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * Lists and reads what each resource needs of the bucket.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import { recordedFirstId } from "../../api/provider_id.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { ANY_LIST, type Catalog } from "../../backups/catalog.ts";
+import { databaseKeyOf } from "../../backups/layout.ts";
+import { isTrusted, isUnended, type SeriesContents } from "../../backups/series.ts";
+import { storedCondition } from "../../resource/conditions/condition.ts";
+import { isTerminating } from "../../resource/model/resource.ts";
+import { isUnanswered, openTransfer } from "../../resource/model/transfer.ts";
+import type { BackupsView } from "../../resource/view.ts";
+import { compact } from "../../util/checksum.ts";
+import { messageOf, sentence } from "../../util/text.ts";
+import type { AccountResources } from "../resources.ts";
+import type { Lane, ReadQueue } from "./read_queue.ts";
+
+/** A resource reports a read that has failed this many times in a row. */
+const REPORTED_FAILURES = 3;
+
+/** What one resource needs. `since` and `loadedSince` are results of {@linkcode Catalog.now}. */
+interface Need {
+  /** Whether it has no database and can get one. Another cluster may have written backups since the hourly list. */
+  readonly isNew: boolean;
+  /** Changes with each request to reconcile or for a transfer, which has the resource's name listed again. */
+  request: string;
+  since: number;
+  loadedSince: number;
+  failures: number;
+  problem?: string | undefined;
+}
+
+/** The resources' access to one listed catalog. */
+export class ResourceReader {
+  readonly #needs = new Map<string, Need>();
+
+  constructor(
+    private readonly catalog: Catalog,
+    private readonly queues: Record<Lane, ReadQueue>,
+    private readonly resources: Pick<AccountResources, "wake" | "isKnown" | "latest">,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  /** Returns a resource's series if they have been read. It queues what is missing, and wakes the resource after that. */
+  view(object: ExternalDatabase, isBucketDown: boolean): Pick<BackupsView, "series" | "unended"> | undefined {
+    const { uid } = object.metadata;
+    const need = this.#needOf(object);
+    const { all, earlier } = this.#seriesOf(object, need);
+    if (!this.#isLoaded(object, need, all)) {
+      this.queues[laneOf(object, need, all)].add(uid, () => this.#serve(uid), () => this.resources.wake(uid));
+    }
+    if (!this.catalog.isNameListed(object.metadata) || all.some(({ reading }) => reading === "unread")) {
+      return undefined;
+    }
+    if (need.isNew) {
+      // During an outage, the last list has to do. It lacks only what other clusters have written since.
+      const hasList = need.loadedSince !== ANY_LIST || (isBucketDown && this.catalog.isFullyListed);
+      if (!hasList || all.some(({ reading }) => reading === "outdated")) return undefined;
+    }
+    return { series: all.filter(isTrusted), unended: earlier.filter(isUnended) };
+  }
+
+  /** Returns why a resource's series cannot be read, if that has lasted. */
+  problemOf({ metadata }: ExternalDatabase): string | undefined {
+    return this.#needs.get(metadata.uid)?.problem;
+  }
+
+  /** Lists and reads what a resource lacks, without waiting for a turn. */
+  async load(object: ExternalDatabase, signal: AbortSignal): Promise<void> {
+    const need = this.#needOf(object);
+    while (!this.#isLoaded(object, need, this.#seriesOf(object, need).all)) {
+      const { since, isNew } = need;
+      await this.catalog.listName(object.metadata, isNew ? "all" : "trusted", since, signal);
+      await this.catalog.readSeries(this.#seriesOf(object, need).all, "all", signal);
+      Object.assign(need, { loadedSince: since, failures: 0, problem: undefined });
+    }
+  }
+
+  /** Forgets the resources that are gone. */
+  prune(): void {
+    for (const uid of this.#needs.keys()) if (!this.resources.isKnown(uid)) this.#needs.delete(uid);
+  }
+
+  #needOf({ metadata: { uid, annotations }, spec, status }: ExternalDatabase): Need {
+    const isNew = status?.providerId === undefined && !spec.paused;
+    const request = compact(`${annotations?.[ANNOTATION.reconcile]} ${annotations?.[ANNOTATION.transfer]}`);
+    let need = this.#needs.get(uid);
+    if (need?.isNew !== isNew) {
+      need = {
+        isNew,
+        request,
+        since: isNew ? this.catalog.now() : ANY_LIST,
+        loadedSince: ANY_LIST,
+        failures: 0,
+      };
+      this.#needs.set(uid, need);
+    }
+    if (need.request !== request) Object.assign(need, { request, since: this.catalog.now() });
+    return need;
+  }
+
+  /** `earlier` has the series of other databases with the resource's name. */
+  #seriesOf(object: ExternalDatabase, { isNew }: Need): Record<"all" | "earlier", SeriesContents[]> {
+    const firstId = recordedFirstId(object);
+    const own = firstId === undefined
+      ? []
+      : this.catalog.ofDatabase(databaseKeyOf(firstId)).filter(isTrusted);
+    const earlier = this.catalog.named(object.metadata).filter((each) =>
+      (isNew || isTrusted(each)) && !own.includes(each)
+    );
+    return { all: [...own, ...earlier], earlier };
+  }
+
+  #isLoaded({ metadata }: ExternalDatabase, need: Need, series: readonly SeriesContents[]): boolean {
+    return need.loadedSince === need.since && this.catalog.isNameListed(metadata) &&
+      series.every(({ reading }) => reading === "read");
+  }
+
+  async #serve(uid: string): Promise<void> {
+    const object = this.resources.latest(uid);
+    if (object === undefined) return;
+    const need = this.#needOf(object);
+    try {
+      await this.load(object, this.signal);
+    } catch (error) {
+      if (++need.failures >= REPORTED_FAILURES) need.problem = sentence(messageOf(error));
+      throw error;
+    }
+  }
+}
+
+function laneOf(object: ExternalDatabase, need: Need, series: readonly SeriesContents[]): Lane {
+  if (isUnanswered(object) || openTransfer(object) !== undefined || isTerminating(object)) return "urgent";
+  if (need.isNew) return series.some(isUnended) ? "waiting" : "urgent";
+  if (need.loadedSince !== need.since) return "urgent";
+  return storedCondition(object, "Ready")?.status === "True" ? "routine" : "waiting";
+}

@@ -1,0 +1,94 @@
+/**
+ * Finds what a class reports about its bucket: the databases that have only backups left, and other clusters' folders.
+ *
+ * @module
+ */
+import type { ClassBackupsStatus } from "../../api/backup_schema.ts";
+import { TAG } from "../../api/constants.ts";
+import { firstIdOf, recordedFirstId, serverOf } from "../../api/provider_id.ts";
+import { keyText } from "../../api/schema.ts";
+import type { Catalog } from "../../backups/catalog.ts";
+import { databaseKeyOf, FILES } from "../../backups/layout.ts";
+import { isTrusted, isUnended, lastBackupTime, type SeriesContents } from "../../backups/series.ts";
+import { rfc3339 } from "../../util/clock.ts";
+import { liveDatabases, type SweepOptions } from "./sweep.ts";
+
+/** What the bucket has beyond the backups of existing databases. */
+export interface Survey extends Pick<ClassBackupsStatus, "complete" | "unrecovered" | "otherClusters"> {
+  /** The series that never expire, and that no resource is waiting for. */
+  readonly unclaimed: readonly SeriesContents[];
+}
+
+/** Returns whether the summary of these series has been read. If not, it has that done. */
+type Require = (series: readonly SeriesContents[]) => boolean;
+
+/** Surveys a listed bucket. Every server must have been read. */
+export function survey(
+  { scope, inventory, resources }: SweepOptions,
+  catalog: Catalog,
+  url: string,
+  require: Require,
+): Survey {
+  const live = liveDatabases(inventory);
+  const recorded = new Set([...resources.all()].map((each) => databaseKeyOf(recordedFirstId(each) ?? "")));
+  const names = new Set([...resources.all()].map(({ metadata }) => keyText(metadata)));
+  const absent = catalog.all.filter((each) =>
+    isTrusted(each) && !live.has(each.databaseKey) && !recorded.has(each.databaseKey)
+  );
+  const unrecovered: Survey["unrecovered"] = [];
+  const unclaimed: SeriesContents[] = [];
+  let complete = true;
+  for (const series of Map.groupBy(absent.sort(byPath), ({ databaseKey }) => databaseKey).values()) {
+    if (!require(series)) {
+      complete = false;
+      continue;
+    }
+    const newest = newestOf(series);
+    if (!isUnended(newest) || !resources.isWatched(newest.namespace)) continue;
+    // Backups that cannot be read may be this class's.
+    const database = newest.backups[0]?.database;
+    if (database !== undefined && database.tags[TAG.className] !== scope.className) continue;
+    const withBackups = series.filter(({ lastBackupAt }) => lastBackupAt !== undefined);
+    const isDismissed = newest.dismissals.length > 0;
+    if (database !== undefined && (isDismissed || !names.has(keyText(newest)))) {
+      unclaimed.push(...withBackups);
+    }
+    if (isDismissed) continue;
+    unrecovered.push({
+      namespace: newest.namespace,
+      name: newest.name,
+      id: database === undefined ? newest.databaseKey : firstIdOf(database),
+      paths: withBackups.map((each) => `${url}/${each.series}/`),
+      lastBackupAt: rfc3339(lastBackupTime(newest)),
+    });
+  }
+  return { complete, unrecovered, unclaimed, otherClusters: otherClusters(catalog, require) };
+}
+
+function otherClusters(catalog: Catalog, require: Require): Survey["otherClusters"] {
+  const others = catalog.all.filter((each) =>
+    !isTrusted(each) && each.lastBackupAt !== undefined && !each.isRenamed
+  );
+  return [...Map.groupBy(others.sort(byPath), ({ cluster }) => cluster)].map(([id, series]) => {
+    const newest = newestOf(series);
+    const database = require([newest]) ? newest.backups[0]?.database : undefined;
+    const dumps = series.flatMap((each) => [...catalog.objectsOf(each).values()]).filter(({ key }) =>
+      key.endsWith(FILES.dump)
+    );
+    return {
+      id,
+      lastBackupAt: rfc3339(lastBackupTime(newest)),
+      databases: series.length,
+      bytes: dumps.reduce((sum, { bytes }) => sum + bytes, 0),
+      ...(database && { server: database.endpoint ?? serverOf(database.id) }),
+    };
+  });
+}
+
+function newestOf(series: readonly SeriesContents[]): SeriesContents {
+  return series.reduce((a, b) => lastBackupTime(b) > lastBackupTime(a) ? b : a);
+}
+
+function byPath(a: SeriesContents, b: SeriesContents): number {
+  return a.series < b.series ? -1 : 1;
+}

@@ -1,0 +1,146 @@
+/**
+ * Sorts a database's objects into backups, and decides which markers count for them. This module does no I/O.
+ *
+ * @module
+ */
+import { keyText } from "../api/schema.ts";
+import type { ListedObject } from "./bucket.ts";
+import { DISMISSAL, END_MARKER, FILES, type Folder, type Series, timeInBackupId } from "./layout.ts";
+import type { ListedSeries } from "./listing.ts";
+import {
+  type Backup,
+  type Dismissal,
+  type EndMarker,
+  type Manifest,
+  newestFirst,
+  type Trial,
+} from "./manifest.ts";
+
+/** Whose folder a series is in: this cluster's, that of one in `previousClusters`, or any other's. */
+export type Origin = "own" | "previous" | "other";
+
+/** What one cluster's folder has of one database under one resource name. */
+export interface SeriesContents extends Series {
+  readonly origin: Origin;
+  /** With `outdated`, a later list has shown documents that have not been read yet. */
+  readonly reading: "unread" | "outdated" | "read";
+  /** When the newest backup began, readable or not, in RFC 3339 format. The list alone tells this. */
+  readonly lastBackupAt: string | undefined;
+  /** Whether the database has a later backup under another name. */
+  readonly isRenamed: boolean;
+  /** Newest first. With the origin `other`, only the newest is known. */
+  readonly backups: readonly Backup[];
+  /** The folders whose manifest cannot be read, or whose files do not fit it. */
+  readonly unreadable: readonly Folder[];
+  /** The folders without a manifest. */
+  readonly incomplete: readonly Folder[];
+  /** Set if the database was purged, or was about to be. */
+  readonly ended: EndMarker | undefined;
+  /** Who does not need the database back. A later backup voids these. */
+  readonly dismissals: readonly Dismissal[];
+}
+
+/** Returns whether a series is this cluster's or a previous one's. Any other only keeps a new resource from starting empty. */
+export function isTrusted({ origin }: Pick<SeriesContents, "origin">): boolean {
+  return origin !== "other";
+}
+
+/** Returns whether a series has backups, readable or not, and its database should still exist under this name. */
+export function isUnended({ lastBackupAt, ended, isRenamed }: SeriesContents): boolean {
+  return lastBackupAt !== undefined && ended === undefined && !isRenamed;
+}
+
+/** Returns when the newest backup in these series began, in milliseconds since the epoch, or 0. */
+export function lastBackupTime(...series: Pick<SeriesContents, "lastBackupAt">[]): number {
+  return Math.max(0, ...series.map(({ lastBackupAt = "" }) => Date.parse(lastBackupAt) || 0));
+}
+
+/** Describes all the series of one database. */
+export function contentsOf(
+  listed: readonly ListedSeries[],
+  originOf: (cluster: string) => Origin,
+): SeriesContents[] {
+  const all = listed.map((series) => {
+    const id = newestFolder([...series.objects.values()])?.split("/").at(-1);
+    return { ...series, origin: originOf(series.place.cluster), lastBackupAt: id && timeInBackupId(id) };
+  });
+  const trusted = all.filter(isTrusted);
+  return all.map((series) => {
+    const { place, origin, lastBackupAt } = series;
+    const hasName = (each: ListedSeries) => keyText(each.place) === keyText(place);
+    const history = isTrusted(series) ? trusted : all.filter((each) => each.place.cluster === place.cluster);
+    // A cluster keeps what it records about another's backups at the same path in its own folder.
+    const recorders = trusted.filter(hasName);
+    const endedElsewhere = valuesOf<EndMarker>(recorders, END_MARKER)
+      .find(({ time }) => Date.parse(time) >= lastBackupTime(series));
+    return {
+      ...place,
+      ...sortFolders(series, isTrusted(series) ? recorders : [series]),
+      origin,
+      reading: readingOf(series),
+      lastBackupAt,
+      isRenamed: lastBackupTime(...history) > lastBackupTime(...history.filter(hasName)),
+      ended: valuesOf<EndMarker>([series], END_MARKER)[0] ?? endedElsewhere,
+      dismissals: valuesOf<Dismissal>(recorders, DISMISSAL)
+        .filter(({ time }) => Date.parse(time) >= lastBackupTime(...trusted)),
+    };
+  });
+}
+
+/** Returns those of a series' objects that tell whose it is and whether it has ended: its newest backup and its markers. */
+export function summaryOf<T extends ListedObject>(objects: readonly T[]): T[] {
+  const newest = newestFolder(objects);
+  const isMarker = (key: string) => key.endsWith(END_MARKER) || key.endsWith(DISMISSAL);
+  return objects.filter(({ key }) => isMarker(key) || (newest !== undefined && key.startsWith(newest)));
+}
+
+/** Returns whether a backup's folder has the files of its manifest, in their full size. */
+export function hasFiles(
+  { digests }: Pick<Manifest, "digests">,
+  file: (name: keyof typeof FILES) => ListedObject | undefined,
+): boolean {
+  return file("description") !== undefined && file("dump")?.bytes === digests.dump.bytes &&
+    file("privileges")?.bytes === digests.privileges.bytes;
+}
+
+function newestFolder(objects: readonly ListedObject[]): string | undefined {
+  const suffix = `/${FILES.manifest}`;
+  return objects.map(({ key }) => key).filter((key) => key.endsWith(suffix)).sort().at(-1)?.slice(
+    0,
+    -suffix.length,
+  );
+}
+
+function readingOf({ objects, wasRead }: ListedSeries): SeriesContents["reading"] {
+  if (!wasRead) return "unread";
+  return objects.values().some(({ isUnread }) => isUnread) ? "outdated" : "read";
+}
+
+/** Returns the valid documents that these series have at a relative path. */
+function valuesOf<T>(series: readonly ListedSeries[], path: string): T[] {
+  return series.flatMap(({ place, objects }) => objects.get(`${place.series}/${path}`)?.value as T ?? []);
+}
+
+function sortFolders({ place, objects }: ListedSeries, recorders: readonly ListedSeries[]) {
+  const ids = new Set(
+    objects.keys().flatMap((key) => key.slice(place.series.length + 1).split("/").slice(0, -1)),
+  );
+  const [backups, unreadable, incomplete]: [Backup[], Folder[], Folder[]] = [[], [], []];
+  for (const id of [...ids].sort()) {
+    const folder = { ...place, id, folder: `${place.series}/${id}` };
+    const file = (name: keyof typeof FILES) => objects.get(`${folder.folder}/${FILES[name]}`);
+    const entry = file("manifest");
+    const manifest = entry?.value as Manifest | undefined;
+    if (manifest !== undefined && hasFiles(manifest, file)) {
+      const trials = valuesOf<Trial>(recorders, `${id}/${FILES.trial}`);
+      const [trial] = trials.sort((a, b) => Date.parse(b.time) - Date.parse(a.time));
+      backups.push({ ...manifest, ...folder, trial });
+    } else if (entry === undefined) {
+      const isElsewhere = recorders.some((each) =>
+        each.objects.has(`${each.place.series}/${id}/${FILES.manifest}`)
+      );
+      if (!isElsewhere) incomplete.push(folder);
+    } else if (!entry.isUnread) unreadable.push(folder);
+  }
+  return { backups: backups.sort(newestFirst), unreadable, incomplete };
+}

@@ -1,0 +1,87 @@
+/**
+ * The parts of a class's status that describe its bucket. This module does no I/O.
+ *
+ * @module
+ */
+import type { BucketReport } from "../../account/backups/keeper.ts";
+import { type ClassBackupsStatus, MAX_OTHER_CLUSTERS, MAX_UNRECOVERED } from "../../api/backup_schema.ts";
+import { PATHS_SHOWN } from "../../api/backups.ts";
+import type { Condition } from "../../api/schema.ts";
+import { normalize } from "../../resource/conditions/condition.ts";
+
+type Verdict = Pick<Condition, "status" | "reason" | "message">;
+
+const PENDING: Verdict = {
+  status: "Unknown",
+  reason: "Pending",
+  message: "Waiting for the bucket to respond.",
+};
+
+/** Returns the value of `Ready` if the bucket keeps the class from creating databases. */
+export function blockedCreates({ createProblem, isListed }: BucketReport): Verdict | undefined {
+  if (createProblem === undefined) return isListed ? undefined : PENDING;
+  const effect = "No database is created until the bucket has been listed. Existing databases keep working.";
+  return { status: "False", reason: "BucketUnavailable", message: `${normalize(createProblem)} ${effect}` };
+}
+
+/** Returns the value of `BackupsReady`. */
+export function backupsReady(bucket: BucketReport): Verdict {
+  const { url, isListed, problem, expiryProblem, unreadable } = bucket;
+  const result = (status: Verdict["status"], reason: string, message: string) => ({
+    status,
+    reason,
+    message: message + unclaimedNote(bucket),
+  });
+  if (problem !== undefined) return result("False", "BucketUnavailable", normalize(problem));
+  if (!isListed) return PENDING;
+  if (unreadable.length > 0) {
+    return result(
+      "False",
+      "UnreadableBackups",
+      `The backups in ${somePaths(unreadable)} are damaged or archived, or have another key, ` +
+        "so they are neither used nor expired. " +
+        "Add their key to ageIdentity, after the current one. If nobody needs them, remove their folders.",
+    );
+  }
+  if (expiryProblem === undefined) return result("True", "Available", `Backups are stored in ${url}.`);
+  return result(
+    "False",
+    "ExpiryFailed",
+    `Backups go on, but none can be removed. ${normalize(expiryProblem)}`,
+  );
+}
+
+/** Returns whether the stored `BackupsReady` may rest on more than this process has read so far. */
+export function knowsLess(bucket: BucketReport, stored: Verdict): boolean {
+  const { status } = backupsReady(bucket);
+  if (status !== "True") return status === "Unknown";
+  return bucket.isReading && ["Available", "UnreadableBackups"].includes(stored.reason);
+}
+
+/** Returns `status.backups`, once the bucket has responded or failed. */
+export function backupsStatusOf({ survey }: BucketReport): ClassBackupsStatus | undefined {
+  return survey && {
+    complete: survey.complete,
+    unrecoveredCount: survey.unrecovered.length,
+    unrecovered: survey.unrecovered.slice(0, MAX_UNRECOVERED),
+    otherClusters: survey.otherClusters.toSorted((a, b) => b.lastBackupAt.localeCompare(a.lastBackupAt))
+      .slice(0, MAX_OTHER_CLUSTERS),
+  };
+}
+
+function somePaths(paths: readonly string[]): string {
+  const more = paths.length > PATHS_SHOWN ? ` and ${paths.length - PATHS_SHOWN} more` : "";
+  return paths.slice(0, PATHS_SHOWN).join(", ") + more;
+}
+
+function unclaimedNote({ url, survey }: BucketReport): string {
+  const unclaimed = survey?.unclaimed.map(({ series }) => series) ?? [];
+  if (unclaimed.length === 0) return "";
+  const path = `${url}/${unclaimed[0]}/`;
+  const command = url.startsWith("s3:")
+    ? `aws s3 rm --recursive ${path}`
+    : `rm -r '${path.slice("file://".length)}'`;
+  return ` The backups in ${somePaths(unclaimed)} never expire, ` +
+    "because their database was not purged and is on no listed server. " +
+    `They may be its last data. If nobody needs them, remove each folder, as in "${command}".`;
+}
