@@ -22,8 +22,10 @@ import { inWorld, type World } from "../../support/world.ts";
 
 type Settings = Partial<NonNullable<ClassSpec["backups"]>>;
 
-/** A little more than the poll interval, in which the bucket is listed and swept once. */
+/** A little more than the poll interval, in which the bucket is swept once. */
 export const SWEEP = 6 * MINUTE;
+/** The time in which the whole bucket is listed and swept, so that the operator sees what others have changed. */
+export const LIST = HOUR + 2 * SWEEP;
 export const DAY = 24 * HOUR;
 
 /** Starts an operator whose class "gold" has these servers, and backups. Names default to `orders`. */

@@ -11,7 +11,7 @@ import { MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
-import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 const LATEST = "--from=backup/latest";
 const results = (rig: BackupRig) =>
@@ -47,7 +47,7 @@ backupTest("the commands point out a failed trial and an earlier database", {}, 
     error: "A function is missing.",
   };
   rig.bucket.tamper(rig.fileOf(await rig.backedUp(), "trial"), { value });
-  await world.run(SWEEP);
+  await world.run(LIST);
   assertMatch(await runPlugin(world, status, "orders"), /TrialFailed.*\nbackup\/\S+ +Backup +\d.* failed$/s);
   await world.delete("orders");
   rig.create("orders", { ifExists: "Create", backupPolicy: "None" });

@@ -8,7 +8,7 @@ import { CROWDED_OBJECTS } from "../../../src/backups/bucket.ts";
 import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
-import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 backupTest(
   "backups expire after keep, except the newest and the newest verified one",
@@ -196,6 +196,7 @@ backupTest(
     assertEquals(isNamedAsUnclaimed(rig), false);
     await world.delete("orders", HOUR, 1_000);
     bucket.tamper(rig.fileOf(backup, "dump").split(backup)[0] + END_MARKER);
+    await world.run(LIST);
     await rig.skip(15 * DAY);
     assertEquals([rig.stored().length, isNamedAsUnclaimed(rig)], [2, true]);
   },

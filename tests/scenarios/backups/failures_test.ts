@@ -150,7 +150,7 @@ backupTest("a bucket that denies deletes still gets backups", {}, async (rig) =>
   assertEquals([rig.backupsReady(), rig.listed().length], ["True/Available", 1]);
 });
 
-backupTest("a class without its bucket's Secret says so, and stays Ready", {}, async (rig) => {
+backupTest("a class without its bucket's Secret says so, and is not Ready", {}, async (rig) => {
   const { world, classes } = rig;
   classes.deleteSecret(OWN_NAMESPACE, "bucket");
   rig.create();
@@ -160,7 +160,7 @@ backupTest("a class without its bucket's Secret says so, and stays Ready", {}, a
   await world.run(MINUTE);
   assertEquals([rig.backupsReady(), classes.condition("gold", "Ready")], [
     "False/BucketUnavailable",
-    "True/Available",
+    "False/BucketUnavailable",
   ]);
   rig.setKeys("first");
   await world.reaches("orders", "BackedUp", "True/BackedUp", 10_000);

@@ -44,7 +44,7 @@ backupTest("backups and trials follow their intervals, although the actor hibern
 });
 
 backupTest(
-  "an idle class only lists its bucket, and a restart or a lost status starts no backup",
+  "an idle class lists its bucket hourly, and a restart or a lost status starts no backup",
   {},
   async (rig) => {
     const { world, bucket, jobs, classes } = rig;
@@ -54,13 +54,20 @@ backupTest(
       bucket.requests.splice(0).filter((each) => !each.includes("_probe")).map((each) => each.split(" ")[0]);
     verbs();
     await assertQuiet(world, 3 * POLL_INTERVAL);
-    assertEquals(bucket.requests.splice(0), ["list ", "list ", "list "]);
+    assertEquals(verbs(), []);
+    await assertQuiet(world, 2 * HOUR);
+    assertEquals(bucket.requests.splice(0).filter((each) => each.startsWith("list")), [
+      "list cluster-1/",
+      "list ",
+      "list cluster-1/",
+      "list ",
+    ]);
 
     const writes = classes.writes.length;
     bucket.latencyMs = 3_000;
     rig.process.restart();
     await assertQuiet(world, MINUTE);
-    assertEquals([verbs(), classes.writes.length], [["list", "read", "read"], writes]);
+    assertEquals([verbs().sort(), classes.writes.length], [["list", "list", "read", "read"], writes]);
 
     world.cluster.setStatus("default", "orders", {});
     await world.run(SWEEP);

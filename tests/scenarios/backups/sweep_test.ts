@@ -8,7 +8,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
 import { MINUTE } from "../../support/fleet.ts";
-import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 /** Writes a valid end marker for a backup's database, with these changes to its tags. */
 function markEnded({ bucket, fileOf }: BackupRig, backup: string, change = {}): void {
@@ -34,6 +34,7 @@ for (const [owner, tag] of Object.entries({ class: TAG.className, cluster: TAG.c
       const backup = await rig.backedUp();
       rig.transfers.servers.of("a")!.lose();
       markEnded(rig, backup, { [tag]: "another" });
+      await rig.world.run(LIST);
       await rig.skip(15 * DAY);
       assertEquals(rig.stored(), [backup]);
     },
@@ -54,7 +55,7 @@ backupTest(
     value.database.tags[TAG.className] = "another";
     bucket.tamper(key, { value });
     bucket.objects.delete(`${bucket.having(END_MARKER)[0]}/${END_MARKER}`);
-    await world.run(SWEEP);
+    await world.run(LIST);
     assertEquals(isNamedAsUnclaimed(rig), false);
   },
 );
@@ -63,7 +64,7 @@ backupTest("a locked database keeps the end marker of a purge that has begun", {
   const backup = await rig.backedUp();
   await rig.world.delete("orders");
   markEnded(rig, backup);
-  await rig.world.run(SWEEP);
+  await rig.world.run(LIST);
   assertEquals([rig.bucket.having(END_MARKER).length, rig.backupsReady()], [1, "True/Available"]);
 });
 
@@ -72,7 +73,7 @@ backupTest("a database whose resource is being deleted keeps its end marker", {}
   rig.edit({ paused: true });
   rig.world.cluster.delete("default", "orders");
   markEnded(rig, backup);
-  await rig.world.run(SWEEP);
+  await rig.world.run(LIST);
   assertEquals(rig.world.database(rig.status().providerId)?.state, "Available");
   assertEquals(rig.bucket.having(END_MARKER).length, 1);
 });
@@ -83,7 +84,7 @@ backupTest("a database that is locked although it has a resource keeps its end m
   rig.world.cloud.edit(rig.status().providerId!, { state: "Locked" });
   await rig.world.run(SWEEP);
   markEnded(rig, backup);
-  await rig.world.run(SWEEP);
+  await rig.world.run(LIST);
   assertEquals(rig.bucket.having(END_MARKER).length, 1);
 });
 
@@ -95,7 +96,7 @@ backupTest("a sweep leaves the unfinished backup of another class's database", {
   world.cloud.edit(id, { tags: { ...world.database(id)!.tags, [TAG.className]: "another" } });
   await world.run(SWEEP);
   bucket.objects.delete(rig.fileOf(backup, "manifest"));
-  await world.run(SWEEP);
+  await world.run(LIST);
   assertEquals(bucket.having(FILES.dump).length, 1);
 });
 
