@@ -27,6 +27,7 @@ const EMPTY_BACKUPS = "tests/scenarios/backups/empty_test.ts";
 const TRIALS = "tests/scenarios/backups/trials_test.ts";
 const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
 const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
+const RECOVER = "tests/scenarios/recovery/recover_command_test.ts";
 const LOST_CLUSTER = "tests/scenarios/recovery/lost_cluster_test.ts";
 const SAME_SERVER = "tests/e2e/recovery/same_server_test.ts";
 const POINTS = "tests/scenarios/copies/restore_points_test.ts";
@@ -826,10 +827,40 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["!backup?.empty", "true"],
     test: [LOST_SERVER, "none has data"],
   },
-  "a recovery guesses that an empty backup was a mistake": {
-    file: "src/resource/queries/restore_points.ts",
-    edit: ["points[0]?.backup?.empty", "false"],
-    test: [LOST_SERVER, "older one is not"],
+  "recover takes an empty backup although an older one has data": {
+    file: "src/resource/queries/recovery_point.ts",
+    edit: ["backup.empty && all.some(isBackupWithData)", "false"],
+    test: [RECOVER, "backup is empty"],
+  },
+  "recover passes over an unreadable backup": {
+    file: "src/resource/queries/recovery_point.ts",
+    edit: ["unreadable !== undefined", "false"],
+    test: [RECOVER, "is unreadable"],
+  },
+  "recover takes the backup of a database that was created again": {
+    file: "src/resource/queries/recovery_point.ts",
+    edit: ["manifest?.database.isRecreated", "false"],
+    test: [RECOVER, "created again"],
+  },
+  "recover takes old data while the backups are unknown": {
+    file: "src/resource/queries/recovery_point.ts",
+    edit: ["mayHaveBackups &&", "false &&"],
+    test: [RECOVER, "out of sight"],
+  },
+  "recover relies on the last poll": {
+    file: "src/plugin/commands/recover.ts",
+    edit: ["refreshClass(invocation)", "invocation.kubectl.databaseClass(invocation.name)"],
+    test: [RECOVER, "just crashed"],
+  },
+  "the unopened target of a recovery passes for the lost database": {
+    file: "src/resource/model/database.ts",
+    edit: ["copy?.move?.from === id", "false"],
+    test: [RECOVER, "survives polls"],
+  },
+  "a recovery loses the grants of a missing role": {
+    file: "src/providers/postgres/recovery/roles.ts",
+    edit: ["!waived.includes(name)", "false"],
+    test: ["tests/e2e/recovery/choices_test.ts", "bad day"],
   },
   "the newest verified backup expires (backup-last)": {
     file: "src/resource/model/backups.ts",
@@ -898,7 +929,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "an ObserveOnly resource is lost with its server": {
     file: "src/resource/queries/loss.ts",
-    edit: ["!isObserveOnly(object) && !internal", "!internal"],
+    edit: ["=== true && !isObserveOnly(object) &&", "=== true &&"],
     test: ["tests/scenarios/recovery/awaiting_recovery_test.ts", "ObserveOnly"],
   },
   "another cluster's backups expire": {

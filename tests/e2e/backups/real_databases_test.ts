@@ -108,6 +108,8 @@ Deno.test("backups of real databases", async (t) => {
     await sql(rig.to, "DROP EXTENSION earthdistance, cube", { database: spec.parameters.template });
     await rig.configure(undefined, spec, [rig.to]);
     await ns.reaches("other", "Ready", "False/AwaitingRecovery");
+    const { status } = await ns.waitFor("db", ({ status }) => status?.recoveryProblem !== undefined);
+    assertMatch(status!.recoveryProblem!, /only an administrator/);
     const recover = "restore other --from backup/latest --version=18 --yes";
     const { code, stderr } = await app.shell(`kubectl edb ${recover}`);
     assertEquals(code, 1);
