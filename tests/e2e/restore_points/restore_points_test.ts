@@ -192,9 +192,6 @@ const MORE_STORIES: Record<string, Story> = {
     await endWindow(rig.from, old);
     await classWarns(rig, "PurgeBlocked", old);
     const message = await unreadyBecause(app, "ExternalMissing");
-    await assertRejects(() => follow(app, message), Error, "spec.onMissing");
-    await app.ns.apply("db", { ...app.spec, onMissing: "Recreate" });
-    await app.ns.ready("db");
     await follow(app, message);
     await assertRestored(app, rig.from);
   },

@@ -56,6 +56,7 @@ export async function setUp(world: World) {
     return { ...inner, name: String(name), info };
   };
   const deps = {
+    provider: undefined,
     classes: { port: classes, ownNamespace: OWN_NAMESPACE, openBucket: noBuckets, createProvider },
   };
   const start = (crashPoint?: CrashPoint, runner: Pick<OperatorDeps, "jobs"> = { jobs }) =>
