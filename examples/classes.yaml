@@ -1,5 +1,5 @@
 # Two more classes for the PostgreSQL server of docs/tasks/administrator/set-up-server.md, which creates the Secret postgres-servers.
-# Small databases that are purged an hour after their resources are deleted.
+# Small databases that are dropped with their resources, so that the next preview with the same name starts empty.
 apiVersion: crd.my.domain/v1
 kind: ExternalDatabaseClass
 metadata:
@@ -13,7 +13,7 @@ spec:
   allowed:
     sizeGb: { max: 5 }
   defaults:
-    recoveryWindow: 1h
+    recoveryWindow: 0s
 ---
 # Databases that outlive their resources, only for namespaces with the label environment=production.
 apiVersion: crd.my.domain/v1

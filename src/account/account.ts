@@ -197,12 +197,17 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
 
   /**
    * Whether all databases have been listed since the account ID or the provider instance last changed. A database
-   * server that was never read may hold the database of an earlier resource, to which `spec.ifExists` applies.
+   * server that was never read may hold the database of an earlier resource.
    */
   get listed(): boolean {
     return Number.isFinite(this.#listedAt) &&
       this.#listedAt >= Math.max(this.identity.changedAt, this.identity.replacedAt) &&
       this.#tracker.allRead;
+  }
+
+  /** Whether the last attempt to list the databases failed, at least on one server. */
+  get cannotList(): boolean {
+    return this.#listError !== undefined;
   }
 
   /** Whether the account has listed its databases or failed once. Until then, no class creates a database. */
@@ -334,7 +339,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
 
   store(list: ListResult): void {
     const { all, allUnreadable, sentAt, outage } = list;
-    const wasBlocked = !this.listed && this.#listError !== undefined;
+    const wasBlocked = !this.listed && (this.cannotList || outage !== undefined);
     this.#listError = outage === undefined ? undefined : new ProviderError("retryable", outage);
     this.#listedAt = sentAt;
     const asOf = sentAt - (this.identity.info?.readLagSeconds ?? 0) * 1_000;

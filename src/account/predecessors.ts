@@ -7,7 +7,7 @@ import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Database, isLeftBehind, isSameDatabase, serverOf } from "../providers/provider.ts";
 import { isReleased, isSuperseded } from "../resource/model/database.ts";
-import { isNamesake } from "../resource/model/predecessors.ts";
+import { hasSameName } from "../resource/model/predecessors.ts";
 import { specOf } from "../resource/model/spec.ts";
 import { secretNames } from "../resource/model/users.ts";
 import type { Predecessor } from "../resource/view.ts";
@@ -70,7 +70,7 @@ function candidatesIn(
     if (isSuperseded({ tags }) && !isRequested) return false;
     // A replica inherits the tag with the Secret names, but no Secret leads to it.
     const recordedId = resourceOf(tags[TAG.uid]!)?.status?.providerId;
-    return isNamesake(object, { tags }) || recordedId === undefined || recordedId === id;
+    return hasSameName(object, { tags }) || recordedId === undefined || recordedId === id;
   });
 }
 

@@ -7,10 +7,11 @@ import type { ClassRecovery } from "../api/class_schema.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
+import { expectsDataOf } from "../resource/model/choice.ts";
 import { isSuperseded } from "../resource/model/database.ts";
-import { expectsDataOf } from "../resource/model/predecessors.ts";
 import { keepsOldDatabase } from "../resource/model/replaced.ts";
 import { hasFinalizer, isTerminating } from "../resource/model/resource.ts";
+import { isNamed } from "../resource/model/skips.ts";
 import { specOf } from "../resource/model/spec.ts";
 import type { Tenant } from "../resource/model/tenancy.ts";
 import { openTransfer } from "../resource/model/transfer.ts";
@@ -44,7 +45,7 @@ export function dependsOn(object: ExternalDatabase, purge: DuePurge): boolean {
   if (spec.providerId === id) return true;
   if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);
   const wantsName = status.providerId === undefined && databaseName !== undefined &&
-    spec.databaseName === databaseName;
+    spec.databaseName === databaseName && !isNamed(object, purge.database);
   return wantsName || (!isSuperseded(purge.database) && expectsData(object, purge));
 }
 

@@ -21,7 +21,7 @@ import { eachItem, mapList, text, withRules } from "./rules.ts";
 import { conditionSchema, type ObjectMeta, specSchema } from "./schema.ts";
 import { tagsSchema } from "./tags.ts";
 
-const { deletionPolicy, driftPolicy, ifExists, onMissing, pollInterval } = specSchema.shape;
+const { deletionPolicy, driftPolicy, onMissing, pollInterval } = specSchema.shape;
 
 const labelSelectorSchema = z.object({
   matchLabels: z.record(z.string(), z.string().max(63)).meta({ maxProperties: 64 }).optional().describe(
@@ -149,7 +149,6 @@ const classSpecSchema = z.object({
     recoveryWindow: durationSchema.optional().describe(
       "Default recoveryWindow, for the postgres and mysql providers. Default: 7d.",
     ),
-    ifExists: ifExists.describe("Default ifExists policy."),
     pollInterval: pollInterval.describe(
       "How often to poll the databases of this class, from 10s to 24h. Default: the operator's --poll-interval flag.",
     ),

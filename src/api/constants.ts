@@ -40,6 +40,8 @@ export const ANNOTATION = {
    * a deletion even if many databases are missing at once, which normally makes it wait.
    */
   confirmAbsence: "db.my.domain/confirm-absence",
+  /** Lists the IDs of the earlier databases that the resource does without. See `skip_request.ts`. */
+  skipDatabase: "db.my.domain/skip-database",
   /** Any new value rotates the password in the connection Secret. */
   rotatePassword: "db.my.domain/rotate-password",
   /** A request to restore or move the database, which works at most once. See `transfer_request.ts`. */
@@ -123,7 +125,7 @@ export const TAG = {
   provisioned: "db.my.domain/provisioned",
   /** The policies and Secret names of the database's resource, for a resource that returns. */
   policies: "db.my.domain/policies",
-  /** Lists checksums of the UIDs of the earlier resources whose databases were skipped in favor of this one. */
+  /** Lists checksums of the earlier databases that were skipped in favor of this one. */
   skipped: "db.my.domain/skipped",
   /** ID of the plugin's request that made this copy. */
   copyRequest: "db.my.domain/copy-request",

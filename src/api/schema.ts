@@ -134,10 +134,6 @@ export const specSchema = z.object({
     .describe(
       "What to do when the database is deleted outside the operator. Recreate: create a new database, empty or from restoreFrom. Report: only report the loss. Default: Report if the database was adopted or restoreFrom is set. Otherwise, the class default. If the class has none, the default is Report on the postgres, mysql and aws-rds providers and Recreate elsewhere.",
     ),
-  ifExists: z.enum(["Report", "Adopt", "Create"]).optional()
-    .describe(
-      "What to do when an earlier resource with the same namespace and name left a database. Report: take that database back if it is the only one, belongs to the same tenant and fits the spec. If not, report DatabaseExists and create nothing. Adopt: like Report, but if the database cannot simply be taken back, try to adopt it, which can need a grant in the class. Create: leave that database alone and create a new one. If the earlier resource belonged to the same tenant and had Create too, its database is taken back, so applying an unchanged manifest again still undoes a deletion. Default: the class default, else Report.",
-    ),
   pollInterval: text(32, POLL_INTERVAL).optional()
     .describe(
       "The longest time between two checks for drift, from 10s to 24h. All databases of a class are also checked at the class's interval, so a longer value does not delay repairs; use driftPolicy to stop them. Ready becomes Unknown after three of these intervals without a successful check. Default: the class default, else the operator's --poll-interval flag.",
@@ -285,10 +281,10 @@ const internalStatusSchema = z.object({
     "Last handled value of the db.my.domain/confirm-absence annotation.",
   ),
   ignoresPredecessors: z.boolean().optional().describe(
-    "Set if the resource got an existing database, or named its database in spec.providerId. The databases of earlier resources are then neither reported nor kept for it.",
+    "Set if the resource started with an existing database. The databases of earlier resources are then neither reported nor kept for it.",
   ),
-  hadCreate: z.boolean().optional().describe(
-    "Set if ifExists has been Create since the resource got its database. If you remove ifExists later, the resource still does not report the databases that it skipped.",
+  skipped: z.string().max(256).optional().describe(
+    "Checksums of the earlier databases that the resource has skipped. They stay skipped after the annotation db.my.domain/skip-database is removed.",
   ),
   rememberedPolicies: z.object({
     deletionPolicy: z.enum(["Snapshot", "Retain"]).optional().describe(
@@ -488,7 +484,7 @@ export interface ExternalDatabase {
       readonly defaults?:
         | Pick<
           ExternalDatabaseSpec,
-          "deletionPolicy" | "driftPolicy" | "onMissing" | "ifExists" | "recoveryWindow"
+          "deletionPolicy" | "driftPolicy" | "onMissing" | "recoveryWindow"
         >
         | undefined;
     }

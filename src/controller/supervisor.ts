@@ -7,6 +7,7 @@
 import { LRUCache } from "lru-cache";
 import type { Cluster } from "../kube/port.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
+import { hasUnsettledData } from "../resource/queries/skips.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
@@ -33,7 +34,6 @@ import { isNotFound } from "../statechart/guards/drift.ts";
 import { userConfirmedAbsence } from "../resource/model/resource.ts";
 import { isObserveOnly } from "../resource/model/spec.ts";
 import { isDeleteRequested, presentDatabase } from "../resource/queries/observation.ts";
-import { latePredecessors } from "../resource/queries/recovery.ts";
 import type { SecretEvent } from "../resource/stores/secret_store.ts";
 import type { SecretOwner } from "./secret_informer.ts";
 import { isBlockedByOthers } from "../resource/queries/deadlines.ts";
@@ -190,11 +190,12 @@ export class Supervisor {
     this.onAccountChanged(account);
     // The list may show the earlier database of a resource in any class.
     for (const runner of this.#runners.values()) {
-      if (
-        runner.report?.synced.status !== "True" ||
-        account.inventory.namesakes(runner.object.metadata).length === 0
-      ) continue;
-      if (latePredecessors(runner.context()).length > 0) runner.resync();
+      const { object, report } = runner;
+      const hasEarlier = account.inventory.namesakes(object.metadata).length > 0 ||
+        (object.status?.className === account.name && account.backups.view(object)?.unended?.length);
+      if (hasEarlier && report?.synced.status === "True" && hasUnsettledData(runner.context())) {
+        runner.resync();
+      }
     }
     this.#logins.start(account, runners);
   }

@@ -12,6 +12,7 @@ import type {
   ClassSpec,
   HeldDatabase,
 } from "../api/class_schema.ts";
+import { serverOf } from "../api/provider_id.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { SeriesContents } from "../backups/series.ts";
 import type { Database, ProviderInfo, ServerStatus } from "../providers/provider.ts";
@@ -141,6 +142,8 @@ export interface View {
    * this class's databases have been listed, and while `awaitedClass` is set.
    */
   readonly predecessors: readonly Predecessor[] | undefined;
+  /** Set instead of `predecessors` if this class has failed to list some databases. It has those that are known. */
+  readonly partialPredecessors?: readonly Predecessor[] | undefined;
   /** The databases that moves have left behind, as last seen, if they are this resource's restore points. */
   readonly leftBehind?: readonly Database[] | undefined;
   /** Returns the resources of this one's namespace. It visits all resources, so call it only when data is missing. */
@@ -218,4 +221,10 @@ export function supportsRecovery({ provider }: View): boolean {
 /** Returns the time after which no request of an earlier leader can take effect. */
 export function inheritedEffectsEndAt(view: View): number {
   return view.leaderSince + (view.cleanHandover ? 0 : view.provider?.effectBoundMs ?? 0);
+}
+
+/** Returns whether the server of the database with this ID is gone: it is not listed, and no silent server may be it. */
+export function isGone({ servers }: Pick<View, "servers">, id: string | undefined): boolean {
+  if (id === undefined || servers === undefined) return false;
+  return servers.every(({ identity, spare }) => identity === undefined ? spare : identity !== serverOf(id));
 }

@@ -36,6 +36,7 @@ export const OPERATIONS = [
   "confirm",
   "modify",
   "recordPolicies",
+  "recordSkips",
   "restrictAccess",
   "writeSecret",
   "setPassword",

@@ -57,3 +57,8 @@ export function quoteAll(ids: readonly string[]): string {
   const shown = ids.toSorted().slice(0, 3).map(quote).join(", ");
   return ids.length > 3 ? `${shown} and ${ids.length - 3} more` : shown;
 }
+
+/** Returns a text as one word for a POSIX shell, in quotes if it needs them. */
+export function shellWord(text: string): string {
+  return /^[\w.,/:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

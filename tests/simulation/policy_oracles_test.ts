@@ -74,7 +74,7 @@ for (const oracle of ["ownership", "credentials"]) {
     created,
     deleted,
     { at: 15_000, do: "recreateNamespace", namespace: "victim" },
-    { at: 20_000, do: "create", name: "victim/a", spec: { ...spec, ifExists: "Adopt" } },
+    { at: 20_000, do: "create", name: "victim/a", spec },
   ], {
     makeOperator: (deps) =>
       new Operator({

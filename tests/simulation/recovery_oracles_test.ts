@@ -41,9 +41,8 @@ const WAITS = afterDeletion(reapply({ engine: "mysql" }));
 const OVERDUE = afterDeletion({ at: MINUTE, do: "downtime", ms: 80 * MINUTE });
 /** A restore brings back a paused resource that records the locked database. */
 const RECORDS = afterDeletion(
-  // Only the backup has `ifExists: Create`, so the resource's name alone does not hold off the purge.
-  { at: 15_000, do: "edit", name: "a", change: { paused: true, ifExists: "Create" } },
-  { at: 25_000, do: "edit", name: "a", change: { paused: false, ifExists: "Report" } },
+  { at: 15_000, do: "edit", name: "a", change: { paused: true } },
+  { at: 25_000, do: "edit", name: "a", change: { paused: false } },
   { at: MINUTE, do: "restore", ms: 40_000, bump: 1_000 },
 );
 
@@ -64,7 +63,7 @@ const STORIES: readonly [what: string, plan: Plan, steps: string[]][] = [
   ],
   [
     "a paused resource asks for an empty database, so the purge goes ahead",
-    afterDeletion(reapply({ ifExists: "Create", paused: true })),
+    afterDeletion({ at: MINUTE, do: "reapply", name: "a", spec: { ...SPEC, paused: true }, skips: "all" }),
     ["lock", "purge"],
   ],
   ["a long overdue purge is postponed", OVERDUE, ["lock", "postponement"]],

@@ -28,6 +28,7 @@ const MEANINGS: Record<Annotation, (value: string, uid: string) => string> = {
   [ANNOTATION.reconcile]: () => "Someone requested a reconcile.",
   [ANNOTATION.rotatePassword]: () => "Someone requested a password rotation.",
   [ANNOTATION.confirmAbsence]: () => "Someone confirmed that the database is gone.",
+  [ANNOTATION.skipDatabase]: () => "Someone changed which earlier databases are skipped.",
   [ANNOTATION.abandon]: (value, uid) =>
     value === uid
       ? "Someone asked to abandon the database when the resource is deleted."

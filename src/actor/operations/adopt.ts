@@ -16,13 +16,14 @@ import type { Context } from "../../resource/context.ts";
 import { isGranted } from "../../resource/model/access.ts";
 import type { Observation } from "../../resource/model/database.ts";
 import { hasUnknownState, isReleased, isRetained } from "../../resource/model/database.ts";
-import { asksToAdopt, isOriginal, mayReclaim, originalTag } from "../../resource/model/ownership.ts";
+import { isOriginal, mayReclaim, originalTag } from "../../resource/model/ownership.ts";
 import { isAdopted } from "../../resource/model/policies.ts";
 import { inheritedPolicies } from "../../resource/model/policies_tag.ts";
 import { requestedId } from "../../resource/model/spec.ts";
 import { lostByTag } from "../../resource/model/tenancy.ts";
 import { adoptionTarget } from "../../resource/queries/discovery.ts";
-import { isRecoverable, recoveryTarget, skippedTagOf } from "../../resource/queries/recovery.ts";
+import { skippedTagOf } from "../../resource/queries/skips.ts";
+import { canUndelete, undeleteTarget } from "../../resource/queries/undelete.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import type { View } from "../../resource/view.ts";
@@ -50,12 +51,12 @@ export function adopt(run: OperationRun): Promise<void> {
   const recorded = object.status?.providerId === id;
   const isWanted = (ctx: Context) =>
     adoptionTarget(ctx) === id && classLimit(ctx) === undefined &&
-    (asksToAdopt(ctx.object, id) || recoveryTarget(ctx)?.id === id);
+    (requestedId(ctx.object) === id || undeleteTarget(ctx)?.id === id);
   const takeOver = async (mutation: Mutation) => {
     const adoption = await prepareAdoption(mutation, id);
     const { database } = adoption;
     const migrates = adoption.byGrant && await isMigration(run, database);
-    const returns = migrates || isRecoverable(stores.context(), database);
+    const returns = migrates || canUndelete(stores.context(), database);
     precondition("stillAllowed", !recorded || mayReclaim(object, database) || (returns && database.lock));
     // A status from a backup can be older than the policies in the database's tag.
     if (recorded && returns) {
@@ -234,9 +235,9 @@ export function ownerTags(
     TAG.extendedBy,
     TAG.dropReported,
     TAG.adopted,
-    ...returns ? [] : [TAG.policies],
+    ...returns ? [] : [TAG.policies, TAG.skipped],
   ];
-  const skipped = skippedTagOf(stores.context(), id);
+  const skipped = skippedTagOf(stores.context(), { id, tag: returns ? before[TAG.skipped] : undefined });
   return {
     ...Object.fromEntries(obsolete.filter((key) => key in before).map((key) => [key, null])),
     ...tagsOf(object, env.clusterId(), namespaceUid),

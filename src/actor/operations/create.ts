@@ -8,19 +8,21 @@ import { originOf } from "../../api/copy.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { skipEntries } from "../../api/skip_request.ts";
+import { endWaitAdvice } from "../../resource/conditions/predecessors.ts";
+import { causeThen } from "../../resource/conditions/provider_failure.ts";
+import { mustAwait } from "../../resource/model/choice.ts";
 import { requestSettings } from "../../resource/model/drift.ts";
-import type { Placement } from "../../providers/provider.ts";
+import { type Placement, ProviderError } from "../../providers/provider.ts";
 import type { Context } from "../../resource/context.ts";
+import { skippedTagOf } from "../../resource/queries/skips.ts";
 import { mayCreate } from "../../statechart/guards/creation.ts";
-import { ifExistsOf } from "../../resource/model/policies.ts";
 import { policiesTag } from "../../resource/model/policies_tag.ts";
 import { clientToken, incarnationOf } from "../../resource/model/resource.ts";
 import { desiredSpec } from "../../resource/model/spec.ts";
 import { isAccountConfirmed, isOtherAccount } from "../../resource/queries/account.ts";
 import { takesPassword } from "../../resource/queries/connection_secret.ts";
 import { consistentAt } from "../../resource/queries/deadlines.ts";
-import { mayBeUndo } from "../../resource/queries/discovery.ts";
-import { skippedTagOf } from "../../resource/queries/recovery.ts";
 import { refusalOf, versionFallback } from "../../resource/queries/servers.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import { supportsRecovery } from "../../resource/view.ts";
@@ -35,6 +37,7 @@ import { StatusWriter } from "../status/status_writer.ts";
 import { authorizeNamespace } from "./authorize.ts";
 import { accountOf } from "./database_id.ts";
 import { checkOrigin } from "./origin.ts";
+import { recordForeignSkips } from "./skips.ts";
 
 /** Time after which a pending create is reported in the status, in milliseconds. */
 const SLOW_MS = 1_000;
@@ -46,6 +49,7 @@ export async function create(run: OperationRun): Promise<void> {
   const namespace = await authorizeNamespace(env, object, signal);
   resource.putNamespaceUid(namespace.uid);
   const restore = await checkOrigin(run, namespace);
+  await recordForeignSkips(run, namespace.uid);
   // The operator never sends a create request before it adds the finalizer. If this process just added the
   // finalizer to a new resource, no database can exist yet, so the search for one can be skipped.
   const provenNew = ctx.view.now - log.provenNewAt <= MAX_READ_AGE_MS;
@@ -68,11 +72,13 @@ export async function create(run: OperationRun): Promise<void> {
     }, {
       refusal: (server) => refusalOf(stores.context().view, server),
       record,
-      mayBeUndo: mayBeUndo(ctx) && incarnationOf(object) === 1,
-      expectsOnlyNamesake: ifExistsOf(object) === "Create",
+      mayBeUndo: mustAwait("failing", object) && incarnationOf(object) === 1,
+      skipped: skipEntries(object),
     }).catch((error: unknown) => {
       if (log.sent("create") !== earlier) rememberAccount(run);
-      throw error;
+      if (!(error instanceof ProviderError && error.code === "RecordsLost")) throw error;
+      const message = causeThen(error.message, endWaitAdvice(object));
+      throw new OperationError("retryable", message, { code: "DatabaseExists" });
     });
     // Mark the password as applied only if no earlier create can have succeeded. Otherwise, the provider
     // may have returned that earlier database, which can have a different password.

@@ -10,6 +10,8 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { JsonPatchOperation } from "../../kube/port.ts";
 import { no } from "../../resource/conditions/condition.ts";
 import type { Context } from "../../resource/context.ts";
+import { expectedPredecessors } from "../../resource/model/choice.ts";
+import { situationOf } from "../../resource/queries/choice.ts";
 import {
   isAbandoned,
   isAdoptionUnfinished,
@@ -21,7 +23,6 @@ import {
 import { matchesSelector } from "../../resource/model/access.ts";
 import { hasFinalizer, incarnationOf, isNew, isTerminating } from "../../resource/model/resource.ts";
 import { isObserveOnly, requestedClass } from "../../resource/model/spec.ts";
-import { predecessorsOf } from "../../resource/queries/discovery.ts";
 import { needsFinalizer } from "../../resource/queries/suspension.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import type { LogEntry } from "../../resource/stores/operation_log.ts";
@@ -58,7 +59,7 @@ export async function addFinalizer(run: OperationRun): Promise<void> {
  */
 async function checkEarlierClass({ env, stores, ctx, signal }: OperationRun): Promise<void> {
   const { object, view } = ctx;
-  if (requestedClass(object) !== undefined || !predecessorsOf(ctx)?.length) return;
+  if (requestedClass(object) !== undefined || expectedPredecessors(situationOf(ctx)).length === 0) return;
   const { uid, labels } = await env.readNamespace(object.metadata.namespace, { signal });
   stores.resource.putNamespaceUid(uid);
   precondition("classUnchanged", env.classOf(stores.resource.object) === view.class.name);

@@ -25,6 +25,7 @@ import { confirm, lookup, observe, readNamespace } from "./reads.ts";
 import { rebuildRecord } from "./rebuild.ts";
 import { repoint } from "./repoint.ts";
 import { retain } from "./retain.ts";
+import { recordSkips } from "./skips.ts";
 import { acceptTransfer, checkTransfer, refuseTransfer } from "./transfer/answer.ts";
 import { commitTransfer, finishTransfer } from "./transfer/commit.ts";
 import { abortTransfer, cleanUpTransfer } from "./transfer/end.ts";
@@ -59,6 +60,7 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   recordId,
   recordIntent,
   recordPolicies,
+  recordSkips,
   recover: adopt,
   refuseTransfer,
   removeFinalizer,

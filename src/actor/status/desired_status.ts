@@ -21,14 +21,10 @@ import { whyNoRecoveryPoint } from "../../resource/conditions/recovery_advice.ts
 import { type Context, forSecret } from "../../resource/context.ts";
 import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
 import { connectionsStatus } from "../../resource/model/connections.ts";
-import {
-  ifExistsOf,
-  policiesInEffect,
-  policiesOf,
-  rememberedPolicies,
-} from "../../resource/model/policies.ts";
+import { policiesInEffect, policiesOf, rememberedPolicies } from "../../resource/model/policies.ts";
 import { quotaCondition, usageToReport } from "../../resource/model/quota.ts";
 import { hasFinalizer } from "../../resource/model/resource.ts";
+import { skipRecord } from "../../resource/model/skips.ts";
 import { grantedAccess } from "../../resource/model/users.ts";
 import { desiredSpec, requestedId, specOf, specProblem } from "../../resource/model/spec.ts";
 import { openAttempts } from "../../resource/model/update_attempts.ts";
@@ -140,6 +136,9 @@ function followDatabase(status: Draft, { object, log }: Context, database: Datab
     if (internal.resourceUid !== undefined) internal.resourceUid = object.metadata.uid;
     if (database.identifier !== undefined) status.identifier ??= database.identifier;
     Object.assign(internal, earlierIds(object, database));
+    if (TAG.skipped in database.tags) {
+      internal.skipped = skipRecord([], database.tags[TAG.skipped], internal.skipped);
+    }
   }
   if (database.state === "Available" && object.metadata.deletionTimestamp === undefined) {
     drop(internal, "provisioningFailures");
@@ -194,7 +193,7 @@ function setDetails(status: Draft, { object }: Context, database: Database): voi
   };
 }
 
-/** Records the class, policies and database that the resource has chosen, so that a later edit cannot hide them. */
+/** Records the class and the policies that the resource has chosen, so that a later edit cannot hide them. */
 function rememberChoices(status: Draft, { object, view }: Context): void {
   const { internal, providerId } = status;
   const className = status.className ?? pinnedClassName(object);
@@ -207,9 +206,7 @@ function rememberChoices(status: Draft, { object, view }: Context): void {
   }
   drop(internal, "server");
   internal.rememberedPolicies = rememberedPolicies(object, supportsRecovery(view));
-  if (ifExistsOf(object) === "Create") internal.hadCreate = true;
   if (requestedId(object) === providerId) {
-    internal.ignoresPredecessors = true;
     // After a blue/green switchover, this field marks `spec.providerId` as outdated, which it no longer is.
     drop(internal, "supersededProviderId");
   }

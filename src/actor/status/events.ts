@@ -13,7 +13,7 @@ import { isServerNewer } from "../../resource/model/drift.ts";
 import { wasAdopted } from "../../resource/model/policies.ts";
 import { isObserveOnly, requestedId, specProblem } from "../../resource/model/spec.ts";
 import { presentDatabase } from "../../resource/queries/observation.ts";
-import { skippedPredecessors } from "../../resource/queries/recovery.ts";
+import { unusedPredecessors } from "../../resource/queries/skips.ts";
 import type { Reason } from "../../resource/vocabulary.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { OperationEnv } from "../env.ts";
@@ -96,7 +96,7 @@ export function emitRecorded(
         `${after.spec.version}. Check that your application supports it, and update spec.version.`,
     });
   }
-  for (const skipped of skippedPredecessors(ctx, id)) {
+  for (const skipped of unusedPredecessors(ctx, id)) {
     emit(env, after, {
       type: "Warning",
       reason: "DatabaseSkipped",

@@ -9,10 +9,11 @@
 import { backupSettingsOf } from "../../api/backup_schema.ts";
 import type { ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { checkClass, type ClassCheck } from "../../api/class_validate.ts";
+import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { URL_FORMATS } from "../../api/server_list.ts";
 import type { OpenBucket } from "../../backups/bucket.ts";
-import { hadCreate } from "../../resource/model/policies_tag.ts";
+import { isNamed } from "../../resource/model/skips.ts";
 import type { Services } from "../../telemetry/services.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { equal } from "../../util/equal.ts";
@@ -123,9 +124,11 @@ export class ClassRuntime {
   }
 
   /** Returns whether a resource asks for a database that its name already has in this class, as in an undo. */
-  isReturning({ metadata, spec }: ExternalDatabase): boolean {
-    const hasCreate = (spec.ifExists ?? this.spec?.defaults?.ifExists) === "Create";
-    return this.account.inventory.named(metadata).some((database) => !hasCreate || hadCreate(database));
+  isReturning(object: ExternalDatabase): boolean {
+    const { metadata } = object;
+    return this.account.inventory.named(metadata).some((database) =>
+      database.tags[TAG.uid] === metadata.uid || !isNamed(object, database)
+    );
   }
 
   /** Starts watching the credentials Secret and, once the class is usable, polling its provider account. */

@@ -8,11 +8,15 @@ import { findPredecessors } from "../../account/predecessors.ts";
 import { parseDuration } from "../../api/duration.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { expectsDataOf } from "../../resource/model/predecessors.ts";
+import {
+  expectedPredecessors,
+  matchesAmong,
+  type Situation,
+  soleMatch,
+} from "../../resource/model/choice.ts";
+import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
 import { enginesOf } from "../../resource/queries/engine.ts";
-import { soleMatch } from "../../resource/queries/recovery.ts";
-import { isGone } from "../../resource/queries/loss.ts";
-import { type ClassView, DEFAULT_MISSING_GRACE, type View } from "../../resource/view.ts";
+import { type ClassView, DEFAULT_MISSING_GRACE, isGone, type View } from "../../resource/view.ts";
 import type { OperatorParts } from "./parts.ts";
 
 const DEFAULT_CACHE_TTL_MS = 300_000;
@@ -28,6 +32,9 @@ export class Views {
     const { clock, cacheTtlMs = DEFAULT_CACHE_TTL_MS, missingGraceMs = MISSING_GRACE_MS } = deps;
     const others = this.#existingAccounts().filter((each) => each !== account);
     const awaitedClass = others.find(({ hasAnswered }) => !hasAnswered)?.name;
+    const known = object !== undefined && awaitedClass === undefined && (account.listed || account.cannotList)
+      ? findPredecessors(object, [account, ...others], this.#activeResource, account)
+      : undefined;
     return {
       ...account.view(uid),
       now: clock.monotonic(),
@@ -37,9 +44,8 @@ export class Views {
       clusterId,
       cacheTtlMs,
       missingGraceMs,
-      predecessors: object !== undefined && account.listed && awaitedClass === undefined
-        ? findPredecessors(object, [account, ...others], this.#activeResource, account)
-        : undefined,
+      predecessors: account.listed ? known : undefined,
+      partialPredecessors: account.listed ? undefined : known,
       leftBehind: object && account.leftBehind(object),
       neighbors: object && (() => this.#resourcesIn(object.metadata.namespace)),
       awaitedClass,
@@ -89,14 +95,18 @@ export class Views {
     const accounts = this.#existingAccounts();
     const namespaceUid = this.parts.supervisor.runner(uid)?.stores.resource.namespaceUid;
     const tenant = { clusterId: this.parts.clusterId, namespace, namespaceUid };
-    // The resource has no class yet, so each database is judged with the defaults of its own class.
-    const inClass = (name: string) => ({
-      ...object,
-      class: { name, defaults: this.parts.classes.specOf(name)?.defaults },
-    });
-    const expected = findPredecessors(object, accounts, this.#activeResource)
-      .filter((each) => expectsDataOf(inClass(each.className), each, tenant));
-    const { className } = soleMatch(object, expected, tenant) ?? {};
+    const predecessors = findPredecessors(object, accounts, this.#activeResource);
+    // The resource has no class yet, and therefore no bucket.
+    const situation: Situation = {
+      object,
+      tenant,
+      class: { name: UNRESOLVED_CLASS },
+      databases: "read",
+      bucket: "read",
+      predecessors,
+      lost: [],
+    };
+    const { className } = soleMatch(matchesAmong(expectedPredecessors(situation), situation), tenant) ?? {};
     return accounts.some(({ name }) => name === className) ? className : undefined;
   }
 }

@@ -66,8 +66,8 @@ export { idOnServer, isSameDatabase, serverOf } from "../../api/provider_id.ts";
 export interface Placement {
   /** If true, the create fails while a database whose record is lost may be that of an earlier resource. */
   readonly mayBeUndo?: boolean;
-  /** Limits `mayBeUndo` to a database that is named after the resource, even if a server has lost all records. */
-  readonly expectsOnlyNamesake?: boolean;
+  /** The IDs of the databases to which `mayBeUndo` does not apply. */
+  readonly skipped?: readonly string[];
   /** Returns why the server with this identity must not get the database, if it must not. */
   refusal(server: string): string | undefined;
   /** Awaited before anything is sent to the chosen server. If it rejects, the error is rethrown. */

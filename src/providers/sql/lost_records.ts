@@ -34,13 +34,7 @@ export function refuseEmptyUndo({ databases, all }: LostRecords, generated: stri
       "Ask an administrator to follow the class's Ready condition"
     : `The operator's record of ${listOf(alike)} is lost, and it may be this resource's database. ` +
       "To get it back, set spec.providerId to it, and ask an administrator to grant it in the class's spec.adoption";
-  throw new ProviderError(
-    "retryable",
-    `${text}. For an empty database, change spec.ifExists to Create (if it is already set, remove it first)`,
-    {
-      code: "RecordsLost",
-    },
-  );
+  throw new ProviderError("retryable", text, { code: "RecordsLost" });
 }
 
 function listOf(databases: readonly DatabaseId[]): string {

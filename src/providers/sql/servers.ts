@@ -485,11 +485,12 @@ export class ServerSet<S extends SqlServer> {
    * after {@linkcode choose}, which probes the servers only if there are several.
    */
   async refuseEmptyUndo(call: Call, generated: string): Promise<void> {
-    const { mayBeUndo, expectsOnlyNamesake } = call.options.placement ?? {};
+    const { mayBeUndo, skipped = [] } = call.options.placement ?? {};
     if (!mayBeUndo) return;
     if (this.#servers.length === 1) await this.#servers[0]!.findLost(call);
     for (const { lost } of this.#servers) {
-      refuseEmptyUndo({ ...lost, all: lost.all && !expectsOnlyNamesake }, generated);
+      const databases = lost.databases.filter((each) => !skipped.includes(formatId(each)));
+      refuseEmptyUndo({ ...lost, databases }, generated);
     }
   }
 

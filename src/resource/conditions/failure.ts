@@ -34,6 +34,7 @@ const OPERATION_LABELS = {
   confirm: "Checking whether the database exists",
   modify: "Updating the database",
   recordPolicies: "Recording the policies in the database's tags",
+  recordSkips: "Recording which earlier data is skipped",
   restrictAccess: "Revoking the access of other tenants",
   writeSecret: "Writing the connection Secret",
   setPassword: "Setting the password",
@@ -67,8 +68,6 @@ function reasonOfCode(failure: Failure): Reason | undefined {
       return failure.code;
     case "DataRemains":
       return "ExternalMissing";
-    case "RecordsLost":
-      return "DatabaseExists";
     case "NameTaken":
     case "SnapshotExists":
       return "Conflict";
@@ -108,6 +107,7 @@ function reasonOfOperation({ operation, errorClass }: Failure): Reason {
       return "Creating";
     case "modify":
     case "recordPolicies":
+    case "recordSkips":
     case "restrictAccess":
     case "purgeReplaced":
       return isDelayed ? "Updating" : "UpdateFailed";

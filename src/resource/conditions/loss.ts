@@ -7,31 +7,45 @@ import { TAG } from "../../api/constants.ts";
 import { newestFirst } from "../../backups/manifest.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
-import { newDatabaseText, specOf } from "../model/spec.ts";
-import { lostBackups, lostSeries, outdatedBy } from "../queries/loss.ts";
+import type { LostDatabase } from "../model/lost_databases.ts";
+import { choiceOf } from "../queries/choice.ts";
+import { lostBackups } from "../queries/loss.ts";
 import { type ConditionValue, no, transient, unknown } from "./condition.ts";
-import { otherTenant } from "./predecessors.ts";
+import { endWaitAdvice, freshStartAdvice, otherTenant } from "./predecessors.ts";
 import { causeThen } from "./provider_failure.ts";
 import { recoveryAdvice } from "./recovery_advice.ts";
 
-/** Returns the condition of a new resource whose earlier database has only its backups left. */
-export function backupsExist(ctx: Context): ConditionValue {
-  const [outdated] = lostSeries(ctx).flatMap((series) => outdatedBy(ctx, series) ?? []);
+/** Returns the condition of a new resource whose earlier database has only its backups left, if it is one. */
+export function backupsExist(ctx: Context): ConditionValue | undefined {
+  const choice = choiceOf(ctx);
+  if (choice?.outcome !== "awaitRecovery") return undefined;
+  const { lost, outdated } = choice;
   if (outdated !== undefined) {
     return no(
       "AwaitingRecovery",
-      `Database ${quote(outdated)} was replaced by one that has backups, but is on no listed server. ` +
+      `Database ${quote(outdated.id)} was replaced by one that has backups, but is on no listed server. ` +
         "To recover that, ask an administrator to remove the older one's server from the class until the recovery ends. " +
         "To use the older data instead, set spec.providerId to its ID.",
     );
   }
-  const fix = lostBackups(ctx).length > 0 ? recoveryAdvice(ctx) : obstacle(ctx);
-  return no(
-    "AwaitingRecovery",
-    `An earlier database with this namespace and name has backups, but is on no listed server. ${fix} ${
-      startEmpty(ctx)
-    }`,
-  );
+  const cause = [
+    "A database with this namespace and name has backups, but is on no listed server.",
+    lostBackups(ctx).length > 0 ? recoveryAdvice(ctx) : backupObstacle(ctx, lost),
+    otherClusters(lost),
+  ];
+  return no("AwaitingRecovery", causeThen(cause.filter(Boolean).join(" "), freshStartAdvice(ctx)));
+}
+
+/** Lists every unlisted cluster, because the one with the newest backup is more likely staging than the lost one. */
+function otherClusters(lost: readonly LostDatabase[]): string | undefined {
+  const foreign = lost.flatMap(({ series }) => series).filter(({ origin }) => origin === "other");
+  const clusters = [...Map.groupBy(foreign, ({ cluster }) => cluster)].map(([cluster, series]) => {
+    const last = series.map(({ lastBackupAt }) => lastBackupAt).sort().at(-1);
+    return `${quote(cluster)} (last backup ${last})`;
+  });
+  return clusters.length === 0
+    ? undefined
+    : `Other clusters with such backups: ${clusters.sort().join(", ")}.`;
 }
 
 /** Returns the condition of a new resource until the bucket has been listed. */
@@ -40,18 +54,17 @@ export function awaitingBucket(ctx: Context): ConditionValue {
   const problem = ctx.view.backups?.problem;
   return problem === undefined
     ? transient(unknown("Pending", message))
-    : unknown("ProviderUnavailable", causeThen(problem, message, startEmpty(ctx)));
+    : unknown("ProviderUnavailable", causeThen(problem, message, endWaitAdvice(ctx.object)));
 }
 
-function startEmpty({ object }: Context): string {
-  const how = specOf(object).ifExists === "Create"
-    ? "remove spec.ifExists, and then set it to Create again"
-    : "set spec.ifExists to Create";
-  return `For ${newDatabaseText(object)}, ${how}.`;
-}
-
-function obstacle(ctx: Context): string {
-  const [newest] = lostSeries(ctx).flatMap(({ backups }) => backups).sort(newestFirst);
+/** Says why the resource may not read the backups of these databases, and who can change that. */
+export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): string {
+  const listed = lost.filter(({ isForeign }) => !isForeign);
+  if (listed.length === 0) {
+    return "Only if this cluster replaces one that is gone for good, ask an administrator to add that one's ID to " +
+      `recovery.previousClusters in class ${quote(ctx.view.class.name)}.`;
+  }
+  const [newest] = listed.flatMap((each) => each.newest ?? []).sort(newestFirst);
   if (newest === undefined) {
     return "They cannot be read. Ask an administrator to check the class's ageIdentity and its condition BackupsReady.";
   }

@@ -6,47 +6,93 @@
 import { TAG } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
 import { restoreCommand } from "../../api/restore_points.ts";
-import { type Database, isLeftBehind, serverOf } from "../../providers/provider.ts";
-import { quote, quoteAll, sentence } from "../../util/text.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { skipCommand } from "../../api/skip_request.ts";
+import { type Database, serverOf } from "../../providers/provider.ts";
+import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
-import { isReleased } from "../model/database.ts";
-import { isOriginal } from "../model/ownership.ts";
-import { belongsTo, hasSkipped, isNamesake, isSkippable, sharedSecret } from "../model/predecessors.ts";
-import { isNew } from "../model/resource.ts";
-import { newDatabaseText } from "../model/spec.ts";
-import { tenancyOf, wasLostBy } from "../model/tenancy.ts";
-import { quotedId } from "../queries/observation.ts";
 import {
   expectedPredecessors,
-  latePredecessors,
-  matchesOf,
-  recoveryObstacle,
-  tenantOf,
-} from "../queries/recovery.ts";
+  isSkipped,
+  type Obstacle,
+  specMismatch,
+  undeleteObstacle,
+} from "../model/choice.ts";
+import { isReleased } from "../model/database.ts";
+import { belongsTo, sharedSecret } from "../model/predecessors.ts";
+import { isNew } from "../model/resource.ts";
+import { newDatabaseText, requestedId } from "../model/spec.ts";
+import { tenancyOf, wasLostBy } from "../model/tenancy.ts";
+import { choiceOf, situationOf, tenantOf } from "../queries/choice.ts";
 import type { Predecessor } from "../view.ts";
 import { type ConditionValue, no } from "./condition.ts";
+import { causeThen } from "./provider_failure.ts";
 
-/** Returns the condition of a resource that creates nothing because it expects the data of a predecessor. */
-export function databaseExists(ctx: Context): ConditionValue {
-  const { object, view: { clusterId } } = ctx;
-  const expected = expectedPredecessors(ctx);
-  const matches = matchesOf(object, expected, tenantOf(ctx));
-  const local = expected.filter(({ tags }) => tags[TAG.cluster] === clusterId);
-  const found = [matches, local].find(({ length }) => length > 0) ?? expected;
-  const first = found.find((each) => !found.some((other) => hasSkipped(other, each))) ?? found[0];
-  const error = found.find(({ error }) => error !== undefined)?.error;
-  if (error !== undefined || first?.database === undefined) {
-    const message = "A database for this namespace and name exists, but cannot be read.";
-    return no("DatabaseExists", `${message} ${sentence(error ?? "")}`);
+/** Returns the condition of a new resource that gets no database because of a predecessor, if it is one. */
+export function databaseExists(ctx: Context): ConditionValue | undefined {
+  const choice = choiceOf(ctx);
+  if (choice?.outcome === "blocked") return blocked(ctx, choice.predecessor, choice.obstacle);
+  if (choice?.outcome !== "ambiguous") return undefined;
+  const ids = quoteAll(choice.matches.map(({ id }) => id));
+  const cause = `Several databases have this namespace and name: ${ids}. Select one with spec.providerId.`;
+  return waitsFor(ctx, choice.matches[0]!, cause);
+}
+
+function blocked(ctx: Context, predecessor: Predecessor, obstacle: Obstacle): ConditionValue {
+  const { object } = ctx;
+  const { id, database, className, error = "", recovery = {} } = predecessor;
+  const because = (clause: string) => waitsFor(ctx, predecessor, `Database ${quote(id)} ${clause}`);
+  switch (obstacle) {
+    case "unreadable":
+      return because(`has this namespace and name, but cannot be read. ${error}`);
+    case "secretInUse":
+      return secretInUse(ctx, predecessor);
+    case "moved":
+      return movedAway(ctx, predecessor, database!);
+    case "otherTenant":
+      return waitsFor(
+        ctx,
+        predecessor,
+        otherTenant(ctx, database!, recovery) ?? `Database ${quote(id)} has no owner. ${ADOPT}`,
+      );
+    case "clone":
+      return because(`is a clone of an earlier resource's database. ${ADOPT}`);
+    case "otherClass": {
+      const how = isNew(object)
+        ? "set spec.className"
+        : "delete this resource and apply it with that className";
+      return because(`is in class ${quote(className)}. To get it back, ${how}`);
+    }
+    case "renamed":
+      return because(
+        `is from resource ${resourceOf(predecessor)}, which also had Secret ` +
+          `${
+            quote(sharedSecret(object, predecessor) ?? "")
+          }. To keep its data, set spec.providerId to its ID`,
+      );
+    case "specMismatch":
+      return because(`is not undeleted because ${specMismatch(object, database!)}. Correct the spec`);
+    case "notRequested":
+      return because("is from an earlier resource with this name. To use it, set spec.providerId to its ID");
   }
-  if (first.hasResource && !isNamesake(object, first)) return secretInUse(ctx, first);
-  if (matches.length <= 1 && isLeftBehind(first.database)) return movedAway(ctx, first, first.database);
-  const cause = matches.length > 1
-    ? `Several databases have this namespace and name: ${idsOf(matches)}. Select one with spec.providerId.`
-    : otherTenant(ctx, first.database, first.recovery ?? {}) ??
-      `Database ${quote(first.id)} ${obstacleOf(ctx, first, first.database)}.`;
-  const purge = found === expected ? "" : purgeNotice(ctx, first.database);
-  return no("DatabaseExists", `${cause} ${freshStartAdvice(ctx)}${purge}`);
+}
+
+function waitsFor(ctx: Context, predecessor: Predecessor, cause: string): ConditionValue {
+  return no("DatabaseExists", causeThen(cause, freshStartAdvice(ctx), purgeNotice(ctx, predecessor)));
+}
+
+/** Returns why the locked database that a resource records is not undeleted, as a clause for a message. */
+export function whyNotUndeleted(ctx: Context, database: Database): string | undefined {
+  switch (undeleteObstacle(database, situationOf(ctx))) {
+    case undefined:
+      return undefined;
+    case "moved":
+      return "it has moved to another server";
+    case "specMismatch":
+      return specMismatch(ctx.object, database);
+    default:
+      return "it is a clone, or comes from another cluster, another class or an earlier namespace with this name";
+  }
 }
 
 /** The earlier resource's database has moved, and only the one that it left behind can be seen. */
@@ -86,26 +132,37 @@ function secretInUse({ object }: Context, predecessor: Predecessor): ConditionVa
   );
 }
 
-function purgeNotice({ view }: Context, { lock, dropStatement }: Database): string {
-  if (lock === undefined || dropStatement !== undefined) return "";
+function purgeNotice(ctx: Context, predecessor: Predecessor): string | undefined {
+  const { view } = ctx;
+  const { lock, dropStatement } = predecessor.database ?? {};
+  // Another cluster's purge does not wait for this one's resources.
+  const isPurgedHere = predecessor.tags[TAG.cluster] === view.clusterId ||
+    belongsTo(tenantOf(ctx), predecessor);
+  if (lock === undefined || dropStatement !== undefined || !isPurgedHere) return undefined;
   return Date.parse(lock.purgeAt) > view.wallNow
-    ? ` The purge is due at ${lock.purgeAt}, but waits for this resource.`
-    : " The purge waits for this resource.";
+    ? `The purge is due at ${lock.purgeAt}, but waits for this resource.`
+    : "The purge waits for this resource.";
 }
 
-/** Returns a sentence that says how to get a new database instead of a predecessor. */
+/** Returns a sentence with the command that skips all the earlier data that a new resource knows of. */
 export function freshStartAdvice(ctx: Context): string {
   const { object } = ctx;
   if (copyRequestOf(object) !== undefined) return `Otherwise, ${COPY_AGAIN}.`;
-  const unskippable = expectedPredecessors(ctx).filter((each) => !isSkippable(object, each, tenantOf(ctx)));
-  if (unskippable.length === 0) {
-    return `Otherwise, set spec.ifExists to Create for ${newDatabaseText(object)}.`;
-  }
-  const subject = unskippable.some((each) => isNamesake(object, each))
-    ? "this resource and its Secrets"
-    : "this resource's Secrets";
-  return `For ${newDatabaseText(object)}, give ${subject} other names. ` +
-    "Setting spec.ifExists to Create is not enough, because the earlier resource had it too.";
+  const situation = situationOf(ctx);
+  const earlier = [
+    ...expectedPredecessors(situation),
+    ...situation.lost.filter((each) => !isSkipped(each, situation)),
+  ];
+  const command = skipCommand(object, earlier.map(({ id }) => id));
+  const first = requestedId(object) === undefined ? "" : "remove spec.providerId and ";
+  return `For ${newDatabaseText(object)} instead, ${first}run "${command}".`;
+}
+
+/** Returns a sentence with the command that ends the wait for a place that cannot be read. */
+export function endWaitAdvice(object: ExternalDatabase): string {
+  return `For ${newDatabaseText(object)} without waiting, run "${
+    skipCommand(object, [object.metadata.uid])
+  }".`;
 }
 
 const COPY_AGAIN = "delete this resource, and run kubectl edb copy for a copy of the current data";
@@ -148,50 +205,6 @@ export function otherTenant(
       `Only if that is gone for good, ask an administrator to add this ID to recovery.previousClusters ${where}`;
 }
 
-/** Completes a sentence about the tenant's own database with the one cause that applies, and its fix. */
-function obstacleOf(ctx: Context, predecessor: Predecessor, database: Database): string {
-  const { object, view } = ctx;
-  const { className } = predecessor;
-  if (isOriginal(database) === false) return `is a clone of an earlier resource's database. ${ADOPT}`;
-  if (className !== view.class.name) {
-    const how = isNew(object)
-      ? "set spec.className"
-      : "delete this resource and apply it with that className";
-    return `is in class ${quote(className)}. To get it back, ${how}`;
-  }
-  if (!isNamesake(object, predecessor)) {
-    return `is from resource ${resourceOf(predecessor)}, which also had Secret ` +
-      `${quote(sharedSecret(object, predecessor) ?? "")}. To keep its data, set spec.providerId to its ID`;
-  }
-  const obstacle = recoveryObstacle(ctx, database);
-  return obstacle === undefined
-    ? "is from an earlier resource with this name. To use it, set spec.providerId to its ID"
-    : `is not recovered because ${obstacle}. Correct the spec`;
-}
-
-/** Returns the `Synced` condition of a resource that got a new database although it had a predecessor. */
-export function predecessorFound(ctx: Context): ConditionValue | undefined {
-  const late = latePredecessors(ctx);
-  if (late.length === 0) return undefined;
-  const answer = late.every((each) => isSkippable(ctx.object, each, tenantOf(ctx)))
-    ? "spec.ifExists to Create"
-    : `spec.providerId to ${quotedId(ctx)}`;
-  const old = late.map(({ database }) => database!).find(isLeftBehind);
-  if (old !== undefined) {
-    return no(
-      "DatabaseExists",
-      `This resource got a new database, but an earlier one has moved to the server ${old.transfers?.move?.address}. ` +
-        `To get that back, ask an administrator to list that server in the class. To keep the new one, set ${answer}.`,
-    );
-  }
-  return no(
-    "DatabaseExists",
-    `This resource got a new database, but class ${quote(late[0]!.className)} has an earlier one: ` +
-      `${idsOf(late)}. To get that back, delete this resource and apply it with that spec.providerId. ` +
-      `To keep the new one, set ${answer}. Until then, the earlier one is not purged.`,
-  );
-}
-
 /** Returns the text of the Warning about a predecessor that the resource has skipped. */
 export function skippedNotice(ctx: Context, predecessor: Predecessor): string {
   const { id, database, recovery = {} } = predecessor;
@@ -214,8 +227,4 @@ export function skippedNotice(ctx: Context, predecessor: Predecessor): string {
 
 function resourceOf({ tags }: Predecessor): string {
   return quote(tags[TAG.crName] ?? "");
-}
-
-function idsOf(predecessors: readonly Predecessor[]): string {
-  return quoteAll(predecessors.slice(0, 5).map(({ id }) => id));
 }

@@ -35,7 +35,7 @@ export const ACCOUNT_ADVICE: { readonly [R in Reason]?: string } = {
 /** Joins a cause and the sentences that follow it. Truncates the cause, so that the fix always fits. */
 export function causeThen(cause: string, ...sentences: (string | false | undefined)[]): string {
   const rest = sentences.filter(Boolean).map((text) => ` ${text}`).join("");
-  return sentence(truncateText(cause, MAX_LINE - rest.length - 1)) + rest;
+  return sentence(truncateText(cause, Math.max(0, MAX_LINE - rest.length - 1))) + rest;
 }
 
 /** Returns an `Unknown` condition for a failed provider read. `effect` is a sentence about its consequence. */

@@ -23,9 +23,9 @@ import { endpointOf, endpointProblem, serverProblem } from "../queries/servers.t
 import { classLimit } from "../queries/suspension.ts";
 import { SECRET_OPERATIONS } from "../vocabulary.ts";
 import { type ConditionValue, no, storedCondition, unknown } from "./condition.ts";
-import { predecessorFound } from "./predecessors.ts";
 import { providerError } from "./provider_failure.ts";
 import { failureCondition } from "./failure.ts";
+import { dataInDoubt } from "./skips.ts";
 
 /** The value of `Ready` and `Synced` when the database has not been read successfully for too long. */
 export const UNREAD = unknown(
@@ -215,7 +215,7 @@ export function inSyncCondition(ctx: Context): ConditionValue {
       "Cannot switch to the database in spec.providerId, because this resource already owns a database and is ObserveOnly. Set spec.managementPolicy to Full.",
     );
   }
-  const problem = predecessorFound(ctx) ?? classLimit(ctx) ?? secretFailure(ctx) ?? full ??
+  const problem = dataInDoubt(ctx) ?? classLimit(ctx) ?? secretFailure(ctx) ?? full ??
     userSecretCondition(ctx) ?? nothingToRotate(ctx) ?? incompleteImport(ctx);
   if (problem !== undefined) return problem;
   const adjusted = adjustedDuration(object);

@@ -198,7 +198,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Creates nothing, so that the application does not start on an empty database. It never starts a recovery by itself.",
     user:
-      "If the server still exists, ask an administrator to list it again. Otherwise, run the restore command in the message, or ask an administrator to run `kubectl edb recover CLASS`. To start a new resource with an empty database instead, add `spec.ifExists: Create` while it waits.",
+      "If the server still exists, ask an administrator to list it again. Otherwise, run the restore command in the message, or ask an administrator to run `kubectl edb recover CLASS`. To start a new resource with an empty database instead, run the `kubectl annotate` command in the message.",
   },
   CopyFailed: {
     actionBy: "user",
@@ -325,8 +325,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     operator:
       "Creates nothing, so that the application does not start on an empty database. A locked database is not purged meanwhile.",
     user:
-      "Follow the message. If the namespace or cluster was re-created, ask an administrator to set the class's `spec.recovery`. If several databases match, or you renamed the resource, select the database with `spec.providerId`. To start with an empty database, set `spec.ifExists` to `Create`. If the earlier resource had `Create` too, give this resource and its Secrets other names instead.",
-    commands: [`${PATCH} '{"spec":{"ifExists":"Create"}}'`],
+      "Follow the message. If the namespace or cluster was re-created, ask an administrator to set the class's `spec.recovery`. If several databases match, or you renamed the resource, select the database with `spec.providerId`. To do without the earlier data, run the `kubectl annotate` command in the message.",
   },
   ImportIncomplete: {
     actionBy: "user",

@@ -11,7 +11,6 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { type Database, isSameDatabase } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
 import { isRenamed, isRetained } from "./database.ts";
-import { ifExistsOf } from "./policies.ts";
 import { hasFinalizer, incarnationOf } from "./resource.ts";
 import { requestedId } from "./spec.ts";
 
@@ -124,12 +123,6 @@ export function repointTarget(object: ExternalDatabase): string | undefined {
   return recorded === undefined || wanted === recorded || wanted === internal?.supersededProviderId
     ? undefined
     : wanted;
-}
-
-/** Returns whether the spec asks to adopt the database `id`, by naming it or through `ifExists`. */
-export function asksToAdopt(object: ExternalDatabase, id: string): boolean {
-  const providerId = requestedId(object);
-  return providerId === undefined ? ifExistsOf(object) === "Adopt" : providerId === id;
 }
 
 /**

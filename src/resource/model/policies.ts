@@ -7,7 +7,6 @@ import { TAG } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
 import {
   type ExternalDatabase,
-  type ExternalDatabaseSpec,
   type ExternalDatabaseStatus,
   type InternalStatus,
   statusSchema,
@@ -149,9 +148,4 @@ export function rememberedPolicies(
   }
   const set = Object.entries(policies).filter(([, value]) => value !== undefined);
   return set.length === 0 ? undefined : Object.fromEntries(set);
-}
-
-/** Returns the `ifExists` policy in force. */
-export function ifExistsOf(object: ExternalDatabase): NonNullable<ExternalDatabaseSpec["ifExists"]> {
-  return specOf(object).ifExists ?? object.class?.defaults?.ifExists ?? "Report";
 }

@@ -1,7 +1,7 @@
 /**
  * The `policies` tag: what a database remembers of its resource, so that it survives the loss of the cluster.
  *
- * The value is a list of entries, such as `deletionPolicy=Retain recoveryWindow=7d create=spec secrets=1f0c9a2e`.
+ * The value is a list of entries, such as `deletionPolicy=Retain recoveryWindow=7d secrets=1f0c9a2e`.
  * They share one tag because a provider can limit the number of tags.
  *
  * @module
@@ -13,7 +13,7 @@ import type { Database, TagPatch } from "../../providers/provider.ts";
 import { shortChecksum } from "../../util/checksum.ts";
 import type { Context } from "../context.ts";
 import { supportsRecovery } from "../view.ts";
-import { deletionPolicyOf, ifExistsOf, isAdopted, policiesOf } from "./policies.ts";
+import { deletionPolicyOf, isAdopted, policiesOf } from "./policies.ts";
 import { recoveryWindowOf } from "./recovery_window.ts";
 import { specOf } from "./spec.ts";
 import { secretNames } from "./users.ts";
@@ -26,7 +26,6 @@ export function policiesTag(object: ExternalDatabase, recoverable: boolean): str
     // An adopted database stays adopted, which gives it the safest defaults anyway.
     ...(!isAdopted(object) && protectivePolicies(object)),
     recoveryWindow: recoverable && recoveryWindowOf(object),
-    create: ifExistsOf(object) === "Create" && (specOf(object).ifExists === "Create" ? "spec" : "class"),
     secrets: secretsEntry(object),
   });
   return entries.filter(([, value]) => value).map((entry) => entry.join("=")).join(" ") || undefined;
@@ -69,16 +68,6 @@ export function inheritedPolicies(
   database: Tagged,
 ): InternalStatus["rememberedPolicies"] {
   return { ...status?.internal?.rememberedPolicies, ...taggedPolicies(database) };
-}
-
-/** Returns whether the database's resource had `ifExists: Create`, from its spec or from its class. */
-export function hadCreate(database: Tagged): boolean {
-  return entriesOf(database)?.["create"] !== undefined;
-}
-
-/** Returns whether the spec of the database's resource set `ifExists: Create`. */
-export function hadCreateInSpec(database: Tagged): boolean {
-  return entriesOf(database)?.["create"] === "spec";
 }
 
 /** Returns the short checksums of the names of the Secrets that lead to the database, or last did. */

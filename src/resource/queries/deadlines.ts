@@ -43,8 +43,9 @@ export function clamp(value: number, min: number, max: number): number {
 }
 
 /** Returns whether a resource has no database, and the databases or backups of other resources decide which it gets. */
-export function isBlockedByOthers({ object, view: { predecessors = [], backups } }: Context): boolean {
-  const { unended = [] } = backups ?? {};
+export function isBlockedByOthers({ object, view }: Context): boolean {
+  const predecessors = view.predecessors ?? view.partialPredecessors ?? [];
+  const { unended = [] } = view.backups ?? {};
   return object.status?.providerId === undefined && (predecessors.length > 0 || unended.length > 0);
 }
 

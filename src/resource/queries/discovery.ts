@@ -3,41 +3,21 @@
  *
  * @module
  */
-import { copyRequestOf } from "../../api/copy_request.ts";
-import { type Database, isLeftBehind } from "../../providers/provider.ts";
+import type { Database } from "../../providers/provider.ts";
 import { quoteAll } from "../../util/text.ts";
 import { type ConditionValue, no } from "../conditions/condition.ts";
 import type { Context } from "../context.ts";
 import { ownedAmong } from "../model/ownership.ts";
-import { ifExistsOf } from "../model/policies.ts";
-import { isNamesake } from "../model/predecessors.ts";
 import { incarnationOf } from "../model/resource.ts";
 import { requestedId } from "../model/spec.ts";
 import type { LogEntry } from "../stores/operation_log.ts";
-import type { Predecessor } from "../view.ts";
 import { taggedDatabases, unrecordedDatabase } from "./observation.ts";
-import { expectedPredecessors, recoveryTarget } from "./recovery.ts";
+import { undeleteTarget } from "./undelete.ts";
 
-/** Returns the predecessors whose data the resource expects. Undefined while it must wait for the lists. */
-export function predecessorsOf(ctx: Context): readonly Predecessor[] | undefined {
-  return ctx.view.predecessors === undefined && mayBeUndo(ctx) ? undefined : expectedPredecessors(ctx);
-}
-
-/**
- * Returns whether the resource may expect a database that the operator cannot see now. `Create` rules that out only
- * if a user added it to the waiting resource. In the original manifest, it may be left over from an earlier answer.
- */
-export function mayBeUndo({ object, resource }: Context): boolean {
-  return copyRequestOf(object)?.isSpent ?? !resource.createWasAdded;
-}
-
-/** Returns the ID of the existing database that the resource asks to adopt or recovers, if any. */
+/** Returns the ID of the existing database that the resource asks to adopt or undeletes, if any. */
 export function adoptionTarget(ctx: Context): string | undefined {
   const { object } = ctx;
-  const predecessors = predecessorsOf(ctx)?.filter((each) => isNamesake(object, each));
-  const sole = predecessors?.length === 1 && ifExistsOf(object) === "Adopt" ? predecessors[0] : undefined;
-  return object.status?.providerId ?? requestedId(object) ?? recoveryTarget(ctx)?.id ??
-    (sole?.inAccount && !isLeftBehind(sole.database ?? {}) ? sole.id : undefined);
+  return object.status?.providerId ?? requestedId(object) ?? undeleteTarget(ctx)?.id;
 }
 
 /** Returns whether the operator has already sent the request that tags the database to adopt. */

@@ -16,9 +16,9 @@ import { predatesRecreation, replacedWindowSeconds } from "../model/replaced.ts"
 import { isObserveOnly } from "../model/spec.ts";
 import { supportsRecovery } from "../view.ts";
 import { backupsStatus } from "./backups.ts";
+import { tenantOf } from "./choice.ts";
 import { lostBackups } from "./loss.ts";
 import { presentDatabase } from "./observation.ts";
-import { tenantOf } from "./recovery.ts";
 
 type LeftBehind = NonNullable<ExternalDatabaseStatus["leftBehind"]>;
 

@@ -11,9 +11,10 @@ import type { TransferKind } from "../../api/transfer.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { quote, sentence } from "../../util/text.ts";
 import { type ConditionValue, no, transient, unknown } from "../conditions/condition.ts";
-import { databaseExists } from "../conditions/predecessors.ts";
+import { databaseExists, endWaitAdvice } from "../conditions/predecessors.ts";
 import { providerError } from "../conditions/provider_failure.ts";
 import type { Context } from "../context.ts";
+import { expectedPredecessors, mustAwait } from "../model/choice.ts";
 import {
   classBlocksDeletion,
   classCondition,
@@ -32,13 +33,12 @@ import {
   specOf,
   specProblem,
 } from "../model/spec.ts";
-import type { View } from "../view.ts";
 import { accountConflict, isOtherAccount } from "./account.ts";
+import { situationOf } from "./choice.ts";
 import { passwordSupport } from "./connection_secret.ts";
-import { adoptionTarget, mayBeUndo, predecessorsOf } from "./discovery.ts";
 import { missingEngine } from "./engine.ts";
 import { presentDatabase } from "./observation.ts";
-import { recoveryTarget } from "./recovery.ts";
+import { undeleteTarget } from "./undelete.ts";
 import { serverProblem, versionFallback } from "./servers.ts";
 
 /** Returns the problem that suspends a live resource, if there is one. */
@@ -102,7 +102,7 @@ function selectsOwnDatabase(ctx: Context): boolean {
   if (ctx.object.status?.providerId !== undefined || specOf(ctx.object).providerId === undefined) {
     return false;
   }
-  const database = recoveryTarget(ctx);
+  const database = undeleteTarget(ctx);
   return database !== undefined && !(TAG.adopted in database.tags);
 }
 
@@ -123,11 +123,15 @@ function resourceProblem(ctx: Context): ConditionValue | undefined {
 function undecidedClass(ctx: Context): ConditionValue | undefined {
   const { object, view } = ctx;
   if (!isNew(object) || isObserveOnly(object)) return undefined;
-  if (view.awaitedClass !== undefined && requestedClass(object) === undefined && mayBeUndo(ctx)) {
-    return awaitingList(view);
+  if (
+    view.awaitedClass !== undefined && requestedClass(object) === undefined && mustAwait("pending", object)
+  ) {
+    return awaitingList(ctx);
   }
-  const elsewhere = predecessorsOf(ctx)?.some(({ className }) => className !== view.class.name);
-  return elsewhere && adoptionTarget(ctx) === undefined ? databaseExists(ctx) : undefined;
+  const elsewhere = expectedPredecessors(situationOf(ctx)).some(({ className }) =>
+    className !== view.class.name
+  );
+  return elsewhere ? databaseExists(ctx) : undefined;
 }
 
 /**
@@ -136,8 +140,8 @@ function undecidedClass(ctx: Context): ConditionValue | undefined {
  */
 function impossibleCreate(ctx: Context): ConditionValue | undefined {
   const { object, view } = ctx;
-  const predecessors = predecessorsOf(ctx);
-  if (object.spec.providerId !== undefined || predecessors?.length) return undefined;
+  const situation = situationOf(ctx);
+  if (object.spec.providerId !== undefined || expectedPredecessors(situation).length > 0) return undefined;
   const { engine, parameters: settings, tags: userTags, ...rest } = desiredSpec(object);
   try {
     const spec = { ...rest, ...versionFallback(ctx), engine: canonicalEngine(engine), settings, userTags };
@@ -145,14 +149,18 @@ function impossibleCreate(ctx: Context): ConditionValue | undefined {
   } catch (error) {
     if (!(error instanceof ProviderError)) throw error;
     if (error.errorClass !== "rejected") return providerError(error, "The database cannot be created yet.");
-    return predecessors === undefined ? awaitingList(view) : no("InvalidSpec", sentence(error.message));
+    return mustAwait(situation.databases, object)
+      ? awaitingList(ctx)
+      : no("InvalidSpec", sentence(error.message));
   }
 }
 
 /** Returns the condition of a resource that cannot tell yet whether it has a predecessor. */
-export function awaitingList({ listError }: View): ConditionValue {
+export function awaitingList({ object, view: { listError } }: Context): ConditionValue {
   const message = "Waiting for each class to list its databases, to check whether this one already exists.";
-  return listError ? providerError(listError, message) : transient(unknown("Pending", message));
+  return listError
+    ? providerError(listError, `${message} ${endWaitAdvice(object)}`)
+    : transient(unknown("Pending", message));
 }
 
 function unsupportedSpec(ctx: Context): ConditionValue | undefined {

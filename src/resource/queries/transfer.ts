@@ -40,10 +40,11 @@ import {
   stopsWriters,
 } from "../model/transfer.ts";
 import { isTurnFree, type Turn, turnFor } from "../model/turns.ts";
+import { isGone } from "../view.ts";
 import { isOtherAccount } from "./account.ts";
 import { whyNoBackups } from "./backups.ts";
 import { fromWallTime } from "./deadlines.ts";
-import { awaitsRecovery, isGone, isLostWithRecord } from "./loss.ts";
+import { awaitsRecovery, isLostWithRecord } from "./loss.ts";
 import { destinationOutage, moveObstacle } from "./move.ts";
 import { presentDatabase } from "./observation.ts";
 import { awaitedScheduledTurns } from "./schedule.ts";

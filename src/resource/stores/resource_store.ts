@@ -8,7 +8,7 @@ import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.
 import { mergeStatus } from "../../api/status.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { hasFinalizer, isNew, isTerminating } from "../model/resource.ts";
-import { inheritValidation, specOf } from "../model/spec.ts";
+import { inheritValidation } from "../model/spec.ts";
 
 /** An unexpected event that makes the actor's state unreliable, so that the actor must restart. */
 export type Discontinuity = "crashed" | "reappeared" | "idChanged" | "finalizerStripped";
@@ -53,8 +53,6 @@ export class ResourceStore {
   namespaceUid: string | undefined;
   /** The namespace's labels. They can be outdated, so they only select the classes that a message suggests. */
   namespaceLabels: Readonly<Record<string, string>> | undefined;
-  /** Whether `spec.ifExists` is `Create`, and this process saw the edit that set it. */
-  createWasAdded = false;
   /**
    * The last status change sent to the API server. After a successful write, this keeps only the fields that
    * the API server dropped because the installed CRD is too old to define them.
@@ -88,8 +86,6 @@ export class ResourceStore {
 
     inheritValidation(before, object);
     this.object = object;
-    const { ifExists } = specOf(object);
-    if (ifExists !== specOf(before).ifExists) this.createWasAdded = ifExists === "Create";
     this.discontinuity ??= this.#discontinuitySince(before);
     const started = (hasFinalizer(object) && !hasFinalizer(before)) || (isNew(before) && !isNew(object));
     if (started && this.seenSinceNew && source !== "write") {

@@ -4,7 +4,6 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
-import { copyRequestOf } from "../../api/copy_request.ts";
 import type { Context } from "../../resource/context.ts";
 import { ownedAmong, ownership } from "../../resource/model/ownership.ts";
 import {
@@ -16,6 +15,7 @@ import {
 } from "../../resource/model/resource.ts";
 import { isManaged, isObserveOnly, observedId, specOf } from "../../resource/model/spec.ts";
 import { isAccountConfirmed, isCreatedElsewhere } from "../../resource/queries/account.ts";
+import { choiceOf } from "../../resource/queries/choice.ts";
 import { isSecretInSync, takesPassword } from "../../resource/queries/connection_secret.ts";
 import { consistentAt, NAME_TAKEN_RETRY_MS, pollMs } from "../../resource/queries/deadlines.ts";
 import {
@@ -24,17 +24,15 @@ import {
   duplicateCreate,
   isAdoptionStarted,
   isTokenError,
-  predecessorsOf,
 } from "../../resource/queries/discovery.ts";
 import { missingEngine } from "../../resource/queries/engine.ts";
-import { awaitsBucket, lostSeries, mayBeOutdated } from "../../resource/queries/loss.ts";
 import {
   blockingDatabases,
   needsAuthorization,
   taggedDatabases,
   unrecordedDatabase,
 } from "../../resource/queries/observation.ts";
-import { recoveryTarget } from "../../resource/queries/recovery.ts";
+import { undeleteTarget } from "../../resource/queries/undelete.ts";
 import { adoptionRefusal, noOpenServer } from "../../resource/queries/servers.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { MAX_OWNERSHIP_AGE_MS } from "../../resource/view.ts";
@@ -115,8 +113,7 @@ export function foundObserved(ctx: Context): boolean {
 export function mayCreate(ctx: Context): boolean {
   const { object, cache, view } = ctx;
   if (!hasFinalizer(object) || !isManaged(object) || classLimit(ctx) !== undefined) return false;
-  if (adoptionTarget(ctx) !== undefined || predecessorsOf(ctx)?.length !== 0 || isCopyGone(ctx)) return false;
-  if (awaitsBucket(ctx) || hasLostDatabase(ctx)) return false;
+  if (choiceOf(ctx)?.outcome !== "create") return false;
   if (foundTagged(ctx) || isCreatedElsewhere(ctx) || noOpenServer(view) !== undefined) return false;
   // Wait until a database from any earlier create request would be visible at the provider. The idempotency
   // token alone cannot prevent a duplicate, because the token can expire.
@@ -138,12 +135,12 @@ export function needsSecretFirst(ctx: Context): boolean {
 export function mayAdopt(ctx: Context): boolean {
   if (adoptionTarget(ctx) === undefined || classLimit(ctx) !== undefined || foundTagged(ctx)) return false;
   if (adoptionRefusal(ctx) !== undefined) return false;
-  return isAdoptionStarted(ctx) || (ctx.cache.lookedUpAt >= consistentAt(ctx) && !mayBeOutdated(ctx));
+  return isAdoptionStarted(ctx) || ctx.cache.lookedUpAt >= consistentAt(ctx);
 }
 
 /** An earlier resource of this tenant with the same name left exactly one database, and it fits the spec. */
 export function mayRecover(ctx: Context): boolean {
-  return recoveryTarget(ctx) !== undefined && (hasNoId(ctx) ? mayAdopt(ctx) : classLimit(ctx) === undefined);
+  return undeleteTarget(ctx) !== undefined && (hasNoId(ctx) ? mayAdopt(ctx) : classLimit(ctx) === undefined);
 }
 
 /**
@@ -164,7 +161,8 @@ export function isTokenSpent(ctx: Context): boolean {
 
 /** An earlier resource with the same name or Secret name left a database, which this one neither skips nor takes. */
 export function hasPredecessor(ctx: Context): boolean {
-  return adoptionTarget(ctx) === undefined && (predecessorsOf(ctx)?.length ?? 0) > 0;
+  const outcome = choiceOf(ctx)?.outcome;
+  return outcome === "blocked" || outcome === "ambiguous";
 }
 
 /**
@@ -179,13 +177,12 @@ export function needsNamespaceUid(ctx: Context): boolean {
 
 /** An earlier database with the resource's name has backups and no end marker, and is on no listed server. */
 export function hasLostDatabase(ctx: Context): boolean {
-  return lostSeries(ctx).length > 0;
+  return choiceOf(ctx)?.outcome === "awaitRecovery";
 }
 
 /** The resource is a copy that the plugin made and that was applied again, but its database no longer exists. */
 export function isCopyGone(ctx: Context): boolean {
-  return copyRequestOf(ctx.object)?.isSpent === true && adoptionTarget(ctx) === undefined &&
-    predecessorsOf(ctx)?.length === 0;
+  return choiceOf(ctx)?.outcome === "copyGone";
 }
 
 /** The provider rejected the last create because the database already exists. */

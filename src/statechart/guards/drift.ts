@@ -6,16 +6,16 @@
 import { TAG } from "../../api/constants.ts";
 import { pollFailure } from "../../resource/conditions/readiness.ts";
 import type { Context } from "../../resource/context.ts";
-import { isGone } from "../../resource/queries/loss.ts";
+import { outdatedSkippedTag, unrecordedDismissals } from "../../resource/queries/skips.ts";
 import { wantsCopy } from "../../resource/queries/transfer.ts";
 import { hasUnknownState } from "../../resource/model/database.ts";
 import { driftOf, isEmpty, limitIn, observedInStatus } from "../../resource/model/drift.ts";
-import { asksToAdopt, mayReclaim, ownership } from "../../resource/model/ownership.ts";
+import { mayReclaim, ownership } from "../../resource/model/ownership.ts";
 import { policiesOf } from "../../resource/model/policies.ts";
 import { outdatedPolicies } from "../../resource/model/policies_tag.ts";
 import { recreationWaitMs } from "../../resource/model/recreation.ts";
 import { isEdited, isTerminating } from "../../resource/model/resource.ts";
-import { desiredSpec, isObserveOnly } from "../../resource/model/spec.ts";
+import { desiredSpec, isObserveOnly, requestedId } from "../../resource/model/spec.ts";
 import { doubtOf, isAbsenceConfirmed } from "../../resource/queries/absence.ts";
 import { isPasswordPending } from "../../resource/queries/connection_secret.ts";
 import { unreadAt, updateSettlesAt } from "../../resource/queries/deadlines.ts";
@@ -29,9 +29,10 @@ import {
   presentDatabase,
   successorOf,
 } from "../../resource/queries/observation.ts";
-import { isRecoverable } from "../../resource/queries/recovery.ts";
+import { canUndelete } from "../../resource/queries/undelete.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { nextUpdate } from "../../resource/queries/update.ts";
+import { isGone } from "../../resource/view.ts";
 
 /**
  * Before a missing database is recreated, a search by tag must confirm that it is gone. This is the maximum
@@ -110,6 +111,12 @@ export function hasLostServer({ object, view }: Context): boolean {
   return isGone(view, object.status?.providerId);
 }
 
+/** The resource has skipped or replaced an earlier database, and its tags or the bucket do not say so yet. */
+export function hasUnrecordedSkips(ctx: Context): boolean {
+  return !isObserveOnly(ctx.object) &&
+    (outdatedSkippedTag(ctx) !== undefined || unrecordedDismissals(ctx).length > 0);
+}
+
 /** The last read did not find the database. */
 export function isNotFound(ctx: Context): boolean {
   return observationOf(ctx)?.kind === "absent";
@@ -154,7 +161,7 @@ export function mayRetag(ctx: Context): boolean {
   const { object } = ctx;
   const database = databaseOf(ctx);
   return ownership(ctx, database) === "foreign" && mayReclaim(object, database) &&
-    (isRecoverable(ctx, database) || asksToAdopt(object, database.id)) && classLimit(ctx) === undefined;
+    (canUndelete(ctx, database) || requestedId(object) === database.id) && classLimit(ctx) === undefined;
 }
 
 /**

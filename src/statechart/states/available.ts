@@ -34,6 +34,7 @@ export const Available: StateConfig = {
     "database.inSync": [
       { guard: "isUnreachable", target: ".unreachable" },
       { guard: "hasOutdatedPolicies", target: ".recordingPolicies" },
+      { guard: "hasUnrecordedSkips", target: ".recordingSkips" },
       { guard: "mayPurgeReplaced", target: ".purgingReplaced" },
       { target: ".inSync" },
     ],
@@ -79,6 +80,12 @@ export const Available: StateConfig = {
       ready: stillServing,
     }),
     recordingPolicies,
+    recordingSkips: operation("recordSkips", {
+      description:
+        "Records which earlier data the resource does without, in the database's tags and in the bucket.",
+      synced: () => no("Updating", "Recording which earlier data is skipped."),
+      ready: stillServing,
+    }),
     purgingReplaced: operation("purgeReplaced", {
       description: "Drops the data that a restore replaced, once its window has ended.",
       synced: () => no("Updating", "Dropping the data that a restore replaced."),

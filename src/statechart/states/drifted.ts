@@ -11,20 +11,20 @@ import { formatDuration } from "../../util/format_duration.ts";
 import { quote, quoteAll, truncateText } from "../../util/text.ts";
 import { type ConditionValue, no } from "../../resource/conditions/condition.ts";
 import { failureCondition } from "../../resource/conditions/failure.ts";
-import { copyGone, otherTenant } from "../../resource/conditions/predecessors.ts";
+import { copyGone, otherTenant, whyNotUndeleted } from "../../resource/conditions/predecessors.ts";
 import { polledReadiness, secretFailure } from "../../resource/conditions/readiness.ts";
 import type { Context } from "../../resource/context.ts";
 import { describeChange, type Drift, driftOf, isEmpty } from "../../resource/model/drift.ts";
-import {
-  asksToAdopt,
-  belongsToOther,
-  mayReclaim,
-  ownership,
-  repointTarget,
-} from "../../resource/model/ownership.ts";
+import { belongsToOther, mayReclaim, ownership, repointTarget } from "../../resource/model/ownership.ts";
 import { policiesOf } from "../../resource/model/policies.ts";
 import { recentRecreateCount, RECREATION_WAIT, recreationWaitMs } from "../../resource/model/recreation.ts";
-import { desiredSpec, isObserveOnly, newDatabaseText, specOf } from "../../resource/model/spec.ts";
+import {
+  desiredSpec,
+  isObserveOnly,
+  newDatabaseText,
+  requestedId,
+  specOf,
+} from "../../resource/model/spec.ts";
 import {
   MAX_UPDATE_ATTEMPTS,
   permittedChange,
@@ -45,7 +45,6 @@ import {
   presentDatabase,
   quotedId,
 } from "../../resource/queries/observation.ts";
-import { recoveryObstacle } from "../../resource/queries/recovery.ts";
 import { failedAttempts, unexplainedAttempts } from "../../resource/queries/rollback.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { choice, classifying, operation, type StateConfig, waiting } from "../setup.ts";
@@ -417,11 +416,11 @@ function conflict(ctx: Context): ConditionValue {
   if (ownership(ctx, database) === "otherCluster") return otherCluster(database);
   if (database.problem?.kind === "Conflict") return no("Conflict", database.problem.message);
   if (database.state === "Locked") {
-    return lockedCondition(database, `It is not recovered because ${recoveryObstacle(ctx, database)}.`);
+    return lockedCondition(database, `It is not recovered because ${whyNotUndeleted(ctx, database)}.`);
   }
   const id = quote(database.id);
   const reclaimable = mayReclaim(ctx.object, database);
-  const limit = reclaimable && asksToAdopt(ctx.object, database.id) ? classLimit(ctx) : undefined;
+  const limit = reclaimable && requestedId(ctx.object) === database.id ? classLimit(ctx) : undefined;
   return limit ??
     no(
       "Conflict",

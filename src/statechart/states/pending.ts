@@ -5,12 +5,12 @@
  */
 import type { Database } from "../../providers/provider.ts";
 import { awaitingBucket, backupsExist } from "../../resource/conditions/loss.ts";
-import { awaitsBucket } from "../../resource/queries/loss.ts";
+import { choiceOf } from "../../resource/queries/choice.ts";
 import { NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
-import { quote, sentence } from "../../util/text.ts";
+import { quote } from "../../util/text.ts";
 import { type ConditionValue, no, unknown } from "../../resource/conditions/condition.ts";
-import { copyGone, databaseExists } from "../../resource/conditions/predecessors.ts";
+import { copyGone, databaseExists, endWaitAdvice } from "../../resource/conditions/predecessors.ts";
 import { providerError } from "../../resource/conditions/provider_failure.ts";
 import { failureCondition } from "../../resource/conditions/failure.ts";
 import { readiness } from "../../resource/conditions/readiness.ts";
@@ -162,7 +162,7 @@ export const Pending: StateConfig = {
       description: "Reports the command that recovers the database, and how to start empty. Creates nothing.",
       wakeAt: predecessorRecheckAt,
       timing: ON_CHANGE,
-      synced: backupsExist,
+      synced: blockedCondition,
     }),
     copyGone: waiting({
       description:
@@ -174,7 +174,7 @@ export const Pending: StateConfig = {
         "Reports that an earlier resource with the same name or Secret name left a database behind. Creates nothing.",
       wakeAt: predecessorRecheckAt,
       timing: ON_CHANGE,
-      synced: databaseExists,
+      synced: blockedCondition,
     }),
     blocked: waiting({
       description:
@@ -235,9 +235,11 @@ function taggedCondition(ctx: Context): ConditionValue {
 
 function blockedCondition(ctx: Context): ConditionValue {
   const { log, view } = ctx;
+  const earlierData = backupsExist(ctx) ?? databaseExists(ctx);
+  if (earlierData !== undefined) return earlierData;
   if (isCreatedElsewhere(ctx)) return accountConflict(view, log.unrecorded?.account);
   return classLimit(ctx) ?? blockingServer(ctx) ??
-    (awaitsBucket(ctx) ? awaitingBucket(ctx) : awaitingList(view));
+    (choiceOf(ctx)?.outcome === "awaitBucket" ? awaitingBucket(ctx) : awaitingList(ctx));
 }
 
 function blockingServer(ctx: Context): ConditionValue | undefined {
@@ -248,15 +250,18 @@ function blockingServer(ctx: Context): ConditionValue | undefined {
   ) {
     return undefined;
   }
+  const refusal = adoptionRefusal(ctx) ?? noOpenServer(ctx.view);
+  if (refusal !== undefined) {
+    return providerError({ message: refusal }, "The database cannot be created yet.");
+  }
   const unread = servers.find(({ problem, databases, spare }) =>
     problem && databases === undefined && !spare
   );
-  const cause = adoptionRefusal(ctx) ?? noOpenServer(ctx.view) ??
-    (unread &&
-      `${sentence(unread.problem!.message)} Server ${unread.address} may hold a retained or recoverable ` +
-        "database of an earlier resource with this name. Wait for the server, or change spec.ifExists to Create " +
-        "(if it is already set, remove it first)");
-  return cause === undefined
-    ? undefined
-    : providerError({ message: cause }, "The database cannot be created yet.");
+  if (unread === undefined || choiceOf(ctx)?.outcome !== "awaitDatabases") return undefined;
+  return providerError(
+    { message: unread.problem!.message },
+    `Server ${unread.address} may hold the database of an earlier resource with this name. ${
+      endWaitAdvice(ctx.object)
+    }`,
+  );
 }

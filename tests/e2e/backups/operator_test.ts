@@ -284,7 +284,10 @@ async function otherTeam({ rig, bucket, ns, ...w }: World) {
     "the namespace is free",
     async () => (await rig.kube.kubectl("create", "namespace", ns.name)).code === 0,
   );
-  await App.create(rig, { ifExists: "Create", backupPolicy: "None", recoveryWindow: "0s" }, ns);
+  await Promise.all([
+    App.create(rig, { backupPolicy: "None", recoveryWindow: "0s" }, ns),
+    ns.followSkipAdvice("db"),
+  ]);
   await w.age();
   await w.configure({ keep: "50d", verifyInterval: "0s" });
   const own = await w.backupAfter(() => ns.patch("db", { spec: { backupPolicy: "Scheduled" } }));

@@ -231,24 +231,24 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
       assertEquals((await app.login()).username, username);
     },
 
-    async "but not with ifExists: Create in a new namespace, until the class and spec.providerId say so"(
+    async "but not if a new namespace skips it, until the class and spec.providerId say so"(
       server,
     ) {
       const className = `${server.engine}-create`;
       await applyAll(old, [classOf(server, className)]);
-      const app = await new App(old, server, "create", { className, ifExists: "Create" }).create();
+      const app = await new App(old, server, "create", { className }).create();
       await app.ns.deleteAll();
       await app.follow("A resource was deleted");
       await app.assertHasData();
       const { providerId } = (await app.ns.get(app.name))!.status!;
       await app.ns.kubectl(`delete namespace ${app.ns.name}`);
       await app.follow("A resource was deleted");
+      await app.ns.followSkipAdvice(app.name);
       assertNotEquals((await app.ns.ready(app.name)).status!.providerId, providerId);
       const events = await app.ns.events(app.name, "DatabaseSkipped");
       assert(events.some(({ message }) => message.includes(providerId)));
 
       await app.follow("A namespace was deleted");
-      await app.ns.waitFor(app.name, (each) => messageOf(each, "Synced").includes(providerId!), "the old ID");
       await app.ns.deleteAll();
       await app.ns.provision(app.name, {
         ...app.spec,
@@ -346,7 +346,6 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
           databaseName: "db_named",
           username: "db_named",
           deletionPolicy: "Delete",
-          ifExists: "Create",
         },
         imported: { providerId: "db_legacy" },
       };

@@ -101,8 +101,8 @@ Deno.test("following the advice about manifests loses no data", async (t) => {
     logged(operator).filter(({ code, providerId }) => code === "PurgeBlocked" && providerId === id);
 
   const cases: Record<string, (server: Server) => Promise<void>> = {
-    async "a manifest with Create is an undo, before and after it starts empty on purpose"(server) {
-      const app = await withOrders(kube, server, "create", { ...SECRET, ifExists: "Create" });
+    async "applying a manifest again is an undo, before and after it starts empty on purpose"(server) {
+      const app = await withOrders(kube, server, "create", SECRET);
       await app.undo();
       await app.assertRow();
       await app.follow("docs/tasks/developer/get-data-back.md", "Start empty on purpose");

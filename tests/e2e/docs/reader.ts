@@ -136,7 +136,6 @@ export async function erase(reader: Reader): Promise<void> {
 /** Checks that the new database is empty, and then gives it the row. */
 export async function startEmpty(reader: Reader): Promise<void> {
   await reader.follow(GET_BACK, "Start empty on purpose");
-  await reader.run("echo '  ifExists: Create' >> manifests/orders.yaml");
   await reader.ready();
   await reader.assertIsEmpty();
   await reader.query("CREATE TABLE orders AS SELECT 1 AS id");

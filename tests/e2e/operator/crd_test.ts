@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { CRD_NAME, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import { LONG } from "../../support/long.ts";
+import { skipping } from "../../support/skips.ts";
 import { awaitCrdDeletion, installCrd, installLooseCrd, MINIMAL_SPEC } from "../support/crd.ts";
 import { startKube } from "../support/kube.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
@@ -126,8 +127,9 @@ Deno.test("changes to the CRD", async (t) => {
     for (const each of [operator, started]) await waitForReadiness(each, 200);
   });
 
-  await step("a recreated resource gets a new database only with ifExists: Create", async () => {
-    assert(!ids.includes(await ns.provision("db-0", { ifExists: "Create" })));
+  await step("a recreated resource gets a new database only if it skips the retained one", async () => {
+    await ns.apply("db-0", {}, skipping(ids[0]!));
+    assert(!ids.includes((await ns.ready("db-0")).status!.providerId!));
     assertEquals(cloud.databases().filter(({ state }) => state === "Available").length, COUNT + 1);
   });
 

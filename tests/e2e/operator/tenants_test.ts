@@ -195,7 +195,7 @@ Deno.test("tenant isolation", async (t) => {
       await a.admin.kubectl("delete namespace reused --timeout=90s");
       const successor = await createTenant(kube, "reused");
       await assertRefused(successor, id);
-      await successor.apply("customers", { ifExists: "Adopt" }, "False/Conflict");
+      await successor.apply("customers", { providerId: id }, "False/Conflict");
     },
 
     "no field, annotation or finalizer bypasses the limits of a class": async () => {

@@ -184,8 +184,8 @@ Deno.test("the operator process on PostgreSQL", async (t) => {
       await cluster.apply("kept", misfit);
       await cluster.reports("kept", "ProviderUnavailable", `:${down.port}`);
       await cluster.apply("new");
-      await cluster.reports("new", "ProviderUnavailable", "ifExists");
-      await cluster.edit("new", { ifExists: "Create" });
+      await cluster.reports("new", "ProviderUnavailable", "may hold");
+      await cluster.followSkipAdvice("new");
       await cluster.ready("new");
       assert(await cluster.get("orders"));
 

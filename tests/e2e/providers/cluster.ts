@@ -16,6 +16,7 @@ import { waitFailed } from "../../support/conditions.ts";
 import { type Cut, FaultProxy } from "../../support/fault_proxy.ts";
 import { waitFor } from "../../support/provider_calls.ts";
 import { startOperator } from "../../support/operator_process.ts";
+import { annotateArguments } from "../../support/skips.ts";
 import type { Child } from "../../unit/cli/support.ts";
 import { PROVIDERS } from "../../../src/providers/index.ts";
 
@@ -269,6 +270,15 @@ export class TestCluster {
           [reason].flat().includes(c.reason) && c.message.includes(mention)
         ),
     );
+  }
+
+  /** Waits until a resource's `Synced` condition has a `kubectl annotate` command, and does what that does. */
+  async followSkipAdvice(name: string): Promise<void> {
+    const commandIn = (status?: Status) =>
+      annotateArguments(status?.conditions?.find(({ type }) => type === "Synced")?.message ?? "");
+    const status = await this.#until(name, "advice to skip", (resource) => !!commandIn(resource?.status));
+    const annotations = Object.fromEntries([commandIn(status)!.at(-1)!.split("=")]);
+    await this.request("PATCH", `${RESOURCES}/${name}`, { metadata: { annotations } });
   }
 
   /** Returns the decoded connection Secret of a resource, or an empty object. */

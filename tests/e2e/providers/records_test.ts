@@ -116,13 +116,15 @@ for (const [engine, start] of Object.entries(ENGINES)) {
     await cluster.delete("kept");
 
     await lose();
-    await cluster.apply("deleted", { ifExists: "Create" });
+    await cluster.apply("deleted");
     await classIs("RecordsLost");
     await cluster.setCredentials({ servers: url(id.split("/")[0]) });
     await cluster.reports("deleted", "DatabaseExists", id);
     await cluster.apply("other");
     await cluster.reports("other", "DatabaseExists");
-    await cluster.create("fresh", { ifExists: "Create" });
+    await cluster.apply("fresh");
+    await cluster.followSkipAdvice("fresh");
+    await cluster.ready("fresh");
     await cluster.reports("live", "Conflict");
     await cluster.classReports("RecordsLost", "rebuildRecords");
 

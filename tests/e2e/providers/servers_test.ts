@@ -237,12 +237,11 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
       await cluster.restart();
       await notReady("on-a", addressOf(a));
       await rotates("on-b");
-      await cluster.apply("careful", { ...spec, ifExists: "Create" });
+      await cluster.apply("careful", spec);
       await notReady("careful", `${addressOf(a)} may hold`);
       await cluster.delete("careful");
       await cluster.apply("bold", spec);
-      await notReady("bold", "ifExists");
-      await cluster.edit("bold", { ifExists: "Create" });
+      await cluster.followSkipAdvice("bold");
       const { providerId, endpoint } = await cluster.ready("bold");
       assertEquals(endpoint, addressOf(b));
       await cluster.delete("bold");
@@ -323,7 +322,7 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
     await cluster.operator!.end();
     await upgradeA();
     const before = await a.databases();
-    await cluster.apply("new", { ...spec, ifExists: "Create" });
+    await cluster.apply("new", spec);
     await cluster.restart();
     for (const cure of [`identity=${identity}`, ANNOTATION.abandon]) {
       await Promise.all([classIs("False", cure), notReady("new", cure)]);

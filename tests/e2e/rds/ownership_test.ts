@@ -105,7 +105,7 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
       const providerId = await cluster.create("adopted", { deletionPolicy: "Retain" });
       await cluster.delete("adopted");
       const { old, green } = await admin.switchOver(
-        await create("adopted", { providerId, ifExists: "Create" }),
+        await create("adopted", { providerId }),
       );
       await owns("adopted", green);
       await cluster.edit("adopted", { deletionPolicy: "Delete" });

@@ -64,7 +64,7 @@ export async function restores(t: Deno.TestContext, server: RdsServer, region: s
       await takeSnapshot(original.identifier, "retained");
       await restore("orders", manual);
       await cluster.reports("orders", "DatabaseExists");
-      await cluster.edit("orders", { ifExists: "Adopt", deletionPolicy: "Snapshot" });
+      await cluster.edit("orders", { providerId: original.resourceId, deletionPolicy: "Snapshot" });
       assertEquals(
         (await cluster.reports("orders", ["ImmutableFieldChanged", "DriftReported"], manual)).providerId,
         original.resourceId,

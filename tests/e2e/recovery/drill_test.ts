@@ -45,7 +45,7 @@ const LOGINS = [...NAMES, ...named("rotating").map((name) => `${name}/reader`)];
 const until = (what: string, holds: () => boolean | Promise<boolean>) =>
   eventually(what, holds, 300_000, 250);
 
-const isRecoverable = (each: ExternalDatabase) => isLost(each) && each.status?.recoveryPoint !== undefined;
+const canUndelete = (each: ExternalDatabase) => isLost(each) && each.status?.recoveryPoint !== undefined;
 
 /** Waits until each of these resources matches. It cuts short the pause after an interrupted attempt. */
 async function untilEach({ ns }: Site, names: string[], matches: (resource: ExternalDatabase) => unknown) {
@@ -128,7 +128,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
       for (const name of waiting) await ns.patch(`${name}/status`, { status: { recoveryPoint: null } });
       await meanwhile?.();
     });
-    await untilEach(site, waiting, isRecoverable);
+    await untilEach(site, waiting, canUndelete);
   }
 
   /** Recovers one database, and kills the operator in each phase. */
@@ -223,7 +223,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
     await reader.follow(GUIDE, "Fence the lost server");
     await reader.follow(GUIDE, "Replace the server");
     await reader.run("kubectl apply -f manifests/");
-    await untilEach(site, NAMES, isRecoverable);
+    await untilEach(site, NAMES, canUndelete);
     if (LONG) await killInEachPhase("rotating");
     await recoverInTwoRuns();
     await assertRecovered([1]);
@@ -253,7 +253,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
         }
       });
       await reader.follow(GUIDE, "Rebuild the cluster");
-      await untilEach(site, NAMES, isRecoverable);
+      await untilEach(site, NAMES, canUndelete);
       assertEquals(await leftovers(next), []);
       if (isRehearsal) await killInEachPhase("imported");
       await reader.follow(GUIDE, "Recover the databases");

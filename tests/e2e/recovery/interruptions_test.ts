@@ -87,16 +87,15 @@ Deno.test("a lost server", async (t) => {
     assertStringIncludes(await site.refused("recover shared --yes"), "already has this database");
   });
 
-  await step("lets a new resource start empty only once Create is added to it", async () => {
+  await step("lets a new resource start empty only once it skips the lost database", async () => {
     const { database } = await site.secret("db");
     await site.loseCluster(() => site.replace(next));
     await site.list([next], { recovery: { previousClusters: [FIRST_CLUSTER] } });
-    for (const ifExists of ["Create", undefined]) {
-      await ns.apply("db", { ...SPEC, ifExists });
-      await site.awaitsRecovery("db");
-    }
+    await ns.apply("db", SPEC);
+    await site.awaitsRecovery("db");
     assertEquals(await leftovers(next), []);
-    await ns.provision("db", { ...SPEC, ifExists: "Create" });
+    await ns.followSkipAdvice("db");
+    await ns.ready("db");
     assertNotEquals((await site.secret("db")).database, database);
   });
 

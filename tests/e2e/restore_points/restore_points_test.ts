@@ -331,7 +331,8 @@ async function replaceCluster(rig: Rig): Promise<void> {
 
   await rig.configure(undefined, spec, [rig.from]);
   const waiting = await lost.ns.waitFor("db", (db) => messageOf(db, "Ready").includes("kubectl edb restore"));
-  await lost.ns.provision("db", { ...lost.spec, ifExists: "Create" });
+  await lost.ns.followSkipAdvice("db");
+  await lost.ns.ready("db");
   await follow(lost, messageOf(waiting, "Ready"));
   await assertRestored(lost, rig.from);
 

@@ -5,6 +5,7 @@ import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { waitFailed } from "../../support/conditions.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
+import { annotateArguments } from "../../support/skips.ts";
 import { type Manifest, succeeds } from "./helm.ts";
 import { freshNamespace, type Kube } from "./kube.ts";
 import { apply, conditionOf, manifest, read } from "./operator.ts";
@@ -115,6 +116,13 @@ export class Namespace {
 
   annotate(name: string, key: string, value: string): Promise<ExternalDatabase> {
     return this.patch(name, { metadata: { annotations: { [key]: value } } });
+  }
+
+  /** Waits until a resource's `Synced` condition has a `kubectl annotate` command, and runs it. */
+  async followSkipAdvice(name: string): Promise<void> {
+    const commandOf = (object: ExternalDatabase) => annotateArguments(messageOf(object, "Synced"));
+    const waiting = await this.waitFor(name, (object) => commandOf(object) !== undefined, "advice to skip");
+    await succeeds(this.kube.kubectl(...commandOf(waiting)!));
   }
 
   /** Requests a deletion without waiting for finalizers. */

@@ -62,7 +62,6 @@ export const ACTIONS = {
     run(tenant, pick) {
       tenant.spec.databaseName = pick([undefined, `db_${tenant.ns.name}`]);
       tenant.spec.username = pick([undefined, `db_${tenant.ns.name}`]);
-      tenant.spec.ifExists = pick([undefined, "Create"]);
       return tenant.apply();
     },
   },

@@ -10,6 +10,7 @@ import { status } from "../../../src/plugin/commands/status.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { sample } from "../../support/sample.ts";
+import { provisionSkipping } from "../../support/skips.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
@@ -49,9 +50,9 @@ backupTest("the commands point out a failed trial and an earlier database", {}, 
   rig.bucket.tamper(rig.fileOf(await rig.backedUp(), "trial"), { value });
   await world.run(LIST);
   assertMatch(await runPlugin(world, status, "orders"), /TrialFailed.*\nbackup\/\S+ +Backup +\d.* failed$/s);
+  const id = rig.status().providerId!;
   await world.delete("orders");
-  rig.create("orders", { ifExists: "Create", backupPolicy: "None" });
-  await world.available("orders");
+  await provisionSkipping(world, id, { connectionSecretRef: {}, backupPolicy: "None" });
   assertStringIncludes(await runPlugin(world, status, "orders"), "(earlier database)");
   assertMatch(
     await runPlugin(world, restore, `orders --yes ${LATEST}`),

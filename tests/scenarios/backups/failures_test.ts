@@ -10,6 +10,7 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { OWN_NAMESPACE } from "../../support/accounts.ts";
 import { assertQuiet, MINUTE } from "../../support/fleet.ts";
 import { sample } from "../../support/sample.ts";
+import { followSkipAdvice } from "../../support/skips.ts";
 import { restoreOf } from "../../support/transfers/requests.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
@@ -155,7 +156,7 @@ backupTest("a class without its bucket's Secret says so, and is not Ready", {}, 
   classes.deleteSecret(OWN_NAMESPACE, "bucket");
   rig.create();
   await world.reaches("orders", "Ready", "Unknown/ProviderUnavailable");
-  rig.edit({ ifExists: "Create" });
+  await followSkipAdvice(world);
   await world.available("orders");
   await world.run(MINUTE);
   assertEquals([rig.backupsReady(), classes.condition("gold", "Ready")], [

@@ -7,6 +7,7 @@ import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
+import { provisionSkipping } from "../../support/skips.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 /** Asserts that a resource and its namespace can neither see, restore nor copy a backup of `default/orders`. */
@@ -36,9 +37,10 @@ backupTest(
   "a namespace that is created again can neither read nor expire the earlier one's backups",
   {},
   async (rig) => {
-    const { backup } = await retained(rig);
+    const { backup, providerId } = await retained(rig);
     rig.world.kube.recreateNamespace("default");
-    await rig.backedUp("orders", { ifExists: "Create" });
+    await provisionSkipping(rig.world, providerId, { connectionSecretRef: {} });
+    await rig.verified();
     await assertHidden(rig, backup);
     rig.process.restart();
     await rig.skip(15 * DAY);
@@ -95,8 +97,9 @@ backupTest(
   "an empty namesake can restore the earlier database's backup, and never expires it",
   {},
   async (rig) => {
-    const { backup } = await retained(rig);
-    await rig.backedUp("orders", { ifExists: "Create" });
+    const { backup, providerId } = await retained(rig);
+    await provisionSkipping(rig.world, providerId, { connectionSecretRef: {} });
+    await rig.verified();
     await rig.skip(15 * DAY);
     assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", backup })], [backup, "Complete"]);
   },

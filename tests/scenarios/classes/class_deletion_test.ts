@@ -9,6 +9,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { type Accounts, GOLD, ordersInGold, OWN_NAMESPACE, withAccounts } from "../../support/accounts.ts";
 import { MINUTE, provision } from "../../support/fleet.ts";
+import { skipping } from "../../support/skips.ts";
 
 type Setup = { readonly accounts: Accounts } & Pick<Accounts, "world" | "classes">;
 
@@ -96,7 +97,12 @@ test("a terminating class is not Ready, and undoes a deletion but creates nothin
   await world.run(MINUTE);
   assertEquals(classes.condition("gold", "Ready"), "False/Terminating");
   world.cluster.create("default", "undone", IN_GOLD);
-  world.cluster.create("default", "fresh", { ...IN_GOLD, ifExists: "Create" });
+  world.cluster.create(
+    "default",
+    "fresh",
+    IN_GOLD,
+    skipping(...accounts.cloud("gold").databases().map(({ id }) => id)),
+  );
   await world.available("undone");
   await world.delete("orders");
   await world.run(MINUTE);

@@ -20,6 +20,7 @@ import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { sample } from "../../support/sample.ts";
+import { provisionSkipping } from "../../support/skips.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { accepted, FROM_SOURCE, setUp } from "./copy_rig.ts";
 
@@ -112,27 +113,25 @@ test("a copy that waited has the time of its data, which the commands show", asy
   assertStringIncludes(await runPlugin(world, restore, "source --from=late --yes"), time);
 });
 
-for (const ifExists of [undefined, "Create"] as const) {
-  for (const name of sample(["staging", "renamed"], ifExists ?? "")) {
-    test(`a hand-written copy with ifExists ${ifExists} that is applied again as ${name} waits for an answer`, async ({ world, jobs }) => {
-      const spec = { ...FROM_SOURCE, ifExists, recoveryWindow: "1m", connectionSecretRef: { name: "login" } };
-      const id = await provision(world, "staging", spec);
-      await world.delete("staging");
-      world.cluster.create("default", name, spec);
-      await world.run(HOUR);
-      assertEquals(world.condition(name, "Ready"), "False/DatabaseExists");
-      assertStringIncludes(world.message(name), id);
-      world.cluster.edit("default", name, { providerId: id });
-      await world.available(name);
-      assertEquals(jobs.started, 1);
-    });
-  }
+for (const name of ["staging", "renamed"]) {
+  test(`a hand-written copy that is applied again as ${name} waits for an answer`, async ({ world, jobs }) => {
+    const spec = { ...FROM_SOURCE, recoveryWindow: "1m", connectionSecretRef: { name: "login" } };
+    const id = await provision(world, "staging", spec);
+    await world.delete("staging");
+    world.cluster.create("default", name, spec);
+    await world.run(HOUR);
+    assertEquals(world.condition(name, "Ready"), "False/DatabaseExists");
+    assertStringIncludes(world.message(name), id);
+    world.cluster.edit("default", name, { providerId: id });
+    await world.available(name);
+    assertEquals(jobs.started, 1);
+  });
 }
 
-test("Create answers a hand-written copy that had none with new data", async ({ world }) => {
+test("a hand-written copy that skips its earlier database gets new data", async ({ world }) => {
   const id = await provision(world, "staging", FROM_SOURCE);
   await world.delete("staging");
-  assertNotEquals(await provision(world, "staging", { ...FROM_SOURCE, ifExists: "Create" }), id);
+  assertNotEquals(await provisionSkipping(world, id, FROM_SOURCE, "staging"), id);
 });
 
 test("a copy can take over the Secret name of a deleted database", async ({ world }) => {

@@ -11,6 +11,7 @@ import { status } from "../../../src/plugin/commands/status.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { followSkipAdvice } from "../../support/skips.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { backUp } from "../../support/transfers/server_backup.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -277,7 +278,7 @@ pointsTest("an old database keeps a namesake from starting empty, until that is 
   ]);
   const message = world.message("orders", "Ready");
   assertStringIncludes(message, "b.db.example:5432");
-  rig.edit({ ifExists: "Create" });
+  await followSkipAdvice(world);
   await world.available("orders");
   await rig.expire();
   await rig.follow(message);

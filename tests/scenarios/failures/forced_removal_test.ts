@@ -12,6 +12,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, fleet, moveDatabasesAway, POLL_INTERVAL, withOrders } from "../../support/fleet.ts";
 import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
+import { skipping } from "../../support/skips.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 import { LONG } from "../../support/long.ts";
 import { STRIDE } from "../../support/sample.ts";
@@ -85,13 +86,13 @@ Deno.test("no orphan is reported while resources cannot be listed or read", () =
     await world.waitFor(() => operator.orphans.orphans.length === 1, 3 * POLL_INTERVAL);
   }));
 
-Deno.test("a resource that reuses an orphan's name with ifExists Create gets a new database", () =>
+Deno.test("a resource that reuses an orphan's name and skips it gets a new database", () =>
   withOrders({}, async (world, { operator }) => {
     const { id } = databaseOf(world, "orders");
     world.cluster.breakWatches();
     world.cluster.meta("default", "orders", { finalizers: [] });
     world.cluster.delete("default", "orders");
-    world.cluster.create("default", "orders", { ifExists: "Create" });
+    world.cluster.create("default", "orders", {}, skipping(id));
     world.cluster.compact();
     await world.available("orders");
     assert(databaseOf(world, "orders").id !== id);
@@ -186,7 +187,7 @@ for (const kept of [true, false]) {
         if (verb === "patchStatus" && writes++ === 0) {
           world.cluster.vanish("default", "orders");
           // The new resource has another UID, so the patch fails.
-          world.cluster.create("default", "orders", { ifExists: "Create" });
+          world.cluster.create("default", "orders", { paused: true });
         }
         if (verb === "get" && reads++ === 0 && kept) {
           throw new KubeError("network", "the connection was reset");

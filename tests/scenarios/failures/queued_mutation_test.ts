@@ -9,6 +9,7 @@ import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { databaseOf, MINUTE, provision, updates } from "../../support/fleet.ts";
+import { skipping } from "../../support/skips.ts";
 import { inWorld, type World } from "../../support/world.ts";
 
 type Step = (world: World) => unknown;
@@ -78,7 +79,8 @@ const MUTATIONS: Record<string, ["create" | "modify" | "delete" | "lock", Step[]
   "unlock": ["modify", [ready(), (w) => w.delete("orders"), create()], {
     deletion,
     misfit: edit({ version: "15" }),
-    startEmpty: edit({ ifExists: "Create" }),
+    startEmpty: (w) =>
+      w.store.annotate(w.get("orders")!.metadata, skipping(w.cloud.databases()[0]!.id).annotations),
   }],
   "delete of a failed database": [
     "delete",

@@ -11,6 +11,7 @@ import { assertWithin } from "../../support/crash_points.ts";
 import { databaseOf, fleet, MINUTE, POLL_INTERVAL, provision, withOrders } from "../../support/fleet.ts";
 import { CLOUDS, OPERATOR_TAGS } from "../../support/lifecycle.ts";
 import { withFields } from "../../support/overlay.ts";
+import { followSkipAdvice } from "../../support/skips.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
 
 const RETAIN = { deletionPolicy: "Retain" } as const;
@@ -225,7 +226,7 @@ Deno.test("a new resource does not adopt an instance that a switchover retired",
     assertEquals(world.effects(), []);
   }));
 
-Deno.test("a spec restored into another cluster creates a database only with ifExists Create", () =>
+Deno.test("a spec restored into another cluster creates a database only if it skips the first", () =>
   withOrders({ operator: { clusterId: "first" } }, async (world, first) => {
     const old = world.get("orders")!;
     first.crash();
@@ -237,7 +238,7 @@ Deno.test("a spec restored into another cluster creates a database only with ifE
     world.start({ clusterId: "second" });
     await world.reaches("orders", "Synced", "False/DatabaseExists");
     assertEquals(world.cloud.databases().length, 1);
-    world.cluster.edit("default", "orders", { ifExists: "Create" });
+    await followSkipAdvice(world);
     await world.available("orders");
     assert(world.get("orders")?.status?.providerId !== old.status?.providerId);
     await world.delete("orders");

@@ -11,6 +11,7 @@ import { KubeError } from "../../../src/kube/port.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { type Accounts, GOLD, withAccounts } from "../../support/accounts.ts";
 import { MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { skipping } from "../../support/skips.ts";
 
 /** Provisions `orders` in the default class, which grants its database and a `spare` one to the namespace. */
 async function setUp(accounts: Accounts) {
@@ -28,11 +29,7 @@ async function setUp(accounts: Accounts) {
   const retag = (target: string, tags: Record<string, string>) =>
     cloud.edit(target, { tags: { ...cloud.get(target)!.tags, ...tags } });
   const adopt = (providerId: string) => world.cluster.create("default", "adopter", { providerId });
-  const ifExists = (ifExists: "Adopt" | "Report" | "Create") => {
-    world.waive(["ownership", "recovery"], "The oracles do not know the class's ifExists");
-    editClass({ defaults: { ifExists } });
-  };
-  return { world, cloud, fields, id, spare, editClass, ifExists, retag, adopt };
+  return { world, cloud, fields, id, spare, editClass, retag, adopt };
 }
 
 type Setup = Awaited<ReturnType<typeof setUp>>;
@@ -45,13 +42,6 @@ function test(name: string, body: (setup: Setup) => Promise<void>): void {
 const TAKEOVERS = {
   adoption: ({ adopt, spare }) => adopt(spare),
   switch: ({ world, spare }) => world.cluster.edit("default", "orders", { providerId: spare }),
-  "adoption by name": async ({ world, retag, id, ifExists }) => {
-    retag(id, { [TAG.retained]: world.get("orders")!.metadata.uid });
-    world.cluster.vanish("default", "orders");
-    ifExists("Adopt");
-    await world.run(2 * POLL_INTERVAL);
-    world.cluster.create("default", "orders", { version: "15" }); // It does not fit, so it does not just return.
-  },
   recovery: async ({ world }) => {
     await world.delete("orders");
     world.cluster.create("default", "orders");
@@ -83,15 +73,17 @@ const RACES: [keyof typeof TAKEOVERS, string, Step | undefined][] = [
     "it into an unfinished copy",
     (s) => s.fields.set(s.spare, { state: "Provisioning", copy: { attempt: 1 } }),
   ],
-  ["adoption by name", "nothing", undefined],
-  ["adoption by name", "the class's ifExists", (s) => s.ifExists("Report")],
   ["switch", "nothing", undefined],
   ["switch", "the class's limits", overLimit],
   ["switch", "its engine", (s) => s.cloud.edit(s.spare, { engine: "mysql" })],
   ["switch", "the recorded intent", (s) => editStatus(s, { repointingTo: undefined })],
   ["switch", "the superseded ID", (s) => editStatus(s, { supersededProviderId: s.spare })],
   ["recovery", "nothing", undefined],
-  ["recovery", "the class's ifExists", (s) => s.ifExists("Create")],
+  [
+    "recovery",
+    "what it skips",
+    (s) => s.world.store.annotate(s.world.get("orders")!.metadata, skipping(s.id).annotations),
+  ],
   ["recovery", "the class's limits", overLimit],
   ["recovery", "its cluster", (s) => s.retag(s.id, OTHER_OWNER)],
   ["repair", "nothing", undefined],

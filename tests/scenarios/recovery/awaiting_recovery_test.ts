@@ -7,6 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import { databaseNameIn, idOnServer } from "../../../src/api/provider_id.ts";
 import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { MINUTE } from "../../support/fleet.ts";
+import { followSkipAdvice, provisionSkipping } from "../../support/skips.ts";
 import { SWEEP } from "../backups/backup_rig.ts";
 import { type LossRig, lossTest } from "./loss_rig.ts";
 
@@ -107,21 +108,25 @@ lossTest("a new resource in another class waits, but cannot recover", async (rig
 lossTest(
   "a purged database's newer backup is not offered in place of the lost one's",
   async (rig, backup) => {
+    const { providerId } = rig.status();
     rig.loseAll();
     await rig.waits();
-    rig.edit({ ifExists: "Create", recoveryWindow: "0s" });
+    rig.edit({ recoveryWindow: "0s" });
+    await followSkipAdvice(rig.world);
     await rig.verified();
     await rig.world.delete("orders");
-    rig.create();
+    rig.create("orders", { providerId });
     await rig.waits();
     assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
   },
 );
 
 lossTest("a new resource does not take back the database that a lost one had skipped", async (rig) => {
+  const skipped = rig.status().providerId!;
   await rig.world.delete("orders");
   rig.server("a").cordoned = true;
-  const backup = await rig.backedUp("orders", { ifExists: "Create" });
+  await provisionSkipping(rig.world, skipped);
+  const backup = await rig.verified();
   await rig.lose();
   rig.world.abandon("orders");
   await rig.world.delete("orders");

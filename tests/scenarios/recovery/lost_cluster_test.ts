@@ -6,6 +6,7 @@
 import { assertEquals } from "@std/assert";
 import { recover } from "../../../src/plugin/commands/recover.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { followSkipAdvice } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { type LossRig, lossTest } from "./loss_rig.ts";
 
@@ -118,7 +119,7 @@ lossTest("a manifest that cannot be decrypted counts as a backup", async (rig) =
 lossTest("a resource that starts empty leaves the lost database's backups", async (rig, backup) => {
   rig.loseAll();
   await rig.waits();
-  rig.edit({ ifExists: "Create" });
+  await followSkipAdvice(rig.world);
   await rig.verified();
   await rig.skip(15 * DAY);
   assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");

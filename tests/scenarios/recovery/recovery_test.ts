@@ -10,6 +10,7 @@ import { keptRows } from "../../../src/dashboard/server/operator/rows.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { applyFromBackup, fleet, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { followSkipAdvice, provisionSkipping, removeSkip } from "../../support/skips.ts";
 import {
   type Change,
   DEPARTURES,
@@ -45,23 +46,21 @@ recoveryTest("a deletion locks the database for seven days by default, and remov
   ]]);
 });
 
-for (const ifExists of [undefined, "Report", "Adopt"] as const) {
-  recoveryTest(
-    `applying the manifest again with ifExists ${ifExists} recovers the database as a created one`,
-    ONE_HOUR,
-    async (s) => {
-      await s.world.delete("orders");
-      await provision(s.world, "orders", { ...ONE_HOUR, ifExists, sizeGb: 30 });
-      const { status } = s.world.get("orders")!;
-      assertEquals([status?.providerId, status?.adopted, s.cloud.get(s.id)?.sizeGb], [s.id, undefined, 30]);
-      assert(s.reasons().includes("Recovered") && !s.reasons().includes("Adopted"));
-      await s.world.run(2 * HOUR);
-      assertEquals(s.state(), "Available");
-      await s.world.delete("orders");
-      assertEquals([s.state(), s.minutesLeft(), s.cloud.databases().length], ["Locked", 60, 1]);
-    },
-  );
-}
+recoveryTest(
+  "applying the manifest again recovers the database as a created one",
+  ONE_HOUR,
+  async (s) => {
+    await s.world.delete("orders");
+    await provision(s.world, "orders", { ...ONE_HOUR, sizeGb: 30 });
+    const { status } = s.world.get("orders")!;
+    assertEquals([status?.providerId, status?.adopted, s.cloud.get(s.id)?.sizeGb], [s.id, undefined, 30]);
+    assert(s.reasons().includes("Recovered") && !s.reasons().includes("Adopted"));
+    await s.world.run(2 * HOUR);
+    assertEquals(s.state(), "Available");
+    await s.world.delete("orders");
+    assertEquals([s.state(), s.minutesLeft(), s.cloud.databases().length], ["Locked", 60, 1]);
+  },
+);
 
 const MISFITS: Record<string, (setup: RecoveryRig) => Spec> = {
   "another major version": () => ({ version: "15" }),
@@ -114,21 +113,28 @@ recoveryTest(
   },
 );
 
-recoveryTest("ifExists Create starts empty, and the locked database is still purged", ONE_HOUR, async (s) => {
-  await s.world.delete("orders");
-  await provision(s.world, "orders", { ifExists: "Create" });
-  assertNotEquals(s.world.get("orders")?.status?.providerId, s.id);
-  await s.world.run(HOUR + MINUTE);
-  assertEquals([s.state(), s.cloud.databases().length], ["gone", 1]);
-});
+recoveryTest(
+  "a resource that skips its database starts empty, and the locked database is still purged",
+  ONE_HOUR,
+  async (s) => {
+    await s.world.delete("orders");
+    await provisionSkipping(s.world, s.id);
+    assertNotEquals(s.world.get("orders")?.status?.providerId, s.id);
+    await s.world.run(HOUR + MINUTE);
+    assertEquals([s.state(), s.cloud.databases().length], ["gone", 1]);
+  },
+);
 
 recoveryTest(
   "of two locked databases neither is recovered until spec.providerId selects one",
   ONE_HOUR,
   async (s) => {
     await s.world.delete("orders");
-    await provision(s.world, "orders", { ifExists: "Create" });
+    const second = await provisionSkipping(s.world, s.id);
     await s.world.delete("orders");
+    const { [TAG.skipped]: _, ...tags } = s.cloud.get(second)!.tags;
+    s.cloud.edit(second, { tags });
+    await s.world.run(2 * POLL_INTERVAL);
     s.world.cluster.create("default", "orders");
     await s.world.reaches("orders", "Synced", "False/DatabaseExists");
     s.world.cluster.edit("default", "orders", { providerId: s.id });
@@ -204,7 +210,7 @@ recoveryTest("a resource waits if its earlier class no longer allows its namespa
   s.world.cluster.create("default", "orders");
   await s.world.reaches("orders", "Synced", "False/DatabaseExists");
   assertStringIncludes(s.world.message("orders"), "gold");
-  s.world.cluster.edit("default", "orders", { ifExists: "Create" });
+  await followSkipAdvice(s.world);
   await s.world.available("orders");
   assertEquals([s.state(), s.accounts.names("silver")], ["Locked", ["orders"]]);
 });
@@ -221,10 +227,9 @@ recoveryTest(
     s.accounts.tokens.clear();
     await s.world.run(2 * HOUR);
     assertEquals([s.state(), s.world.condition("orders", "Synced")], ["Locked", "False/DatabaseExists"]);
-    for (const ifExists of ["Create", undefined] as const) {
-      s.world.cluster.edit("default", "orders", { ifExists });
-      await s.world.run(5_000);
-    }
+    await followSkipAdvice(s.world);
+    await s.world.available("orders");
+    removeSkip(s.world);
     await s.world.run(2 * POLL_INTERVAL);
     assertEquals([s.state(), s.world.condition("orders", "Synced")], ["gone", "True/Available"]);
   },
@@ -646,7 +651,7 @@ recoveryTest("a retained database that its successor adopts is repaired, and ret
   deletionPolicy: "Retain",
 }, async (s) => {
   await s.world.delete("orders");
-  await provision(s.world, "orders", { ifExists: "Adopt" });
+  await provision(s.world, "orders", { providerId: s.id });
   s.world.cluster.edit("default", "orders", { sizeGb: 50 });
   await s.world.waitFor(() => s.cloud.get(s.id)?.sizeGb === 50);
   await s.world.available("orders");

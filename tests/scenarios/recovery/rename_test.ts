@@ -7,10 +7,10 @@ import { assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert
 import { loginWorks } from "../../support/cloud_queries.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { sample } from "../../support/sample.ts";
-import { DEPARTURES, ONE_HOUR, type RecoveryRig, recoveryTest, restart, type Spec } from "./recovery_rig.ts";
+import { provisionSkipping, skipping } from "../../support/skips.ts";
+import { DEPARTURES, ONE_HOUR, type RecoveryRig, recoveryTest, restart } from "./recovery_rig.ts";
 
 const FIXED = { ...ONE_HOUR, connectionSecretRef: { name: "login" } };
-const CREATE = { ...FIXED, ifExists: "Create" } as const;
 
 /** Checks that `shop` waits past the recovery window, and then follows its advice to keep the data. */
 async function assertWaits({ world, cloud, id }: RecoveryRig): Promise<void> {
@@ -46,41 +46,30 @@ for (const [how, depart] of sample(Object.entries(DEPARTURES))) {
   });
 }
 
-const RENAMES: Record<string, [before: Spec, after: Spec, defaults?: Spec]> = {
-  "it names the earlier default Secret": [{ connectionSecretRef: {} }, {
-    connectionSecretRef: { name: "orders-connection" },
-  }],
-  "both manifests have Create": [CREATE, CREATE],
-  "only its class has Create": [{ ...FIXED, ifExists: "Report" }, FIXED, { ifExists: "Create" }],
-  "it has Adopt": [FIXED, { ...FIXED, ifExists: "Adopt" }],
-};
-for (const [name, [before, after, defaults]] of Object.entries(RENAMES)) {
-  recoveryTest(`a renamed resource waits if ${name}`, ONE_HOUR, async (s) => {
-    s.world.cluster.edit("default", "orders", before);
-    await s.world.run(MINUTE);
-    await s.world.delete("orders");
-    s.world.cluster.create("default", "shop", after);
-    await assertWaits(s);
-  }, { defaults });
-}
+recoveryTest("a renamed resource waits if it names the earlier default Secret", ONE_HOUR, async (s) => {
+  s.world.cluster.edit("default", "orders", { connectionSecretRef: {} });
+  await s.world.run(MINUTE);
+  await s.world.delete("orders");
+  s.world.cluster.create("default", "shop", { connectionSecretRef: { name: "orders-connection" } });
+  await assertWaits(s);
+});
 
-for (const ifExists of ["Report", "Create"] as const) {
-  recoveryTest(
-    `Create in the new spec gives the Secret a new database, which then returns (class: ${ifExists})`,
-    FIXED,
-    async (s) => {
-      await s.world.delete("orders");
-      const id = await provision(s.world, "shop", CREATE);
-      assertNotEquals(id, s.id);
-      assertEquals(s.reasons().includes("DatabaseSkipped"), true);
-      await s.world.delete("shop");
-      assertEquals(await provision(s.world, "shop", CREATE), id);
-      await s.world.run(HOUR + POLL_INTERVAL);
-      assertEquals(s.state(), "gone");
-    },
-    { defaults: { ifExists } },
-  );
-}
+recoveryTest("a renamed resource waits although its annotation skips another database", FIXED, async (s) => {
+  await s.world.delete("orders");
+  s.world.cluster.create("default", "shop", FIXED, skipping("db-earlier"));
+  await assertWaits(s);
+});
+
+recoveryTest("a skip gives the Secret a new database, which then returns", FIXED, async (s) => {
+  await s.world.delete("orders");
+  const id = await provisionSkipping(s.world, s.id, FIXED, "shop");
+  assertNotEquals(id, s.id);
+  assertEquals(s.reasons().includes("DatabaseSkipped"), true);
+  await s.world.delete("shop");
+  assertEquals(await provision(s.world, "shop", FIXED), id);
+  await s.world.run(HOUR + POLL_INTERVAL);
+  assertEquals(s.state(), "gone");
+});
 
 recoveryTest(
   "another tenant can use the Secret name, and learns nothing about its database",

@@ -196,6 +196,6 @@ Deno.test("a recreated namespace is told of the setting that it needs, and canno
     world.cluster.create("default", "orders");
     await world.reaches("orders", "Synced", "False/DatabaseExists");
     assertStringIncludes(world.message("orders"), "namespaceMatch");
-    world.cluster.edit("default", "orders", { ifExists: "Adopt" });
+    world.cluster.edit("default", "orders", { providerId: world.cloud.databases()[0]!.id });
     await world.reaches("orders", "Synced", "False/Conflict");
   }));

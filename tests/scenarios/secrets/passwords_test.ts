@@ -7,6 +7,7 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, SECRET_OWNER_LABEL } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { MINUTE, provision, updates } from "../../support/fleet.ts";
+import { provisionSkipping } from "../../support/skips.ts";
 import { type Process, withOperator, type World } from "../../support/world.ts";
 import { loginWorks } from "../../support/cloud_queries.ts";
 
@@ -144,7 +145,7 @@ test(
 for (const name of ["orders", "renamed"]) {
   test(`an adopter named ${name} reuses the kept password`, async (world, { id, password }) => {
     await remove(world);
-    await provision(world, name, name === "orders" ? { ifExists: "Adopt" } : { providerId: id });
+    await provision(world, name, name === "orders" ? {} : { providerId: id });
     assertEquals(published(world, world.get(name)!.status!.binding!.name), password);
     assert(loginWorks(world.cloud, id, password));
   });
@@ -168,9 +169,9 @@ test("deleting a resource that never got a database leaves the kept Secret", asy
 for (const spec of [{ engine: "postgres" }, { engine: "mysql", version: "8.0" }]) {
   test(
     `a new ${spec.engine} database archives the kept Secret of another database`,
-    async (world, { password }) => {
+    async (world, { password, id: kept }) => {
       await remove(world);
-      const id = await provision(world, "orders", { ...spec, ifExists: "Create" });
+      const id = await provisionSkipping(world, kept, spec);
       assertNotEquals(published(world), password);
       assert(loginWorks(world.cloud, id, published(world)!));
       await remove(world);

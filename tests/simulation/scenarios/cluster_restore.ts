@@ -15,6 +15,8 @@ import { MINUTE, SECOND } from "../../support/fleet.ts";
 import { CLUSTER_ID } from "../../support/kube/api.ts";
 import { HEALTHY_CLUSTER, SimulatedKube } from "../../support/kube/faults.ts";
 import { KubeStore } from "../../support/kube/store.ts";
+import { skipping } from "../../support/skips.ts";
+import type { World } from "../../support/world.ts";
 import { OUTSIDER } from "../harness/oracles/provenance.ts";
 import { Rng } from "../harness/random.ts";
 import { EXTREMES, NAMESPACE, runScenario, runWithCrashes, type Simulation, SPEC } from "./support.ts";
@@ -92,7 +94,8 @@ for (const running of sample([true, false])) {
         await old.ready();
         if (!running) old.stop();
         const before = fingerprint(old);
-        sim.create(NAMES, { ifExists: "Create" });
+        sim.create(NAMES);
+        for (const name of NAMES) skipAll(sim, name, old);
         await sim.available(NAMES, 4 * MINUTE);
         const oldIds = old.databases().map((d) => d.id);
         for (const name of NAMES) {
@@ -163,7 +166,8 @@ for (const [label, { status, finalizer }] of Object.entries(RESTORED)) {
       await old.ready();
       const before = fingerprint(old);
       const key = { namespace: NAMESPACE, name: "a" };
-      sim.create("a", { ifExists: "Create" });
+      sim.create("a");
+      skipAll(sim, "a", old);
       if (status) sim.world.store.setStatus(key, old.status("a"));
       if (finalizer) sim.world.store.meta(key, { finalizers: [FINALIZER] });
       await sim.until(
@@ -220,7 +224,7 @@ for (const [lost, [hasFinalizer, ageMs, restarts]] of Object.entries(LOSSES)) {
     Deno.test(`A restore ${label} that loses ${lost} finds the database by its tags`, () =>
       runScenario({ minutes: 60, plan: { cloud: { clientTokens: false } } }, async (sim) => {
         const finalizers = () => sim.get("a").metadata.finalizers ?? [];
-        sim.create("a", { ifExists: "Create" });
+        sim.create("a");
         if (hasFinalizer) await sim.until("the finalizer", () => finalizers().length > 0, MINUTE, 1);
         const at = sim.time;
         await sim.available("a");
@@ -339,3 +343,10 @@ Deno.test("After a restore, the leader exits without a clean handover and the st
     assertEquals([standby?.alive, operatorOf(sim).view(sim.get("a")).cleanHandover], [true, false]);
     await sim.available("a");
   }));
+
+function skipAll({ world }: { world: World }, name: string, old: OldCluster): void {
+  world.store.annotate(
+    { namespace: NAMESPACE, name },
+    skipping(...old.databases().map(({ id }) => id)).annotations,
+  );
+}

@@ -18,7 +18,7 @@ import { lostByTag } from "../../../src/resource/model/tenancy.ts";
 import { secretName } from "../../../src/resource/model/users.ts";
 import { isAbsenceConfirmed } from "../../../src/resource/queries/absence.ts";
 import { databaseOf, successorOf } from "../../../src/resource/queries/observation.ts";
-import { isRecoverable } from "../../../src/resource/queries/recovery.ts";
+import { canUndelete } from "../../../src/resource/queries/undelete.ts";
 import type { LogEntry } from "../../../src/resource/stores/operation_log.ts";
 import {
   MAX_ACCOUNT_CHECK_GAP_MS,
@@ -35,6 +35,7 @@ import {
   RESOURCE_UID,
   type ResourceOverrides,
 } from "../../support/builders.ts";
+import { skipping } from "../../support/skips.ts";
 
 const { now: NOW, provider } = buildContext().view;
 
@@ -271,7 +272,7 @@ refuses("the recovery of a predecessor", mayRecover, {
   resource: { namespaceUid: "ours" },
 }, {
   ...NOT_RECOVERABLE,
-  startsEmpty: { spec: { ifExists: "Create" } },
+  startsEmpty: { meta: skipping("db-1") },
   oneOfTwo: among(predecessor(), predecessor(SECOND)),
   besideAnUnreadableOne: among(predecessor(), predecessor(SECOND, { database: undefined })),
   outOfReach: among(predecessor({}, { inAccount: false })),
@@ -293,11 +294,11 @@ refuses("the recovery of a recorded database", mayRecover, { ...RECORDED, read: 
 
 const { [TAG.uid]: _uid, ...OWNERLESS } = database(LOCKED).tags;
 
-Deno.test("a fresh read rules out a database that Create skips, or that no resource had", () => {
+Deno.test("a fresh read rules out a database that is skipped, or that no resource had", () => {
   assertEquals([
-    isRecoverable(contextOf({}, {}), database(LOCKED)),
-    isRecoverable(contextOf({}, { spec: { ifExists: "Create" } }), database(LOCKED)),
-    isRecoverable(contextOf({}, {}), { ...database(LOCKED), tags: OWNERLESS }),
+    canUndelete(contextOf({}, {}), database(LOCKED)),
+    canUndelete(contextOf({}, { meta: skipping("db-1") }), database(LOCKED)),
+    canUndelete(contextOf({}, {}), { ...database(LOCKED), tags: OWNERLESS }),
   ], [true, false, false]);
 });
 
@@ -346,7 +347,7 @@ refuses("recording a successor", (ctx) => isSuccessor(ctx.object, ctx.cache.look
 const recovering = (recovery: object) => ({ view: { class: { name: "simulated", recovery } } });
 const WEST = { [TAG.cluster]: "west", [TAG.namespaceUid]: "earlier" };
 
-refuses("a return from a previous cluster", (ctx) => isRecoverable(ctx, databaseOf(ctx)), {
+refuses("a return from a previous cluster", (ctx) => canUndelete(ctx, databaseOf(ctx)), {
   ...RECORDED,
   ...recovering({ previousClusters: ["west"] }),
   read: { tags: WEST },

@@ -11,6 +11,7 @@ import { API_ERRORS, type Fault } from "../../../src/providers/simulated/faults.
 import type { CloudSettings } from "../../../src/providers/simulated/settings.ts";
 import { fleet } from "../../support/fleet.ts";
 import { EXPOSED, UNFINISHED } from "../../support/repairs.ts";
+import { followSkipAdvice, skipping } from "../../support/skips.ts";
 import type { JobFate } from "../../support/transfers/jobs.ts";
 import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
 import type { RestartWorld } from "./restart_world.ts";
@@ -134,7 +135,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
         restart,
         create(),
       ],
-      fix: [edit({ ifExists: "Create" })],
+      fix: [(w) => followSkipAdvice(w)],
       creates: 2,
     },
     copyGone: {
@@ -227,6 +228,16 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
     purgingReplaced: {
       steps: [...filling, (w) => w.run(10_000), (w) => w.transfers.age(8 * 86_400_000)],
       creates: 2,
+    },
+    recordingSkips: {
+      steps: [
+        ...available,
+        (w) => {
+          const tags = { ...first(w).tags, [TAG.uid]: "earlier", [TAG.retained]: "earlier" };
+          w.cluster.annotate("default", "orders", skipping(w.cloud.insert({ tags }).id).annotations);
+        },
+      ],
+      retains: 1,
     },
     recordingPolicies: { steps: [...available, edit({ onMissing: "Report" })] },
     inSync: { steps: [create()] },

@@ -16,10 +16,9 @@ import {
 import type { Context } from "../../../resource/context.ts";
 import { ownership } from "../../../resource/model/ownership.ts";
 import { currentRequestId } from "../../../resource/model/transfer.ts";
-import { isGone } from "../../../resource/queries/loss.ts";
 import { backupGivesWay } from "../../../resource/model/transfer.ts";
 import { OperationError } from "../../../resource/stores/backoff.ts";
-import type { View } from "../../../resource/view.ts";
+import { isGone, type View } from "../../../resource/view.ts";
 import { contextFor, type OperationRun } from "../../env.ts";
 import { guardedMutation, type Mutation } from "../../guarded_mutation.ts";
 import { priorityOf, readRecorded } from "../../requests.ts";

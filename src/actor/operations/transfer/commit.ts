@@ -10,13 +10,14 @@ import { deciderOf, ProviderError } from "../../../providers/provider.ts";
 import type { Observation } from "../../../resource/model/database.ts";
 import { replacedWindowSeconds } from "../../../resource/model/replaced.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";
-import { isGone } from "../../../resource/queries/loss.ts";
 import { presentDatabase } from "../../../resource/queries/observation.ts";
 import { transferOf } from "../../../resource/queries/transfer.ts";
+import { isGone } from "../../../resource/view.ts";
 import { classifyTransfer } from "../../../statechart/transfer/events.ts";
 import type { OperationRun } from "../../env.ts";
 import { readById, storeRead } from "../../requests.ts";
 import { replacedStatus } from "../../status/replaced_status.ts";
+import { recordRestored } from "../skips.ts";
 import { commitBackup, commitTrial } from "./bucket.ts";
 import { guarded, jobName, onTarget, refOf } from "./calls.ts";
 import { giveUpIfAbandoned } from "./end.ts";
@@ -80,6 +81,7 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   }
   const database = observation.kind === "present" ? observation.database : undefined;
   await advance(run, transfer, cleaningUp, {
+    ...(database && await recordRestored(run, source, database)),
     ...(kind === "Recovery" && database && recoveredStatus(stores.context(), database)),
     providerId: target,
     replaced: replacedStatus(object, database?.transfers),

@@ -25,7 +25,6 @@ import {
   phaseTime,
 } from "../../../resource/model/transfer.ts";
 import { backupsOf, backupsStatus } from "../../../resource/queries/backups.ts";
-import { isGone } from "../../../resource/queries/loss.ts";
 import { leftBehindStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import {
@@ -34,6 +33,7 @@ import {
   strayTransfer,
   transferOf,
 } from "../../../resource/queries/transfer.ts";
+import { isGone } from "../../../resource/view.ts";
 import { isAbandoned } from "../../../statechart/guards/deletion.ts";
 import { messageOf, quote } from "../../../util/text.ts";
 import { type OperationRun, timestamp } from "../../env.ts";

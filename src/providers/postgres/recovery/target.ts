@@ -18,7 +18,7 @@ import { preventReopening } from "./reopening.ts";
 import { requireRoles } from "./roles.ts";
 
 /** Returns the target that rebuilds a lost database. */
-export function recoveryTarget(
+export function undeleteTarget(
   { read, change }: Steps,
   transfer: TransferRef,
 ): Target<Description, OpenedDatabase> {

@@ -33,6 +33,7 @@ import {
 import type { Servers } from "../../../support/transfers/servers.ts";
 import type { Coverage } from "../coverage.ts";
 import type { Observed } from "./observed.ts";
+import { names } from "./skips.ts";
 
 /** Returns what the IDs of a database have in common before and after its moves. */
 const nameOf = (id: string) => id.slice(id.indexOf("/") + 1);
@@ -276,7 +277,7 @@ export class DataOracle {
   isWaitedFor(old: Stored, object: ExternalDatabase): boolean {
     const { metadata, spec, status } = object;
     const isNew = status?.providerId === undefined && metadata.uid !== old.cloud.tags[TAG.uid];
-    if (!isNew || spec.ifExists === "Create" || spec.providerId !== undefined) return false;
+    if (!isNew || names(object, old.cloud.id) || spec.providerId !== undefined) return false;
     const isLast = leftOf(old) !== undefined && this.storage.exists(old) &&
       this.#liveSideOf(old) === undefined;
     return isLast && isNamesake(object, old);

@@ -25,6 +25,7 @@ import { policiesOf } from "../../../../src/resource/model/policies.ts";
 import { isObserveOnly } from "../../../../src/resource/model/spec.ts";
 import { secretName } from "../../../../src/resource/model/users.ts";
 import { presentByUid } from "../../../support/cloud_queries.ts";
+import { names } from "./skips.ts";
 
 /** Lists the ways in which the system has not converged. */
 export function convergenceProblems(world: PlannedWorld, safety: SafetyOracle): string[] {
@@ -293,7 +294,7 @@ function liveProblem(
     if (spec.providerId !== undefined) return adoptionProblem(world, safety, object, spec.providerId);
     if (isAmbiguous(world, object)) return undefined;
     if (awaitsDroppedData(world, object)) return undefined;
-    const [existing, ...more] = world.cloud.databases(ACCOUNT).filter((d) => isExpected(world, object, d));
+    const [existing, ...more] = world.cloud.databases(ACCOUNT).filter((d) => isExpected(object, d));
     if (existing !== undefined) {
       // One of them may be about to return, but cannot be tagged or still has an owner.
       const refused = [existing, ...more].some((d) => !adoptionProblem(world, safety, object, d.id));
@@ -303,9 +304,7 @@ function liveProblem(
       ) {
         return `does not recover ${existing.id}: ${condition(object, "Synced")}`;
       }
-      return spec.ifExists === "Adopt" && more.length === 0
-        ? adoptionProblem(world, safety, object, existing.id)
-        : expectReason(object, "DatabaseExists");
+      return expectReason(object, "DatabaseExists");
     }
     const { storage, oracle } = world.transfers ?? {};
     if (storage?.all().some((old) => oracle?.isWaitedFor(old, object))) {
@@ -396,7 +395,7 @@ function databaseProblem(
   if (record.tags[TAG.uid] !== metadata.uid) {
     // The resource may report CreateFailed if it tries to adopt a database in the Failed state. Adoption
     // writes the owner tag, and the cloud rejects tag changes on such a database.
-    const adopts = record.state === "Failed" && (spec.providerId === record.id || spec.ifExists === "Adopt");
+    const adopts = record.state === "Failed" && spec.providerId === record.id;
     // The resource is switching from observing the database to adopting it.
     if (status?.internal?.observeOnly && spec.providerId === record.id) {
       return adoptionProblem(world, safety, object, record.id);
@@ -428,9 +427,11 @@ function databaseProblem(
   }
   if (irreparable) return expectReason(object, "ImmutableFieldChanged", "DriftNotRepairable");
   const reportsExisting = condition(object, "Synced") === "False/DatabaseExists";
-  if (reportsExisting && world.cloud.databases(ACCOUNT).some((d) => foundLate(world, object, d))) {
+  if (reportsExisting && world.cloud.databases(ACCOUNT).some((d) => foundLate(object, d))) {
     return undefined;
   }
+  if (reportsExisting && world.transfers?.backupOracle.hasLost(metadata)) return undefined;
+  if (names(object, record.id)) return expectReason(object, "InvalidSpec");
   const expected = full ? "False/StorageFull" : "True/Available";
   const bad = !taken &&
     (condition(object, "Ready") !== expected || condition(object, "Synced") !== expected);

@@ -18,19 +18,23 @@ import type { TransferRef } from "../../../../src/providers/provider.ts";
 import type { Backend } from "../../../support/transfers/backend.ts";
 import { type Data, leftOf, pointIn, type Stored } from "../../../support/transfers/storage.ts";
 import type { Coverage } from "../coverage.ts";
+import { SkipHistory } from "./skips.ts";
 
 export class LossOracle {
   /** For each confirmed recovery, the rows that its point had at that time. */
   readonly #requested = new Map<string, readonly number[]>();
   /** The databases that recoveries have replaced. */
   readonly #replaced = new Set<Stored>();
+  readonly #skips = new SkipHistory();
 
   constructor(
     private readonly backend: Omit<Backend, "lossOracle">,
     private readonly fail: (oracle: string, what: string) => void,
     private readonly coverage?: Coverage,
   ) {
-    backend.world.store.listen(({ object: { metadata }, by }) => {
+    backend.world.store.listen(({ object, by }) => {
+      const { metadata } = object;
+      this.#skips.add(object);
       const annotation = by === "user" ? metadata.annotations?.[ANNOTATION.transfer] : undefined;
       const request = parseTransferRequest(annotation);
       if (request?.kind !== "Recovery" || request.generation === undefined) return;
@@ -42,12 +46,13 @@ export class LossOracle {
   /** Checks the operator's request to create a database for the resource with this UID. */
   creating(uid: string): void {
     const { world, storage, servers, backupOracle } = this.backend;
-    const { metadata, spec } = world.store.byUid(uid) ?? {};
-    if (metadata === undefined || spec?.ifExists === "Create") return;
+    const object = world.store.byUid(uid);
+    if (object === undefined) return;
+    const { metadata } = object;
     const lost = storage.all().find(({ cloud: { id, tags } }) =>
       servers.isGone(id) && tags[TAG.namespace] === metadata.namespace &&
       tags[TAG.crName] === metadata.name &&
-      backupOracle.unended(id) !== undefined
+      backupOracle.unended(id) !== undefined && !this.#skips.allowsCreate(object, id)
     );
     if (lost) this.fail("await-recovery", `${metadata.name} starts empty, but ${lost.cloud.id} has backups`);
   }

@@ -30,10 +30,6 @@ interface Resource {
   readonly tenant: string;
   /** Every value that the resource's `spec.providerId` has had. */
   readonly named: Set<string>;
-  /** Whether the resource's spec ever lacked `ifExists: Create`, so that an earlier database can return. */
-  returns: boolean;
-  /** Whether the spec ever had `ifExists: Create`, so that its database returns to a resource that has it too. */
-  hadCreate: boolean;
 }
 
 interface History {
@@ -106,13 +102,9 @@ export class Provenance {
         name,
         tenant: this.world.kube.namespaceUid(namespace),
         named: new Set(),
-        returns: false,
-        hadCreate: false,
       };
     this.#resources.set(uid, resource);
     if (spec?.providerId !== undefined) resource.named.add(spec.providerId);
-    resource.returns ||= spec?.ifExists !== "Create" || status?.providerId !== undefined;
-    resource.hadCreate ||= spec?.ifExists === "Create";
     if (by === "user") return;
 
     const id = status?.providerId;
@@ -179,7 +171,7 @@ export class Provenance {
     const { owners, sourceOwners, wasSoleCandidate } = this.#history(id);
     const requested = resource.named.has(id) ||
       [...sourceOwners, ...owners].some((o) =>
-        o.namespace === resource.namespace && o.name === resource.name && (resource.returns || o.hadCreate)
+        o.namespace === resource.namespace && o.name === resource.name
       );
     if (requested && this.#isEntitled(resource, id)) return true;
     const source = sourceOwners.at(-1);

@@ -22,6 +22,7 @@ import type { Mutation } from "../world/gates.ts";
 import type { SimulatedProcess } from "../world/process.ts";
 import { ACCOUNT, type Observed } from "./observed.ts";
 import type { Ledger } from "./ledger.ts";
+import { names, SkipHistory } from "./skips.ts";
 
 const HOUR = 3_600_000;
 /** A run waits for purges that are due within this time. Only default and postponed windows are longer. */
@@ -34,6 +35,7 @@ export class RecoveryOracle {
   readonly #unchangedSince = new Map<string, number>();
   /** The change that locked each database, by ID. */
   readonly #locks = new Map<string, Effect>();
+  readonly #skips = new SkipHistory();
 
   constructor(
     private readonly world: Observed,
@@ -59,7 +61,7 @@ export class RecoveryOracle {
     for (const object of store.all()) {
       const oracle = records(object, record)
         ? "purge-recorded"
-        : waitsFor(this.world, object, record) && "purge-unblocks";
+        : waitsFor(this.world, object, record) && !this.#skips.has(object, target) && "purge-unblocks";
       if (!oracle) continue;
       // A resource can appear between the state that the operator last listed and the purge.
       const { uid, name, namespace } = object.metadata;
@@ -93,6 +95,7 @@ export class RecoveryOracle {
 
   onResource({ before, by, object: stored, patched: object = stored }: Change): void {
     const { metadata: { uid, name, annotations }, spec } = object;
+    this.#skips.add(object);
     const windowMs = parseDuration(spec?.recoveryWindow ?? "7d");
     this.#windows.set(uid, Math.min(windowMs, this.#windows.get(uid) ?? Infinity));
     if (before === undefined || claimOf(before) !== claimOf(object)) {
@@ -120,7 +123,7 @@ export class RecoveryOracle {
       d.purgeAt !== undefined && d.purgeAt < clock.now() + AWAITED_MS && d.tags[TAG.retained] === undefined &&
       !mayStay(d.id) && !all.some((object) =>
         (this.world.sidelined.has(d.id) && mayNeedOld(object, d)) ||
-        records(object, d) || waitsFor(this.world, object, d) || foundLate(this.world, object, d)
+        records(object, d) || waitsFor(this.world, object, d) || foundLate(object, d)
       )
     ).map(({ id }) => `${id} is not purged`);
   }
@@ -152,7 +155,7 @@ export class RecoveryOracle {
     if (how !== "recovery" || object === undefined || record === undefined) return;
     // The spec may have been edited or restored since the operator read it.
     if (object.metadata.generation > 1 || this.ledger.isTainted(uid, "restored")) return;
-    const skips = object.spec.ifExists === "Create" && object.spec.providerId !== id && !hadCreate({ tags });
+    const skips = names(object, id) && object.spec.providerId !== id && object.status?.providerId !== id;
     if (!fits(object, record) || skips) {
       this.fail("recovery", `${object.metadata.name} recovers ${id}, which its spec does not ask for`);
     }
@@ -168,7 +171,8 @@ export class RecoveryOracle {
     if (plan.actions.some((a) => a.do === "loseServer")) return;
     const since = this.#unchangedSince.get(uid) ?? 0;
     const locked = clouds.flatMap((cloud) => cloud.databases()).find((d) =>
-      waitsFor(this.world, object, d) && (this.#locks.get(d.id)?.at ?? since) < since
+      waitsFor(this.world, object, d) && !this.#skips.allowsCreate(object, d.id) &&
+      (this.#locks.get(d.id)?.at ?? since) < since
     );
     if (locked !== undefined) {
       this.fail("recovery", `create for ${object.metadata.name}, although ${locked.id} is locked`);
@@ -206,41 +210,35 @@ function waitsFor(world: Observed, object: ExternalDatabase, record: CloudRecord
   const { metadata, spec, status } = object;
   if (isReleased(object) || metadata.namespace !== record.tags[TAG.namespace]) return false;
   return spec.providerId === record.id ||
-    status?.providerId === undefined && isExpected(world, object, record) || isRenamed(world, object, record);
+    status?.providerId === undefined && isExpected(object, record) || isRenamed(world, object, record);
 }
 
 /** Returns whether a new resource would give the Secret name of its tenant's database to an empty one. */
 export function isRenamed(
   { kube }: Observed,
-  { metadata, spec, status }: ExternalDatabase,
-  { tags }: CloudRecord,
+  object: ExternalDatabase,
+  { id, tags }: CloudRecord,
 ): boolean {
+  const { metadata, spec, status } = object;
   const { [TAG.policies]: policies = "", [TAG.superseded]: replacedBy } = tags;
   const secret = spec.connectionSecretRef?.name;
   if (secret === undefined || !policies.includes(shortChecksum(secret))) return false;
   if (status?.providerId !== undefined || (status?.incarnation ?? 1) > 1 || spec.restoreFrom) return false;
-  if (spec.ifExists === "Create" && !policies.includes("create=spec")) return false;
+  if (names(object, id)) return false;
   return tags[TAG.crName] !== metadata.name && replacedBy !== tags[TAG.uid] &&
     tags[TAG.namespaceUid] === kube.namespaceUid(metadata.namespace);
 }
 
 /** Returns whether the resource got a new database without deciding against the earlier one. */
-export function foundLate(world: Observed, object: ExternalDatabase, record: CloudRecord): boolean {
-  return isExpected(world, object, record) && !object.status?.internal?.ignoresPredecessors;
+export function foundLate(object: ExternalDatabase, record: CloudRecord): boolean {
+  return isExpected(object, record) && !object.status?.internal?.ignoresPredecessors;
 }
 
-/** Returns whether the database is a predecessor that neither `ifExists: Create` nor the plugin's copy skips. */
-export function isExpected({ kube }: Observed, object: ExternalDatabase, record: CloudRecord): boolean {
-  if (!isPredecessor(object, record)) return false;
-  const { metadata, spec, status } = object;
-  const request = metadata.annotations?.[ANNOTATION.copyRequest];
-  if (request !== undefined) return request.split("/")[0] === record.tags[TAG.copyRequest];
-  if (spec.ifExists !== "Create" && !(status?.providerId && status.internal?.hadCreate)) return true;
-  return hadCreate(record) && record.tags[TAG.namespaceUid] === kube.namespaceUid(metadata.namespace);
-}
-
-function hadCreate({ tags }: Pick<CloudRecord, "tags">): boolean {
-  return tags[TAG.policies]?.includes("create=") ?? false;
+/** Returns whether the database is a predecessor that neither the annotation nor the plugin's copy skips. */
+export function isExpected(object: ExternalDatabase, record: CloudRecord): boolean {
+  if (!isPredecessor(object, record) || names(object, record.id)) return false;
+  const request = object.metadata.annotations?.[ANNOTATION.copyRequest];
+  return request === undefined || request.split("/")[0] === record.tags[TAG.copyRequest];
 }
 
 /** Returns whether the database is an earlier resource's, and was not replaced by a repoint. */
@@ -250,6 +248,7 @@ function isPredecessor(object: ExternalDatabase, record: CloudRecord): boolean {
 }
 
 /** Summarizes the fields that decide which database a resource depends on. */
-function claimOf({ spec, status }: ExternalDatabase): string {
-  return [status?.providerId, status?.internal?.repointingTo, spec?.providerId, spec?.ifExists].join();
+function claimOf({ metadata, spec, status }: ExternalDatabase): string {
+  const skipped = metadata.annotations?.[ANNOTATION.skipDatabase];
+  return [status?.providerId, status?.internal?.repointingTo, spec?.providerId, skipped].join();
 }

@@ -48,9 +48,15 @@ export type Action =
     readonly name: string;
     readonly spec: ExternalDatabaseSpec;
     readonly foreignFinalizer?: boolean;
+    readonly skips?: Skips | undefined;
   }
   /** Creates a resource as soon as its name is free, as a GitOps controller does. */
-  | { readonly do: "reapply"; readonly name: string; readonly spec: ExternalDatabaseSpec }
+  | {
+    readonly do: "reapply";
+    readonly name: string;
+    readonly spec: ExternalDatabaseSpec;
+    readonly skips?: Skips | undefined;
+  }
   | { readonly do: "edit"; readonly name: string; readonly change: Partial<ExternalDatabaseSpec> }
   | { readonly do: "delete"; readonly name: string }
   | { readonly do: "annotate"; readonly name: string; readonly key: string; readonly value: string }
@@ -274,3 +280,9 @@ export function keyOf(text: string): ObjectKey {
   const [name = "", namespace = "default"] = text.split("/").reverse();
   return { namespace, name };
 }
+
+/**
+ * What a manifest's annotation names: `all` databases that its name has had, or what earlier answers have left in Git.
+ * Such a `stale` value has the earlier resources' UIDs, and every database but the last.
+ */
+export type Skips = "all" | "stale";

@@ -51,14 +51,11 @@ function drawLives(rng: Rng, name: string, { chaosMs, actions: others }: Plan): 
     sizeGb: 10,
     recoveryWindow: `${windowMs / 1_000}s`,
     ...(rng.chance(0.5) ? { connectionSecretRef: {} } : {}),
-    ...(name === "r" ? { ifExists: "Create" } : {}),
   };
   const changes: Partial<ExternalDatabaseSpec>[] = [
     { sizeGb: 20 },
     { engine: "mysql" },
     { version: "15" },
-    { ifExists: "Create" },
-    { ifExists: "Adopt" },
     { paused: true },
   ];
   const restores = others.some((a) => a.do === "restore");
@@ -89,7 +86,9 @@ function drawLives(rng: Rng, name: string, { chaosMs, actions: others }: Plan): 
       windowMs + rng.int(0, 5_000),
       windowMs + MINUTE,
     ]);
-    actions.push({ at, do: "reapply", name, spec: { ...spec, ...rng.chance(0.4) ? rng.pick(changes) : {} } });
+    const change = rng.chance(0.3) ? rng.pick(changes) : {};
+    const skips = rng.pick([undefined, "stale", "stale", "all"] as const);
+    actions.push({ at, do: "reapply", name, spec: { ...spec, ...change }, skips });
     interrupt();
   }
   return actions;

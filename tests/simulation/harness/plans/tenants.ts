@@ -15,7 +15,7 @@ export function drawTenants(plan: Plan, names: readonly string[]): Plan {
   const missingGraceMs = rng.pick([0, 20_000, 300_000]);
   const actions = plan.actions.map((action): TimedAction =>
     action.do === "create" && rng.chance(0.6)
-      ? { ...action, spec: { ...action.spec, ifExists: rng.pick(["Create", "Create", "Adopt"]) } }
+      ? { ...action, skips: rng.pick(["all", "all", "stale"] as const) }
       : action
   );
   const add = (max: number, action: () => Action) => {
@@ -69,7 +69,7 @@ function drawRepointing(rng: Rng, name: string, { chaosMs }: Plan): TimedAction[
 
 /**
  * Generates actions that delete a resource with `deletionPolicy: Retain`, and then create a resource of the
- * same name that tries to adopt the database. Sometimes the namespace is recreated in between, so that the
+ * same name that asks for the database. Sometimes the namespace is recreated in between, so that the
  * second resource belongs to a different tenant.
  */
 function drawNamespaceReuse(rng: Rng, { chaosMs, actions }: Plan): TimedAction[] {
@@ -82,7 +82,7 @@ function drawNamespaceReuse(rng: Rng, { chaosMs, actions }: Plan): TimedAction[]
     { at: 0, do: "create", name, spec: { ...drawSpec(rng), deletionPolicy: "Retain" } },
     { at: rng.int(1, chaosMs / 2), do: "delete", name },
     ...(reused ? [{ at, do: "recreateNamespace", namespace: "reused" } as const] : []),
-    { at: at + 1, do: "create", name, spec: { ...drawSpec(rng), ifExists: "Adopt" } },
+    { at: at + 1, do: "create", name, spec: drawSpec(rng), skips: "stale" },
   ];
 }
 
@@ -93,7 +93,6 @@ function drawSpec(rng: Rng): ExternalDatabaseSpec {
     sizeGb: rng.pick([10, 80]),
     deletionPolicy: rng.pick(["Delete", "Delete", "Retain"]),
     driftPolicy: "Repair",
-    ifExists: rng.pick(["Adopt", "Report"]),
     ...(rng.chance(0.7) ? { connectionSecretRef: {} } : {}),
   };
 }

@@ -111,7 +111,7 @@ function drawLoss(rng: Rng, name: string, movedAt: number): TimedAction[] {
       do: "delete",
       name,
     }],
-    [{ at: later, do: "delete", name }, { at: later + 1, do: "reapply", name, spec: SPEC }],
+    [{ at: later, do: "delete", name }, { at: later + 1, do: "reapply", name, spec: SPEC, skips: "stale" }],
   ]);
   return [...loss, ...reaction];
 }

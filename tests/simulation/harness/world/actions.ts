@@ -1,9 +1,11 @@
 /** Performs the user actions and injects the faults of a plan. @module */
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
+import { isSameDatabase } from "../../../../src/api/provider_id.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { KubeError } from "../../../../src/kube/port.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
 import { API_ERRORS, type Fault, type FaultRule } from "../../../../src/providers/simulated/faults.ts";
+import { skipping } from "../../../support/skips.ts";
 import {
   recoveryOf,
   requestTransfer,
@@ -17,6 +19,7 @@ import {
   type ConsoleChange,
   keyOf,
   type SECRET_CHANGES,
+  type Skips,
   type TimedAction,
 } from "../plans/plan.ts";
 import { ACCOUNT, OTHER_ACCOUNT } from "../oracles/observed.ts";
@@ -40,6 +43,20 @@ function editStatus(
   if (id !== undefined) store.setStatus(metadata, { ...status, providerId: id });
 }
 
+/** Returns the metadata with a manifest's annotation `skip-database`. */
+function skipsOf({ cloud }: PlannedWorld, action: { name: string; skips?: Skips | undefined }) {
+  const { namespace, name } = keyOf(action.name);
+  const earlier = cloud.ledger.effects({ kind: "create" })
+    .filter(({ tags }) => tags[TAG.namespace] === namespace && tags[TAG.crName] === name);
+  if (action.skips === undefined || earlier.length === 0) return {};
+  const ids = earlier.map(({ id }) => id);
+  if (action.skips === "all") return skipping(...ids);
+  return skipping(
+    ...ids.filter((id) => !isSameDatabase(id, ids.at(-1))),
+    ...earlier.flatMap(({ uid }) => uid ?? []),
+  );
+}
+
 /** Performs an action. An action that the API server refuses has no effect. */
 export function perform(world: PlannedWorld, timed: TimedAction): void {
   const { at: _at, ...action } = timed;
@@ -60,10 +77,13 @@ function act(world: PlannedWorld, action: Action): void {
   if (world.faultsEnded && !("name" in action)) return;
   switch (action.do) {
     case "create":
-      store.create(key, action.spec, action.foreignFinalizer ? { finalizers: [FOREIGN_FINALIZER] } : {});
+      store.create(key, action.spec, {
+        ...skipsOf(world, action),
+        ...(action.foreignFinalizer && { finalizers: [FOREIGN_FINALIZER] }),
+      });
       return;
     case "reapply":
-      if (store.find(key) === undefined) store.create(key, action.spec);
+      if (store.find(key) === undefined) store.create(key, action.spec, skipsOf(world, action));
       else if (!world.faultsEnded) {
         clock.setTimeout(() => perform(world, { ...action, at: world.time }), 3_000);
       }

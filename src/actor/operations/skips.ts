@@ -1,0 +1,92 @@
+/**
+ * Records which earlier data a resource does without, so that the decision outlasts the annotation and the resource.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { firstIdOf } from "../../api/provider_id.ts";
+import type { ExternalDatabaseStatus } from "../../api/schema.ts";
+import type { TransferSource } from "../../api/transfer.ts";
+import { BucketError } from "../../backups/bucket.ts";
+import { databaseKeyOf } from "../../backups/layout.ts";
+import type { Database } from "../../providers/provider.ts";
+import { tenantIn } from "../../resource/model/backups.ts";
+import { skipRecord } from "../../resource/model/skips.ts";
+import { situationOf, tenantOf } from "../../resource/queries/choice.ts";
+import { outdatedSkippedTag, unrecordedDismissals } from "../../resource/queries/skips.ts";
+import { OperationError } from "../../resource/stores/backoff.ts";
+import { hasUnrecordedSkips } from "../../statechart/guards/drift.ts";
+import type { OperationRun } from "../env.ts";
+import { guardedMutation } from "../guarded_mutation.ts";
+import { precondition } from "../preconditions.ts";
+
+/** Writes the resource's skips to its database's tags and, for lost databases, to the bucket. */
+export function recordSkips(run: OperationRun): Promise<void> {
+  const { env, stores, signal } = run;
+  return guardedMutation(run, { priority: "followUp", isWanted: hasUnrecordedSkips }, async (mutation) => {
+    const database = await mutation.readOwned();
+    precondition("databaseState", database.state === "Available");
+    const tag = outdatedSkippedTag(stores.context(), database);
+    if (tag !== undefined) {
+      const { tags } = await mutation.updateTags(database.id, { [TAG.skipped]: tag });
+      // The error starts a backoff. Otherwise, the request would be repeated at once.
+      if (tags[TAG.skipped] !== tag) {
+        throw new OperationError("rejected", `The provider did not store the tag ${TAG.skipped}`);
+      }
+    }
+    const tenant = tenantIn(database);
+    for (const { lost, reason } of unrecordedDismissals(stores.context())) {
+      await env.backups.dismiss(lost.series[0]!, reason, tenant, signal);
+    }
+  });
+}
+
+/** Records the skips of other clusters' backups. Call it before a create, because the resource then stops seeing them. */
+export async function recordForeignSkips(
+  { env, stores, signal }: OperationRun,
+  namespaceUid: string,
+): Promise<void> {
+  const ctx = stores.context();
+  for (const { lost, reason } of unrecordedDismissals(ctx).filter(({ lost }) => lost.isForeign)) {
+    await env.backups.dismiss(lost.series[0]!, reason, { ...tenantOf(ctx), namespaceUid }, signal);
+  }
+}
+
+/**
+ * Records that a lost database's backup was loaded into another database, if that is what the source was. Returns the
+ * status with which a resource of the same name does without the lost database from then on.
+ */
+export async function recordRestored(
+  run: OperationRun,
+  { backup }: TransferSource,
+  target: Database,
+): Promise<ExternalDatabaseStatus> {
+  const { env, stores, ctx: { object, view }, signal } = run;
+  if (backup === undefined) return {};
+  const isOther = ({ databaseKey }: { databaseKey: string }) =>
+    databaseKey !== databaseKeyOf(firstIdOf(target));
+  try {
+    const [series] = await env.backups.use(
+      object,
+      signal,
+      (catalog) => catalog.withBackup(object.metadata.namespace, backup),
+    );
+    if (series !== undefined && isOther(series) && !view.isHeld?.(series.databaseKey)) {
+      await env.backups.dismiss(series, "Restored", tenantIn(target), signal);
+    }
+  } catch (error) {
+    if (!(error instanceof BucketError)) throw error;
+    // A restore must also end with keys that can only read. Without the record, the class still reports the backups.
+    env.log.log("warn", "Cannot record a restore in the bucket", {
+      code: "BucketFailed",
+      error: error.message,
+    });
+  }
+  const { lost } = situationOf(stores.context());
+  const restored = lost.filter(isOther).filter(({ series }) =>
+    series.some(({ backups }) => backups.some(({ id }) => id === backup))
+  );
+  return restored.length === 0
+    ? {}
+    : { internal: { skipped: skipRecord(restored, object.status?.internal?.skipped) } };
+}

@@ -1,0 +1,39 @@
+/**
+ * The annotation `skip-database`, in which a person names the data that a resource does without.
+ *
+ * Its value lists database IDs, separated by commas. It can also list the resource's own UID, which names no data
+ * and only ends a wait for something that cannot be read.
+ *
+ * @module
+ */
+import { shellWord } from "../util/text.ts";
+import { ANNOTATION, OWN_FIELD_MANAGER } from "./constants.ts";
+import type { ExternalDatabase } from "./schema.ts";
+
+/** Later entries are ignored, because a tenant can write any number, and each is compared on every reconcile. */
+const MAX_ENTRIES = 100;
+
+/** Returns the entries of the annotation. */
+export function skipEntries({ metadata }: Pick<ExternalDatabase, "metadata">): string[] {
+  return metadata.annotations?.[ANNOTATION.skipDatabase]?.split(/[\s,]+/, MAX_ENTRIES).filter(Boolean) ?? [];
+}
+
+/** Returns whether the annotation has the resource's UID. A manifest that is applied again gets another UID. */
+export function endsWait(object: ExternalDatabase): boolean {
+  return skipEntries(object).includes(object.metadata.uid);
+}
+
+/** Returns the command that adds these IDs to the annotation. */
+export function skipCommand(object: ExternalDatabase, ids: readonly string[]): string {
+  const entries = new Set([...skipEntries(object), ...ids]);
+  return annotateCommand(object, `--overwrite ${ANNOTATION.skipDatabase}=${shellWord([...entries].join())}`);
+}
+
+/** Returns the command that removes the annotation. */
+export function unskipCommand(object: ExternalDatabase): string {
+  return annotateCommand(object, `${ANNOTATION.skipDatabase}-`);
+}
+
+function annotateCommand({ metadata: { name, namespace } }: ExternalDatabase, change: string): string {
+  return `kubectl annotate edb ${name} -n ${namespace} ${OWN_FIELD_MANAGER} ${change}`;
+}

@@ -1,0 +1,78 @@
+/**
+ * Reports what is left to decide about earlier data once a resource has a database.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../api/constants.ts";
+import { BACKUP_PREFIX } from "../../api/backups.ts";
+import { restoreCommand } from "../../api/restore_points.ts";
+import { skipCommand, unskipCommand } from "../../api/skip_request.ts";
+import { hasData } from "../../backups/manifest.ts";
+import { isLeftBehind } from "../../providers/provider.ts";
+import { quote, quoteAll } from "../../util/text.ts";
+import type { Context } from "../context.ts";
+import type { LostDatabase } from "../model/lost_databases.ts";
+import { isNamed, type Skippable } from "../model/skips.ts";
+import { backupsOf, isBucketPending } from "../queries/backups.ts";
+import { presentDatabase } from "../queries/observation.ts";
+import { lateLostDatabases, latePredecessors } from "../queries/skips.ts";
+import { type ConditionValue, no, storedCondition } from "./condition.ts";
+import { backupObstacle } from "./loss.ts";
+import { causeThen } from "./provider_failure.ts";
+
+/** Returns the `Synced` condition of a resource that may not have the data that its tenant means, or may lose it. */
+export function dataInDoubt(ctx: Context): ConditionValue | undefined {
+  return predecessorFound(ctx) ?? backupsFound(ctx) ?? skipsOwnDatabase(ctx);
+}
+
+function predecessorFound(ctx: Context): ConditionValue | undefined {
+  const late = latePredecessors(ctx);
+  if (late.length === 0) return undefined;
+  const old = late.map(({ database }) => database!).find(isLeftBehind);
+  const cause = old === undefined
+    ? `class ${quote(late[0]!.className)} has an earlier one: ${quoteAll(late.map(({ id }) => id))}. ` +
+      "It is not purged meanwhile. To get it back, delete this resource and apply it with that spec.providerId."
+    : `an earlier one has moved to the server ${old.transfers?.move?.address}. ` +
+      "To get that back, ask an administrator to list that server in the class.";
+  return undecided(ctx, `This resource got a new database, but ${cause}`, late);
+}
+
+function backupsFound(ctx: Context): ConditionValue | undefined {
+  if (isBucketPending(ctx)) {
+    // After a restart, the report stays until the bucket has been read again.
+    const stored = storedCondition(ctx.object, "Synced");
+    return stored?.reason === "DatabaseExists" ? stored : undefined;
+  }
+  const late = lateLostDatabases(ctx);
+  if (late.length === 0) return undefined;
+  const cause = "Another database with this namespace and name has backups, but is on no listed server.";
+  return undecided(ctx, `${cause} ${restoreAdvice(ctx, late) ?? backupObstacle(ctx, late)}`, late);
+}
+
+function restoreAdvice(ctx: Context, late: readonly LostDatabase[]): string | undefined {
+  const backups = backupsOf(ctx)?.filter((each) =>
+    late.some(({ databaseKey }) => databaseKey === each.databaseKey)
+  );
+  const backup = backups?.find(hasData) ?? backups?.[0];
+  if (backup === undefined) return undefined;
+  const command = restoreCommand(ctx.object, { name: BACKUP_PREFIX + backup.id });
+  return `To replace this resource's data with that of ${backup.dataTime}, run "${command}".`;
+}
+
+function undecided({ object }: Context, cause: string, earlier: readonly Skippable[]): ConditionValue {
+  const command = skipCommand(object, earlier.map(({ id }) => id));
+  return no("DatabaseExists", causeThen(cause, `To keep the current data instead, run "${command}".`));
+}
+
+function skipsOwnDatabase(ctx: Context): ConditionValue | undefined {
+  const { object } = ctx;
+  const database = presentDatabase(ctx);
+  if (database === undefined || !isNamed(object, database)) return undefined;
+  const proviso = object.spec.providerId === undefined ? "" : " without spec.providerId";
+  return no(
+    "InvalidSpec",
+    `The annotation ${ANNOTATION.skipDatabase} names this resource's own database, so deleting the resource and ` +
+      `applying it again${proviso} would start empty. Unless you want that, remove the annotation from the manifest, ` +
+      `or run "${unskipCommand(object)}".`,
+  );
+}

@@ -1,0 +1,32 @@
+/**
+ * Sums up the series in a bucket as databases. One database has a series in each cluster that has backed it up.
+ *
+ * @module
+ */
+import { type Backup, newestFirst } from "../../backups/manifest.ts";
+import type { SeriesContents } from "../../backups/series.ts";
+import type { Skippable } from "./skips.ts";
+
+/**
+ * A database that was not purged, and of which only backups can be found. `id` and `tags` are those in its newest
+ * backup. If none can be read, it has no tags, and its key in the bucket stands for its ID.
+ */
+export interface LostDatabase extends Skippable {
+  readonly databaseKey: string;
+  readonly newest: Backup | undefined;
+  readonly series: readonly SeriesContents[];
+  /** Whether only clusters that the class does not list have backed it up. It may well be in use there. */
+  readonly isForeign: boolean;
+}
+
+/** Returns the databases of these series. */
+export function databasesIn(all: readonly SeriesContents[]): LostDatabase[] {
+  return [...Map.groupBy(all, ({ databaseKey }) => databaseKey)].map(([databaseKey, series]) => {
+    // A rehearsal in another cluster backs up the same database, and must not speak for it.
+    const listed = series.filter(({ origin }) => origin !== "other");
+    const isForeign = listed.length === 0;
+    const [newest] = (isForeign ? series : listed).flatMap(({ backups }) => backups).sort(newestFirst);
+    const { id = databaseKey, tags = {} } = newest?.database ?? {};
+    return { id, tags, databaseKey, newest, series, isForeign };
+  });
+}

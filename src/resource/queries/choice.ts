@@ -1,0 +1,63 @@
+/**
+ * Gathers the input of `chooseDatabase` from the statechart's context.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
+import type { Context } from "../context.ts";
+import { isOfSuccessor } from "../model/backups.ts";
+import { type Choice, chooseDatabase, type Reading, type Situation } from "../model/choice.ts";
+import { databasesIn, type LostDatabase } from "../model/lost_databases.ts";
+import { isObserveOnly } from "../model/spec.ts";
+import type { Tenant } from "../model/tenancy.ts";
+import { isGone, type View } from "../view.ts";
+import { presentDatabase } from "./observation.ts";
+
+/** Returns what the resource gets, or `undefined` if it has a database or only observes one. */
+export function choiceOf(ctx: Context): Choice | undefined {
+  const { object } = ctx;
+  if (object.status?.providerId !== undefined || isObserveOnly(object)) return undefined;
+  return chooseDatabase(situationOf(ctx));
+}
+
+/** Returns what the operator knows about the data of earlier resources. */
+export function situationOf(ctx: Context): Situation {
+  const { object, view } = ctx;
+  const { predecessors, partialPredecessors, backups } = view;
+  return {
+    object,
+    tenant: tenantOf(ctx),
+    class: view.class,
+    databases: readingOf(predecessors !== undefined, partialPredecessors !== undefined),
+    bucket: readingOf(backups === undefined || backups.series !== undefined, backups?.problem !== undefined),
+    predecessors: predecessors ?? partialPredecessors ?? [],
+    // A server that has not been read may have any database.
+    lost: predecessors === undefined
+      ? []
+      : databasesIn(backups?.unended ?? []).filter((each) => isLost(view, each)),
+  };
+}
+
+/** Returns the resource's tenant. After a restart, the tags of its database save a read of the namespace. */
+export function tenantOf(ctx: Context): Tenant {
+  const { object: { metadata: { namespace, uid } }, resource, view: { clusterId } } = ctx;
+  const { tags = {} } = presentDatabase(ctx) ?? {};
+  const tagged = tags[TAG.uid] === uid ? tags[TAG.namespaceUid] : undefined;
+  return { clusterId, namespace, namespaceUid: resource.namespaceUid ?? tagged };
+}
+
+function readingOf(isRead: boolean, hasFailed: boolean): Reading {
+  if (isRead) return "read";
+  return hasFailed ? "failing" : "pending";
+}
+
+/** Returns whether no listed server has the database, or only as it was before a move or a recovery. */
+function isLost(view: View, backedUp: LostDatabase): boolean {
+  const { id, databaseKey, newest, isForeign } = backedUp;
+  if (!view.isHeld?.(databaseKey)) return true;
+  if (newest === undefined || isForeign || !isGone(view, id)) return false;
+  const held = (view.predecessors ?? []).flatMap(({ database }) => database ?? [])
+    .filter((each) => isSameDatabase(firstIdOf(each), firstIdOf(backedUp)));
+  return held.length > 0 && held.every((each) => isOfSuccessor(newest, each));
+}

@@ -1,0 +1,114 @@
+/**
+ * Finds the earlier data that a resource does without: what it has skipped, and what nobody has decided about yet.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { copyRequestOf } from "../../api/copy_request.ts";
+import { isSameDatabase } from "../../api/provider_id.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { databaseKeyOf } from "../../backups/layout.ts";
+import type { Context } from "../context.ts";
+import { expectedPredecessors, isSkipped, isSkippedInBucket, type Situation } from "../model/choice.ts";
+import type { LostDatabase } from "../model/lost_databases.ts";
+import { isOriginal } from "../model/ownership.ts";
+import { belongsTo, hasSameName } from "../model/predecessors.ts";
+import { incarnationOf } from "../model/resource.ts";
+import { skipRecord } from "../model/skips.ts";
+import type { Predecessor } from "../view.ts";
+import { situationOf } from "./choice.ts";
+import { presentDatabase } from "./observation.ts";
+
+/** Returns the predecessors that a resource does without when it gets the database `id`, or a new one. */
+export function unusedPredecessors(ctx: Context, id?: string): readonly Predecessor[] {
+  const { object, tenant, predecessors } = situationOf(ctx);
+  return predecessors.filter((each) =>
+    each.id !== id && !each.hasResource && (hasSameName(object, each) || belongsTo(tenant, each))
+  );
+}
+
+/** Returns the `skipped` tag for a new database, or for the existing one that the resource takes. */
+export function skippedTagOf(
+  ctx: Context,
+  taken?: { id: string; tag: string | undefined },
+): string | undefined {
+  // A copy only reuses a name. It does not take the place of the database that had it.
+  if (copyRequestOf(ctx.object) !== undefined) return undefined;
+  const situation = situationOf(ctx);
+  // To select one of the tenant's databases is to skip the others.
+  const passedOver = taken === undefined
+    ? []
+    : unusedPredecessors(ctx, taken.id).filter((each) => belongsTo(situation.tenant, each));
+  const skipped = [...passedOver, ...skippedIn(situation)].filter(({ id }) => !isSameDatabase(id, taken?.id));
+  return skipRecord(skipped, taken?.tag, ctx.object.status?.internal?.skipped);
+}
+
+/** Returns the new value of the `skipped` tag of the resource's database, if that lacks a skip. */
+export function outdatedSkippedTag(ctx: Context, database = presentDatabase(ctx)): string | undefined {
+  const skipped = skippedIn(situationOf(ctx)).filter(({ id }) => !isSameDatabase(id, database?.id));
+  if (database === undefined || skipped.length === 0) return undefined;
+  const tag = skipRecord(skipped, database.tags[TAG.skipped]);
+  return tag === database.tags[TAG.skipped] ? undefined : tag;
+}
+
+function skippedIn(situation: Situation): (Predecessor | LostDatabase)[] {
+  return [...situation.predecessors, ...situation.lost].filter((each) => isSkipped(each, situation));
+}
+
+/** A lost database that the resource does without, and why. */
+export interface Dismissed {
+  readonly lost: LostDatabase;
+  readonly reason: "Skipped" | "Replaced";
+}
+
+/** Returns what the bucket does not record yet. Returns nothing while the bucket cannot be written. */
+export function unrecordedDismissals(ctx: Context): Dismissed[] {
+  if (ctx.view.backups?.problem !== undefined) return [];
+  const situation = situationOf(ctx);
+  return situation.lost.flatMap((lost): Dismissed[] => {
+    if (isSkippedInBucket(lost, situation)) return [];
+    if (isSkipped(lost, situation)) return [{ lost, reason: "Skipped" }];
+    return hasRecreated(ctx.object, lost) && !isRestoredOrReplaced(lost)
+      ? [{ lost, reason: "Replaced" }]
+      : [];
+  });
+}
+
+/**
+ * Returns the predecessors that could not be seen when the resource got a new database, for example because
+ * their class was failing. A younger one, as in another cluster that shares the server, does not count.
+ */
+export function latePredecessors(ctx: Context): readonly Predecessor[] {
+  const createdAt = Date.parse(presentDatabase(ctx)?.createdAt ?? "");
+  return expectedPredecessors(situationOf(ctx)).filter(({ id, database }) =>
+    database !== undefined && id !== ctx.object.status?.providerId && isOriginal(database) !== false &&
+    Date.parse(database.createdAt) <= createdAt
+  );
+}
+
+/** Returns the lost databases with the name of a resource that has another one, unless someone has dealt with them. */
+export function lateLostDatabases(ctx: Context): readonly LostDatabase[] {
+  const { object } = ctx;
+  if (object.status?.adopted || copyRequestOf(object) !== undefined) return [];
+  const situation = situationOf(ctx);
+  return situation.lost.filter((lost) =>
+    !isSkipped(lost, situation) && !isRestoredOrReplaced(lost) && !hasRecreated(object, lost)
+  );
+}
+
+/** Returns whether there is earlier data for a resource with a database to report or to record. */
+export function hasUnsettledData(ctx: Context): boolean {
+  return [latePredecessors, lateLostDatabases, unrecordedDismissals].some((find) => find(ctx).length > 0) ||
+    outdatedSkippedTag(ctx) !== undefined;
+}
+
+function isRestoredOrReplaced({ series }: LostDatabase): boolean {
+  return series.some(({ dismissals }) => dismissals.some(({ reason }) => reason !== "Skipped"));
+}
+
+/** Returns whether `onMissing: Recreate` has given the resource a new database in place of this one. */
+function hasRecreated(object: ExternalDatabase, { databaseKey, tags }: LostDatabase): boolean {
+  const last = object.status?.lostProviderId;
+  if (last !== undefined && databaseKeyOf(last) === databaseKey) return true;
+  return tags[TAG.uid] === object.metadata.uid && Number(tags[TAG.incarnation]) < incarnationOf(object);
+}

@@ -1,0 +1,38 @@
+/**
+ * Reads what users have skipped, without using the operator's logic.
+ *
+ * @module
+ */
+import { ANNOTATION } from "../../../../src/api/constants.ts";
+import { isSameDatabase } from "../../../../src/api/provider_id.ts";
+import { type ExternalDatabase, keyText } from "../../../../src/api/schema.ts";
+
+/** Returns whether the resource's annotation has this database ID or UID. */
+export function names(object: ExternalDatabase, id: string): boolean {
+  return entriesOf(object).some((entry) => isSameDatabase(entry, id));
+}
+
+/** What the resources with each name have ever named. A skip can outlast its annotation. */
+export class SkipHistory {
+  readonly #named = new Map<string, Set<string>>();
+
+  add(object: ExternalDatabase): void {
+    const key = keyText(object.metadata);
+    for (const entry of entriesOf(object)) {
+      this.#named.set(key, (this.#named.get(key) ?? new Set()).add(entry));
+    }
+  }
+
+  has({ metadata }: ExternalDatabase, id: string): boolean {
+    return [...this.#named.get(keyText(metadata)) ?? []].some((entry) => isSameDatabase(entry, id));
+  }
+
+  /** Returns whether the resource may get a new database beside this one. Its UID allows that, but no purge. */
+  allowsCreate(object: ExternalDatabase, id: string): boolean {
+    return this.has(object, id) || this.has(object, object.metadata.uid);
+  }
+}
+
+function entriesOf({ metadata }: ExternalDatabase): string[] {
+  return metadata.annotations?.[ANNOTATION.skipDatabase]?.split(",") ?? [];
+}
