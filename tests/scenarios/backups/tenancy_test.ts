@@ -113,3 +113,28 @@ backupTest("a database whose tags name another tenant is not backed up in a loop
   await rig.skip(DAY);
   assertEquals([world.condition("orders", "BackedUp"), rig.stored()], ["False/BackupFailed", [backup]]);
 });
+
+backupTest(
+  "backups follow a database that a re-created namespace undeletes, until it is adopted",
+  {},
+  async (rig) => {
+    const { world } = rig;
+    const { backup, providerId } = await retained(rig);
+    for (const copy of ["first-copy", "second-copy"]) {
+      world.kube.recreateNamespace("default");
+      rig.configure({}, { recovery: { namespaceMatch: "Name" } });
+      rig.create();
+      await world.available("orders");
+      rig.configure({});
+      await world.run(SWEEP);
+      assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", backup })], [backup, "Complete"]);
+      rig.create(copy, { restoreFrom: { database: { name: "orders" }, backup } });
+      await world.available(copy);
+      for (const name of [copy, "orders"]) await world.delete(name);
+    }
+    world.kube.recreateNamespace("default");
+    rig.configure({}, { adoption: [{ namespace: "default", providerIds: [providerId] }] });
+    await rig.backedUp("orders", { providerId });
+    await assertHidden(rig, backup);
+  },
+);

@@ -1,0 +1,177 @@
+/**
+ * A resource does without a lost database's backups only once a person has named or restored them.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { recover } from "../../../src/plugin/commands/recover.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import { runPlugin } from "../../support/plugin.ts";
+import { followSkipAdvice, removeSkip, skipping } from "../../support/skips.ts";
+import { DAY, SWEEP } from "../backups/backup_rig.ts";
+import { type LossRig, lossTest } from "./loss_rig.ts";
+
+const unrecovered = ({ classes }: LossRig) => classes.get("gold")!.status!.backups!.unrecoveredCount ?? 0;
+
+/** Drops the database of `orders`, and applies the resource again without an annotation. */
+async function eraseAndApply({ edit, world, create }: LossRig): Promise<void> {
+  edit({ recoveryWindow: "0s" });
+  await world.delete("orders");
+  create();
+}
+
+/** Ways in which `orders` starts empty in a new cluster, after which its backups become visible. */
+const EMPTY_STARTS: Record<string, (rig: LossRig) => Promise<void>> = {
+  async "the class lacked its bucket"({ world, classes }) {
+    world.waive("await-recovery", "The operator cannot know of the bucket");
+    const { spec } = classes.get("gold")!;
+    classes.apply("gold", { ...spec, backups: undefined }, { isDefault: true });
+    await world.available("orders");
+    classes.apply("gold", spec, { isDefault: true });
+  },
+  async "its UID ended the wait for the bucket"({ world, bucket }) {
+    bucket.fault = "down";
+    await followSkipAdvice(world);
+    await world.available("orders");
+    bucket.fault = undefined;
+  },
+};
+
+const ANSWERS: Record<string, (rig: LossRig, backup: string) => Promise<void>> = {
+  async restored({ world, status }, backup) {
+    const [, args] = /"kubectl edb restore (\S+ \S+) -n default"/.exec(world.message("orders")) ?? [];
+    await runPlugin(world, restore, `${args} --yes`);
+    assertEquals([args, status().transfer?.phase], [`orders --from=backup/${backup}`, "Complete"]);
+  },
+  skipped: ({ world }) => followSkipAdvice(world),
+};
+
+for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
+  for (const [how, answer] of Object.entries(ANSWERS)) {
+    lossTest(
+      `a resource that started empty because ${why} reports its backups until they are ${how}`,
+      async (rig, backup) => {
+        const { world } = rig;
+        const process = rig.loseAll();
+        await startEmpty(rig);
+        await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
+        await rig.skip(15 * DAY);
+        assertEquals([world.condition("orders", "Ready"), unrecovered(rig)], ["True/Available", 1]);
+        await assertRejects(() => runPlugin(world, recover, "gold --yes"));
+
+        await answer(rig, backup);
+        await world.available("orders");
+        removeSkip(world);
+        process.restart();
+        await world.run(SWEEP);
+        assertEquals([world.condition("orders", "Synced"), unrecovered(rig)], ["True/Available", 0]);
+        assert(rig.stored().includes(backup));
+        await runPlugin(world, recover, "gold --yes");
+      },
+    );
+  }
+}
+
+lossTest("neither a restart nor an undelete ends the report of backups", async (rig) => {
+  const { world } = rig;
+  const process = rig.loseAll();
+  await EMPTY_STARTS["the class lacked its bucket"]!(rig);
+  await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
+  const seen = new Set<string>();
+  world.store.listen(() => void seen.add(world.condition("orders", "Synced")));
+  rig.bucket.latencyMs = 2_000;
+  process.restart();
+  await world.run(SWEEP);
+  assert(!seen.has("True/Available"));
+  await world.delete("orders");
+  rig.create();
+  await world.run(SWEEP);
+  assertEquals([world.condition("orders", "Ready"), world.condition("orders", "Synced")], [
+    "True/Available",
+    "False/DatabaseExists",
+  ]);
+});
+
+const BACKUPS: Record<string, (rig: LossRig) => void> = {
+  "a previous cluster's": () => {},
+  "an unlisted cluster's": (rig) => rig.configure({}),
+  "unreadable": (rig) => void rig.setKeys("wrong"),
+};
+for (const [whose, arrange] of Object.entries(BACKUPS)) {
+  lossTest(`a skip of ${whose} backups outlasts the later database, but not the tenant`, async (rig) => {
+    const { world } = rig;
+    if (whose === "unreadable") {
+      world.waive("await-recovery", "The oracle knows IDs, and not keys in the bucket");
+    }
+    const process = rig.loseAll();
+    arrange(rig);
+    await rig.waits();
+    process.crash();
+    await followSkipAdvice(world);
+    rig.start();
+    await world.available("orders");
+    await eraseAndApply(rig);
+    await world.available("orders");
+    rig.edit({ recoveryWindow: "0s" });
+    await world.delete("orders");
+    world.kube.recreateNamespace("default");
+    rig.create();
+    await rig.waits();
+  });
+}
+
+lossTest("with a stale annotation, a new cluster waits for the later database's backups", async (rig) => {
+  const { world } = rig;
+  const first = rig.status().providerId!;
+  rig.loseAll();
+  await followSkipAdvice(world);
+  const backup = await rig.verified();
+  const { metadata } = world.get("orders")!;
+  rig.server(rig.status().providerId!).lose();
+  rig.loseAll();
+  world.store.annotate(metadata, skipping(first, metadata.uid).annotations);
+  await rig.waits();
+  assertEquals(rig.advised(), { kind: "Recovery", backup });
+});
+
+lossTest("a waiting resource lists each other cluster that has backups of its name", async (rig) => {
+  const { world } = rig;
+  const production = rig.status().providerId!;
+  rig.loseAll();
+  rig.configure({});
+  await followSkipAdvice(world);
+  await rig.verified();
+  rig.server(rig.status().providerId!).lose();
+  rig.loseAll();
+  rig.configure({});
+  await rig.waits();
+  const [first, second] = world.kube.previousClusters;
+  for (const cluster of [first, second]) {
+    assertMatch(world.message("orders"), new RegExp(`"${cluster}"[^"]*\\d{4}-\\d\\d-\\d\\dT`));
+  }
+  rig.configure({}, { recovery: { previousClusters: [first!] } });
+  await rig.waits();
+  assertStringIncludes(await rig.recover(), production.split("/")[1]!);
+});
+
+lossTest(
+  "a copy of a lost database's backup is recorded, but the waiting resource goes on waiting",
+  async (rig, backup) => {
+    rig.loseAll();
+    await rig.waits();
+    rig.create("opened", { restoreFrom: { database: { name: "orders" }, backup } });
+    await rig.world.available("opened");
+    await rig.world.run(SWEEP);
+    assertEquals([rig.world.condition("orders", "Ready"), unrecovered(rig)], ["False/AwaitingRecovery", 0]);
+    await rig.recover();
+  },
+);
+
+lossTest("a database that Recreate has replaced is not reported, but nobody has skipped it", async (rig) => {
+  rig.edit({ onMissing: "Recreate" });
+  rig.world.cloud.remove(rig.status().providerId!);
+  await rig.world.run(4 * SWEEP);
+  assertEquals([rig.world.condition("orders", "Synced"), unrecovered(rig)], ["True/Available", 0]);
+  await eraseAndApply(rig);
+  await rig.waits();
+});
