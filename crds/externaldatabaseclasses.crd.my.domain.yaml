@@ -536,13 +536,6 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^([0-9]{1,5}[smhd]){1,5}$"))
                           message: must be a duration in whole days, hours, minutes and seconds, such as 30d, 12h or 1h30m
                           optionalOldSelf: true
-                    ifExists:
-                      description: Default ifExists policy.
-                      type: string
-                      enum:
-                        - Report
-                        - Adopt
-                        - Create
                     pollInterval:
                       description: "How often to poll the databases of this class, from 10s to 24h. Default: the operator's --poll-interval flag."
                       type: string
@@ -687,6 +680,96 @@ spec:
                       - address
                       - reachable
                   x-kubernetes-list-type: atomic
+                backups:
+                  description: What the bucket has beyond the backups of existing databases. kubectl edb recover reports it.
+                  type: object
+                  properties:
+                    complete:
+                      type: boolean
+                      description: False while a server or a part of the bucket has not been read, so that there may be more unrecovered databases.
+                    unrecoveredCount:
+                      type: integer
+                      minimum: 0
+                      format: int32
+                      description: Number of unrecovered databases, including those that are not listed.
+                    unrecovered:
+                      maxItems: 50
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          namespace:
+                            type: string
+                            maxLength: 63
+                            description: Namespace of its last resource.
+                          name:
+                            type: string
+                            maxLength: 253
+                            description: Name of its last resource.
+                          id:
+                            type: string
+                            maxLength: 253
+                            description: ID of the database, or its key in the bucket if its last backup cannot be read.
+                          paths:
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                            description: URLs of the folders with its backups.
+                            x-kubernetes-list-type: atomic
+                          lastBackupAt:
+                            type: string
+                            format: date-time
+                            description: When its last backup began.
+                            maxLength: 64
+                        required:
+                          - namespace
+                          - name
+                          - id
+                          - paths
+                          - lastBackupAt
+                      description: The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into another database or replaced.
+                      x-kubernetes-list-type: atomic
+                    otherClusters:
+                      maxItems: 20
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          id:
+                            type: string
+                            maxLength: 63
+                            description: ID of the cluster.
+                          lastBackupAt:
+                            type: string
+                            format: date-time
+                            description: When its last backup began.
+                            maxLength: 64
+                          databases:
+                            type: integer
+                            minimum: 0
+                            format: int32
+                            description: Number of databases that have backups there.
+                          bytes:
+                            type: integer
+                            minimum: 0
+                            description: Total size of their newest dumps.
+                          server:
+                            description: The server that its last backup is from, if that can be read.
+                            type: string
+                            maxLength: 300
+                        required:
+                          - id
+                          - lastBackupAt
+                          - databases
+                          - bytes
+                      description: The other clusters that have backups in the bucket, except for those in previousClusters.
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - complete
+                    - unrecoveredCount
+                    - unrecovered
+                    - otherClusters
                 observedSecret:
                   description: The Secret of a postgres or mysql class. kubectl edb server uses this to find it, and to wait.
                   type: object
@@ -711,7 +794,7 @@ spec:
                   type: string
                   maxLength: 262144
                 conditions:
-                  description: Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can use the provider and all of its servers.
+                  description: Current conditions. Accepted means that the spec and its parameters are valid. Ready means that the operator can use the provider and all of its servers, and that the bucket does not block new databases.
                   maxItems: 16
                   type: array
                   items:

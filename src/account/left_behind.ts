@@ -7,7 +7,7 @@ import { TAG } from "../api/constants.ts";
 import { firstIdOf } from "../api/provider_id.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Arrival, type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
-import { hasSkipped } from "../resource/model/predecessors.ts";
+import { hasSkipped } from "../resource/model/skips.ts";
 import type { Inventory } from "./inventory.ts";
 import type { ClassScope } from "./scope.ts";
 

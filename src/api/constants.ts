@@ -135,6 +135,8 @@ export const TAG = {
   dropReported: "db.my.domain/drop-reported",
   /** Lists checksums of the clusters from which another cluster took the database. */
   lostBy: "db.my.domain/lost-by",
+  /** Lists checksums of the UIDs of the earlier namespaces from which the tenant has undeleted the database. */
+  undeletedFrom: "db.my.domain/undeleted-from",
   /** The ID that an imported database had before its first recovery. Its name alone does not identify it. */
   firstId: "db.my.domain/first-id",
   /** Marks a previous cluster's locked database whose recovery window this cluster has started again. */

@@ -175,6 +175,8 @@ export interface View {
   readonly takenTurns?: (() => readonly Turn[]) | undefined;
   /** Returns whether a server of any class was last seen to have the live database with this key in the bucket. */
   readonly isHeld?: ((databaseKey: string) => boolean) | undefined;
+  /** Returns the live databases with this key in the bucket, as this class last saw them. */
+  readonly databasesWithKey?: ((databaseKey: string) => readonly Database[]) | undefined;
   /** Set if the class has `spec.backups`. */
   readonly backups?: BackupsView | undefined;
   /** When the last complete poll started, or LONG_AGO if there was none. */

@@ -210,18 +210,53 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["allowed?.namespaceSelector ?? {}", "{}"],
     test: ["tests/scenarios/classes/classes_test.ts", "outside its selector"],
   },
-  "ifExists is ignored": {
-    file: "src/resource/model/predecessors.ts",
-    edit: ['ifExistsOf(object) === "Create"', "true"],
-    test: ["tests/scenarios/ownership/ownership_test.ts", "a spec restored into another cluster creates"],
+  "a stale annotation skips any database": {
+    file: "src/resource/model/skips.ts",
+    edit: ["entry === database.id", "true"],
+    test: ["tests/scenarios/recovery/skip_test.ts", "a re-created namespace waits"],
   },
-  "a leftover ifExists turns undo off": {
-    file: "src/resource/model/predecessors.ts",
-    edit: ["hadCreate(candidate)", "false"],
-    test: ["tests/scenarios/recovery/if_exists_test.ts", "with Create in the spec"],
+  "a stale UID skips the wait": {
+    file: "src/api/skip_request.ts",
+    edit: [".includes(object.metadata.uid)", ".length > 0"],
+    test: ["tests/scenarios/recovery/skip_test.ts", "the UID only ends"],
+  },
+  "the UID skips a list that has not failed": {
+    file: "src/resource/model/choice.ts",
+    edit: ['place === "pending" || ', ""],
+    test: ["tests/scenarios/recovery/skip_test.ts", "the UID skips no database"],
+  },
+  "another tenant's skip counts": {
+    file: "src/resource/model/choice.ts",
+    edit: ["belongsTo(tenant, { recovery, ...chosen })", "true"],
+    test: ["tests/scenarios/recovery/skip_test.ts", "only for the tenant"],
+  },
+  "another tenant's skip of backups counts": {
+    file: "src/resource/model/choice.ts",
+    edit: ["belongsTo(tenant, { tags, recovery })", "true"],
+    test: ["tests/scenarios/recovery/skip_backups_test.ts", "a skip of a previous"],
+  },
+  "a skip never lapses": {
+    file: "src/resource/model/skips.ts",
+    edit: [' ${database.tags[TAG.uid] ?? ""}', ""],
+    test: ["tests/scenarios/recovery/skip_test.ts", "lapses"],
+  },
+  "a copy of a backup counts as a skip": {
+    file: "src/resource/model/choice.ts",
+    edit: ['reason === "Skipped" && ', ""],
+    test: ["tests/scenarios/recovery/skip_backups_test.ts", "goes on waiting"],
+  },
+  "backups that appear late count as skipped": {
+    file: "src/resource/conditions/skips.ts",
+    edit: ["backupsFound(ctx) ?? ", ""],
+    test: ["tests/scenarios/recovery/skip_backups_test.ts", "ends the report"],
+  },
+  "backups follow an adopted database": {
+    file: "src/resource/model/tenancy.ts",
+    edit: ["if (!isUndelete)", "if (false)"],
+    test: ["tests/scenarios/backups/tenancy_test.ts", "backups follow"],
   },
   "a renamed resource starts empty": {
-    file: "src/resource/model/predecessors.ts",
+    file: "src/resource/model/choice.ts",
     edit: ["mayBeRename(object, candidate)", "false"],
     test: ["tests/scenarios/recovery/rename_test.ts", "a renamed resource waits for"],
   },

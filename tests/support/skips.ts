@@ -15,7 +15,7 @@ export function skipping(...ids: string[]) {
 
 /** Returns the arguments of the `kubectl annotate` command in a message, if it has one. */
 export function annotateArguments(message: string): string[] | undefined {
-  return /"kubectl (annotate [^"]+)"/.exec(message)?.[1]!.split(" ");
+  return /"kubectl (annotate [^"]+)"/.exec(message)?.[1]?.split(" ");
 }
 
 /** Waits until a resource's `Synced` condition has a `kubectl annotate` command, and does what that does. */

@@ -74,7 +74,7 @@ export function expiryOf(
     series.flatMap(ownIn),
     (each) => isOfSuccessor(each, database) ? "later" : "own",
   );
-  const current = own.filter((backup) => isBackupOf(tenantIn(database), backup, scope.recovery));
+  const current = own.filter((backup) => isBackupOf(tenantIn(database), backup, scope.recovery, [database]));
   const isWanted = resource === undefined || backupPolicyOf(resource) === "Scheduled";
   const isBack = resource !== undefined && !isTerminating(resource) && database.state === "Available";
   return {

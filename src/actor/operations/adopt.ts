@@ -20,13 +20,13 @@ import { isOriginal, mayReclaim, originalTag } from "../../resource/model/owners
 import { isAdopted } from "../../resource/model/policies.ts";
 import { inheritedPolicies } from "../../resource/model/policies_tag.ts";
 import { requestedId } from "../../resource/model/spec.ts";
-import { lostByTag } from "../../resource/model/tenancy.ts";
+import { lostByTag, undeletedFromTag } from "../../resource/model/tenancy.ts";
 import { adoptionTarget } from "../../resource/queries/discovery.ts";
 import { skippedTagOf } from "../../resource/queries/skips.ts";
 import { canUndelete, undeleteTarget } from "../../resource/queries/undelete.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
-import type { View } from "../../resource/view.ts";
+import { supportsRecovery, type View } from "../../resource/view.ts";
 import { quote } from "../../util/text.ts";
 import { hasWorkingSecret } from "../connection_secret/password.ts";
 import { type OperationRun } from "../env.ts";
@@ -237,11 +237,14 @@ export function ownerTags(
     TAG.adopted,
     ...returns ? [] : [TAG.policies, TAG.skipped],
   ];
-  const skipped = skippedTagOf(stores.context(), { id, tag: returns ? before[TAG.skipped] : undefined });
+  const ctx = stores.context();
+  const skipped = skippedTagOf(ctx, { id, tag: returns ? before[TAG.skipped] : undefined });
   return {
     ...Object.fromEntries(obsolete.filter((key) => key in before).map((key) => [key, null])),
     ...tagsOf(object, env.clusterId(), namespaceUid),
     ...lostByTag(before, env.clusterId(), inherited),
+    // Other providers have no backups, and can limit the number of tags.
+    ...(supportsRecovery(ctx.view) && undeletedFromTag(before, namespaceUid, returns)),
     [TAG.original]: originalTag(database),
     [TAG.retained]: null,
     ...(skipped && { [TAG.skipped]: skipped }),

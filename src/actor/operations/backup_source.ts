@@ -10,6 +10,7 @@ import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
 import type { NamespaceInfo } from "../../kube/port.ts";
 import { isBackupOf } from "../../resource/model/backups.ts";
+import { presentDatabase } from "../../resource/queries/observation.ts";
 import type { OperationRun } from "../env.ts";
 import { notAllowed } from "./authorize.ts";
 
@@ -29,14 +30,14 @@ export interface BackupSource {
  * @throws {BucketError} If the bucket cannot be read.
  */
 export async function findBackup(
-  { env, ctx: { object, view }, signal }: OperationRun,
+  { env, ctx, signal }: OperationRun,
   { uid: namespaceUid }: NamespaceInfo,
   id: string,
-  of: ObjectKey = object.metadata,
+  of: ObjectKey = ctx.object.metadata,
 ): Promise<BackupSource> {
+  const { object, view } = ctx;
   const { namespace, uid } = object.metadata;
   const tenant = { clusterId: env.clusterId(), namespace, namespaceUid };
-  const mayRead = (backup: Backup) => isBackupOf(tenant, backup, env.view(uid).class.recovery);
   const series = view.backups === undefined ? [] : await env.backups.use(object, signal, async (catalog) => {
     const find = () => catalog.withBackup(of.namespace, id);
     if (find().length === 0 && of.namespace === namespace) {
@@ -45,8 +46,14 @@ export async function findBackup(
     await catalog.readSeries(find(), "all", signal);
     return find();
   });
-  const backup = series.flatMap(({ backups }) => backups)
-    .find((each) => each.id === id && mayRead(each));
+  const backups = series.flatMap((each) => each.backups);
+  const known = [
+    presentDatabase(ctx) ?? [],
+    series.flatMap(({ databaseKey }) => view.databasesWithKey?.(databaseKey) ?? []),
+    backups.map(({ database }) => database),
+  ].flat();
+  const mayRead = (backup: Backup) => isBackupOf(tenant, backup, env.view(uid).class.recovery, known);
+  const backup = backups.find((each) => each.id === id && mayRead(each));
   if (backup === undefined) {
     // The same text for every cause, so that it reveals nothing about another tenant.
     throw notAllowed(

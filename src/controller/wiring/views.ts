@@ -59,6 +59,8 @@ export class Views {
         [account, ...others].some((each) =>
           each.inventory.holdersOf(databaseKey).some((id) => !isGone(each.view(uid), id))
         ),
+      databasesWithKey: (key) =>
+        account.inventory.holdersOf(key).flatMap((id) => account.inventory.get(id) ?? []),
       backups: object && account.backups.view(object),
     };
   }

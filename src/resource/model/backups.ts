@@ -6,6 +6,7 @@
 import { type BackupSettings, MAX_REQUESTED_BACKUPS, type TrialKind } from "../../api/backups.ts";
 import type { ClassRecovery } from "../../api/class_schema.ts";
 import { TAG } from "../../api/constants.ts";
+import { firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import {
   type Backup,
@@ -19,7 +20,7 @@ import { lastRecovery } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import { specOf } from "./spec.ts";
-import { tenancyOf, type Tenant } from "./tenancy.ts";
+import { tenancyOf, type Tenant, wasUndeletedFrom } from "./tenancy.ts";
 
 /** A time this far ahead, in milliseconds, comes from a clock that was wrong. */
 const CLOCK_SKEW_MS = 300_000;
@@ -29,13 +30,23 @@ export function backupPolicyOf(object: ExternalDatabase): "Scheduled" | "None" {
   return specOf(object).backupPolicy ?? "Scheduled";
 }
 
-/** Returns whether a backup is the tenant's. Like a snapshot, it is never in use. */
+/**
+ * Returns whether a backup is the tenant's. Like a snapshot, it is never in use. It also is if one of the `known`
+ * databases shows that the tenant has undeleted the backup's database since.
+ */
 export function isBackupOf(
   tenant: Tenant & { readonly namespaceUid: string },
-  { database: { tags } }: Backup,
+  { database }: Backup,
   recovery: ClassRecovery | undefined,
+  known: readonly Pick<Database, "id" | "tags">[],
 ): boolean {
-  return tenancyOf(tags, true, tenant, recovery) !== undefined;
+  const isTenants = ({ tags }: Pick<Database, "tags">) =>
+    tenancyOf(tags, true, tenant, recovery) !== undefined;
+  return isTenants(database) ||
+    known.some((later) =>
+      wasUndeletedFrom(later.tags, database.tags) && isSameDatabase(firstIdOf(later), firstIdOf(database)) &&
+      isTenants(later)
+    );
 }
 
 /** Returns the tenant that a database's tags name. */

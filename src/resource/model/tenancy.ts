@@ -61,3 +61,24 @@ export function lostByTag(tags: Tags, clusterId: string, inherited: boolean): Re
     [TAG.lostBy]: [...earlier?.split(" ") ?? [], shortChecksum(loser)].slice(-CHECKSUMS_PER_TAG).join(" "),
   };
 }
+
+/**
+ * Returns the change of tags with which a database's backups follow it into a re-created namespace. They do so only in
+ * an undelete, and never in an adoption.
+ */
+export function undeletedFromTag(
+  tags: Tags,
+  namespaceUid: string,
+  isUndelete: boolean,
+): Record<string, string | null> {
+  const { [TAG.namespaceUid]: former = "", [TAG.undeletedFrom]: earlier } = tags;
+  if (former === namespaceUid) return {};
+  if (!isUndelete) return earlier === undefined ? {} : { [TAG.undeletedFrom]: null };
+  const entries = [...earlier?.split(" ") ?? [], shortChecksum(former)];
+  return { [TAG.undeletedFrom]: entries.slice(-CHECKSUMS_PER_TAG).join(" ") };
+}
+
+/** Returns whether a database was undeleted from the namespace in the tags `former`. */
+export function wasUndeletedFrom(tags: Tags, former: Tags): boolean {
+  return tags[TAG.undeletedFrom]?.split(" ").includes(shortChecksum(former[TAG.namespaceUid] ?? "")) ?? false;
+}

@@ -62,12 +62,13 @@ export function backupsOf(ctx: Context): Backup[] | undefined {
   const { object: { metadata: { namespace, uid } }, resource, view } = ctx;
   const all = view.backups?.series?.flatMap(({ backups }) => backups);
   if (all === undefined || all.length === 0) return all;
+  const known = [presentDatabase(ctx) ?? [], all.map(({ database }) => database)].flat();
   // After a restart, the tags save a read of the namespace.
-  const namespaceUid = resource.namespaceUid ?? [presentDatabase(ctx), ...all.map(({ database }) => database)]
-    .find((each) => each?.tags[TAG.uid] === uid)?.tags[TAG.namespaceUid];
+  const namespaceUid = resource.namespaceUid ??
+    known.find(({ tags }) => tags[TAG.uid] === uid)?.tags[TAG.namespaceUid];
   if (namespaceUid === undefined) return undefined;
   const tenant = { clusterId: view.clusterId, namespace, namespaceUid };
-  return all.filter((backup) => isBackupOf(tenant, backup, view.class.recovery)).sort(newestFirst);
+  return all.filter((backup) => isBackupOf(tenant, backup, view.class.recovery, known)).sort(newestFirst);
 }
 
 /** A backup that has had a trial. */

@@ -269,13 +269,6 @@ spec:
                   enum:
                     - Recreate
                     - Report
-                ifExists:
-                  description: "What to do when an earlier resource with the same namespace and name left a database. Report: take that database back if it is the only one, belongs to the same tenant and fits the spec. If not, report DatabaseExists and create nothing. Adopt: like Report, but if the database cannot simply be taken back, try to adopt it, which can need a grant in the class. Create: leave that database alone and create a new one. If the earlier resource belonged to the same tenant and had Create too, its database is taken back, so applying an unchanged manifest again still undoes a deletion. Default: the class default, else Report."
-                  type: string
-                  enum:
-                    - Report
-                    - Adopt
-                    - Create
                 pollInterval:
                   description: "The longest time between two checks for drift, from 10s to 24h. All databases of a class are also checked at the class's interval, so a longer value does not delay repairs; use driftPolicy to stop them. Ready becomes Unknown after three of these intervals without a successful check. Default: the class default, else the operator's --poll-interval flag."
                   type: string
@@ -1533,11 +1526,12 @@ spec:
                       type: string
                       maxLength: 262144
                     ignoresPredecessors:
-                      description: Set if the resource got an existing database, or named its database in spec.providerId. The databases of earlier resources are then neither reported nor kept for it.
+                      description: Set if the resource started with an existing database. The databases of earlier resources are then neither reported nor kept for it.
                       type: boolean
-                    hadCreate:
-                      description: Set if ifExists has been Create since the resource got its database. If you remove ifExists later, the resource still does not report the databases that it skipped.
-                      type: boolean
+                    skipped:
+                      description: Checksums of the earlier databases that the resource has skipped. They stay skipped after the annotation db.my.domain/skip-database is removed.
+                      type: string
+                      maxLength: 256
                     rememberedPolicies:
                       description: Policies that the operator remembers, so that editing the class cannot weaken the protection of an existing database.
                       type: object
