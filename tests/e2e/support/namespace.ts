@@ -8,7 +8,7 @@ import { LONG } from "../../support/long.ts";
 import { annotateArguments } from "../../support/skips.ts";
 import { type Manifest, succeeds } from "./helm.ts";
 import { freshNamespace, type Kube } from "./kube.ts";
-import { apply, conditionOf, manifest, read, messageOf } from "./operator.ts";
+import { apply, conditionOf, manifest, messageOf, read } from "./operator.ts";
 
 export const CLASSES = `/apis/${API_VERSION}/externaldatabaseclasses`;
 const FLEET_TIMEOUT_MS = LONG ? 300_000 : 120_000;
