@@ -7,7 +7,7 @@ import { TAG } from "../api/constants.ts";
 import { firstIdOf } from "../api/provider_id.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Arrival, type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
-import { hasSkipped } from "../resource/model/skips.ts";
+import { hasTakenPlaceOf } from "../resource/model/skips.ts";
 import type { Inventory } from "./inventory.ts";
 import type { ClassScope } from "./scope.ts";
 
@@ -107,7 +107,7 @@ export function leftBehindOf(inventory: Inventory, heir: Heir): Database[] {
     if (!isLeftBehind(old) || old.tags[TAG.namespace] !== namespace) return false;
     if (isSameDatabase(firstIdOf(old), firstId)) return true;
     const tookItsPlace = old.tags[TAG.uid] === uid || listed.includes(old.id) ||
-      (live !== undefined && hasSkipped(live, old));
+      (live !== undefined && hasTakenPlaceOf(live, old));
     return tookItsPlace && successorOf(inventory, old) === undefined;
   });
 }

@@ -255,6 +255,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["if (!isUndelete)", "if (false)"],
     test: ["tests/scenarios/backups/tenancy_test.ts", "backups follow"],
   },
+  "a skip gives access to another tenant's old database": {
+    file: "src/account/left_behind.ts",
+    edit: ["hasTakenPlaceOf", "hasSkipped"],
+    test: ["tests/scenarios/copies/restore_points_test.ts", "skipping another tenant"],
+  },
   "a renamed resource starts empty": {
     file: "src/resource/model/choice.ts",
     edit: ["mayBeRename(object, candidate)", "false"],

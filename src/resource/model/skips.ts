@@ -43,6 +43,23 @@ export function skipRecord(
   return [...entries].slice(0, CHECKSUMS_PER_TAG).sort().join(" ") || undefined;
 }
 
+/**
+ * Returns the record that makes the tenant's own left-behind databases restore points of the one that was chosen
+ * instead. A skip alone must not, because anyone can skip another tenant's database.
+ */
+export function successionRecord(own: readonly Skippable[]): string | undefined {
+  return own.map(successionEntryOf).join(" ") || undefined;
+}
+
+/** Returns whether the tag of `chosen` has the {@linkcode successionRecord} of `old`. */
+export function hasTakenPlaceOf(chosen: Pick<Database, "tags">, old: Skippable): boolean {
+  return chosen.tags[TAG.skipped]?.split(" ").includes(successionEntryOf(old)) ?? false;
+}
+
+function successionEntryOf(old: Skippable): string {
+  return shortChecksum(`own ${entryOf(old)}`);
+}
+
 function isRecordedIn(record: string | undefined, database: Skippable): boolean {
   return record?.split(" ").includes(entryOf(database)) ?? false;
 }

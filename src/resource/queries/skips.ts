@@ -8,15 +8,16 @@ import { copyRequestOf } from "../../api/copy_request.ts";
 import { isSameDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
+import { isLeftBehind } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
 import { expectedPredecessors, isSkipped, isSkippedInBucket, type Situation } from "../model/choice.ts";
 import type { LostDatabase } from "../model/lost_databases.ts";
 import { isOriginal } from "../model/ownership.ts";
 import { belongsTo, hasSameName } from "../model/predecessors.ts";
 import { incarnationOf } from "../model/resource.ts";
-import { skipRecord } from "../model/skips.ts";
+import { skipRecord, successionRecord } from "../model/skips.ts";
 import type { Predecessor } from "../view.ts";
-import { situationOf } from "./choice.ts";
+import { situationOf, tenantOf } from "./choice.ts";
 import { presentDatabase } from "./observation.ts";
 
 /** Returns the predecessors that a resource does without when it gets the database `id`, or a new one. */
@@ -40,15 +41,25 @@ export function skippedTagOf(
     ? []
     : unusedPredecessors(ctx, taken.id).filter((each) => belongsTo(situation.tenant, each));
   const skipped = [...passedOver, ...skippedIn(situation)].filter(({ id }) => !isSameDatabase(id, taken?.id));
-  return skipRecord(skipped, taken?.tag, ctx.object.status?.internal?.skipped);
+  return skipRecord(skipped, successionsIn(ctx, skipped), taken?.tag, ctx.object.status?.internal?.skipped);
 }
 
 /** Returns the new value of the `skipped` tag of the resource's database, if that lacks a skip. */
 export function outdatedSkippedTag(ctx: Context, database = presentDatabase(ctx)): string | undefined {
   const skipped = skippedIn(situationOf(ctx)).filter(({ id }) => !isSameDatabase(id, database?.id));
   if (database === undefined || skipped.length === 0) return undefined;
-  const tag = skipRecord(skipped, database.tags[TAG.skipped]);
+  const tag = skipRecord(skipped, successionsIn(ctx, skipped), database.tags[TAG.skipped]);
   return tag === database.tags[TAG.skipped] ? undefined : tag;
+}
+
+function successionsIn(ctx: Context, skipped: readonly (Predecessor | LostDatabase)[]): string | undefined {
+  const tenant = tenantOf(ctx);
+  if (tenant.namespaceUid === undefined) return undefined;
+  return successionRecord(
+    skipped.filter((each) =>
+      "className" in each && isLeftBehind(each.database ?? {}) && belongsTo(tenant, each)
+    ),
+  );
 }
 
 function skippedIn(situation: Situation): (Predecessor | LostDatabase)[] {

@@ -285,6 +285,18 @@ pointsTest("an old database keeps a namesake from starting empty, until that is 
   assert(hasRow());
 });
 
+pointsTest("skipping another tenant's old database does not make it a restore point", async (rig) => {
+  const { world } = rig;
+  await rig.move();
+  await rig.drop();
+  await world.delete("orders");
+  world.kube.recreateNamespace("default");
+  world.cluster.create("default", "orders");
+  await followSkipAdvice(world);
+  await world.available("orders");
+  assertEquals(world.get("orders")!.status!.leftBehind, undefined);
+});
+
 pointsTest("an old database whose data nobody wants is purged, although the new one is lost", async (rig) => {
   const old = await rig.move();
   await rig.drop();

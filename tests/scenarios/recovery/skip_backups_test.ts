@@ -57,7 +57,7 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
         await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
         await rig.skip(15 * DAY);
         assertEquals([world.condition("orders", "Ready"), unrecovered(rig)], ["True/Available", 1]);
-        await assertRejects(() => runPlugin(world, recover, "gold --yes"));
+        await assertRejects(() => runPlugin(world, recover, "gold --yes", [], rig.classes));
 
         await answer(rig, backup);
         await world.available("orders");
@@ -66,7 +66,7 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
         await world.run(SWEEP);
         assertEquals([world.condition("orders", "Synced"), unrecovered(rig)], ["True/Available", 0]);
         assert(rig.stored().includes(backup));
-        await runPlugin(world, recover, "gold --yes");
+        await runPlugin(world, recover, "gold --yes", [], rig.classes);
       },
     );
   }

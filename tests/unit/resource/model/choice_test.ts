@@ -64,9 +64,7 @@ function lost(
 const [A, B] = [earlier("a"), earlier("b")];
 const SKIPPED_A = { [TAG.skipped]: skipRecord([A])! };
 const UNREADABLE = { ...lost("a"), newest: undefined };
-const MOVED = {
-  transfers: { left: { name: "moved", time: "" }, move: { to: "b", phase: "Moved" } },
-} as unknown as Database;
+const MOVED = { transfers: { move: { to: "b", stage: "retired" } } } as Partial<Database>;
 const copy = (request: string) => ({
   meta: { annotations: { [ANNOTATION.copyRequest]: request } },
   spec: { restoreFrom: { database: { name: "source" } } },
