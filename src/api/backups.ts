@@ -45,3 +45,9 @@ export interface BackupSettings {
   /** With 0, no trial loads rows. */
   readonly verifyMaxBytes: number;
 }
+
+/** Returns the shell command that removes a folder of the bucket, given its `s3://` or `file://` URL. */
+export function removalCommand(folder: string): string {
+  if (folder.startsWith("s3:")) return `aws s3 rm --recursive ${folder}`;
+  return `rm -r '${folder.slice("file://".length)}'`;
+}

@@ -5,7 +5,7 @@
  */
 import type { BucketReport } from "../../account/backups/keeper.ts";
 import { type ClassBackupsStatus, MAX_OTHER_CLUSTERS, MAX_UNRECOVERED } from "../../api/backup_schema.ts";
-import { PATHS_SHOWN } from "../../api/backups.ts";
+import { PATHS_SHOWN, removalCommand } from "../../api/backups.ts";
 import type { Condition } from "../../api/schema.ts";
 import { normalize } from "../../resource/conditions/condition.ts";
 
@@ -77,10 +77,7 @@ function somePaths(paths: readonly string[]): string {
 function unclaimedNote({ url, survey }: BucketReport): string {
   const unclaimed = survey?.unclaimed.map(({ series }) => series) ?? [];
   if (unclaimed.length === 0) return "";
-  const path = `${url}/${unclaimed[0]}/`;
-  const command = url.startsWith("s3:")
-    ? `aws s3 rm --recursive ${path}`
-    : `rm -r '${path.slice("file://".length)}'`;
+  const command = removalCommand(`${url}/${unclaimed[0]}/`);
   return ` The backups in ${somePaths(unclaimed)} never expire, ` +
     "because their database was not purged and is on no listed server. " +
     `They may be its last data. If nobody needs them, remove each folder, as in "${command}".`;

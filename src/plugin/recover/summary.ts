@@ -11,6 +11,7 @@ import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "../clu
 import { outageOf } from "../cluster/transfer_status.ts";
 import type { Invocation } from "../invocation.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
+import { bucketNotes, bucketProblems, isBucketChecked } from "./bucket.ts";
 import { hasOnlyEmptyBackups } from "./plan.ts";
 import type { Survey } from "./survey.ts";
 
@@ -27,8 +28,13 @@ export interface Attempts {
 }
 
 /** Returns whether a moment's wait would not change the summary. */
-export function isSettled({ resources }: Survey): boolean {
-  return resources.every((each) => currentCondition(each, "Ready")?.reason !== "SecretPending");
+export function isSettled(survey: Survey): boolean {
+  const { resources, status } = survey;
+  const isStarting = (resource: ExternalDatabase) =>
+    ["Creating", "SecretPending"].includes(currentCondition(resource, "Ready")?.reason ?? "");
+  const hasOutage = unreachableServers(status).length > 0 ||
+    status.conditions?.find(({ type }) => type === "Ready")?.reason === "BucketUnavailable";
+  return hasOutage || (isBucketChecked(survey) && !resources.some(isStarting));
 }
 
 /** Prints the summary, and returns whether everything is back. */
@@ -45,12 +51,13 @@ export function printSummary(
   }
   const problems = [
     ...remainingResources(survey, failures),
+    ...bucketProblems(survey),
     ...unreachableServers(survey.status).map(({ address }) => {
       const remove = kubectlCommand(invocation, `edb server remove ${className} ${address} --lost`);
       return `${address} is unreachable. If it is lost, run "${remove}", and repeat the command.`;
     }),
   ];
-  for (const line of problems) print(line);
+  for (const line of [...bucketNotes(survey), ...problems]) print(line);
   if (problems.length === 0) print(`No resource of the class ${className} awaits a recovery.`);
   return problems.length === 0;
 }

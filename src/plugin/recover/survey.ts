@@ -18,6 +18,7 @@ const DECISION_TIMEOUT_MS = 60_000;
 /** A class's status and its resources. */
 export interface Survey {
   readonly status: ClassStatus;
+  readonly hasBucket: boolean;
   readonly resources: readonly ExternalDatabase[];
   /** The resources for which the operator has not yet said whether they are lost, or which data they get. */
   readonly undecided: readonly ExternalDatabase[];
@@ -45,12 +46,17 @@ export function chosenPoint(resource: ExternalDatabase): string | undefined {
 }
 
 async function readSurvey({ kubectl, name }: Invocation): Promise<Survey> {
-  const { status = {} } = await kubectl.databaseClass(name);
+  const { spec, status = {} } = await kubectl.databaseClass(name);
   const resources = (await kubectl.listAll()).filter((each) => {
     const className = each.status?.className ?? each.spec.className;
     return className === undefined ? isPending(each) : className === name;
   });
-  return { status, resources, undecided: resources.filter((each) => isUndecided(each, status)) };
+  return {
+    status,
+    hasBucket: spec.backups !== undefined,
+    resources,
+    undecided: resources.filter((each) => isUndecided(each, status)),
+  };
 }
 
 function isUndecided(resource: ExternalDatabase, { servers = [] }: ClassStatus): boolean {

@@ -186,7 +186,7 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Recovering: {
     actionBy: "operator",
     means:
-      "`kubectl edb restore` or `kubectl edb recover` is rebuilding a lost database on another server. The message shows its progress, and `status.transfer` its result.",
+      "`kubectl edb restore` or `kubectl edb recover` is rebuilding a lost database. The message shows its progress, and `status.transfer` its result.",
     operator:
       "Loads the restore point, applies the passwords in the Secrets, and writes the new address to them.",
     user: "Wait. To cancel the recovery, run `kubectl edb cancel NAME`.",

@@ -167,3 +167,59 @@ lossTest(
     await follow(rig, world.message("orders", "Ready"));
   },
 );
+
+/** Leaves only the backups of `orders`, and returns what the command says about that. */
+async function loseRetained(rig: LossRig): Promise<string> {
+  rig.edit({ deletionPolicy: "Retain" });
+  await rig.world.delete("orders");
+  await exitsWith(0, rig);
+  rig.server("a").lose();
+  const output = await exitsWith(1, rig);
+  assertStringIncludes(output, "default/orders");
+  return output;
+}
+
+lossTest(
+  "recover fails for a database that is only in the bucket, until its manifest is applied",
+  async (rig) => {
+    await loseRetained(rig);
+    rig.create();
+    await exitsWith(0, rig);
+    assertEquals(rig.status().transfer?.phase, "Complete");
+  },
+);
+
+lossTest(
+  "recover fails for a database that is only in the bucket, until its backups are removed",
+  async (rig) => {
+    const [, folder] = /aws s3 rm --recursive s3:..bucket.prefix.(\S+)/.exec(await loseRetained(rig))!;
+    for (const key of rig.bucket.objects.keys()) if (key.startsWith(folder!)) rig.bucket.objects.delete(key);
+    await exitsWith(0, rig);
+  },
+);
+
+lossTest("recover ignores the backups of a purged database", async (rig, backup) => {
+  rig.edit({ recoveryWindow: "0s" });
+  await rig.world.delete("orders");
+  await exitsWith(0, rig);
+  assertEquals(rig.stored(), [backup]);
+});
+
+lossTest("recover fails while the bucket cannot be listed", async (rig) => {
+  rig.bucket.fault = "down";
+  await exitsWith(1, rig);
+  rig.bucket.fault = undefined;
+  await exitsWith(0, rig);
+});
+
+lossTest("recover only notes another cluster's backups, until the class lists that cluster", async (rig) => {
+  const { endpoint } = rig.status();
+  rig.loseAll();
+  const previousClusters = [...rig.world.kube.previousClusters];
+  rig.configure({});
+  await rig.world.delete("orders");
+  const output = await exitsWith(0, rig);
+  for (const fact of [...previousClusters, endpoint!]) assertStringIncludes(output, fact);
+  rig.configure({}, { recovery: { previousClusters } });
+  assertStringIncludes(await exitsWith(1, rig), "default/orders");
+});

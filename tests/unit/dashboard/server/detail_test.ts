@@ -190,7 +190,7 @@ Deno.test("advises neither a returned database nor data on a lost server", () =>
   const advice = (reason: string) => {
     const status = {
       conditions: [{ type: "Ready", status: "False", reason, message: "", lastTransitionTime: day(4) }],
-      recoveryPoint: "moved",
+      recoveryPoint: reason === "AwaitingRecovery" ? "moved" : undefined,
       replaced: [{ name: "replaced", replacedAt: day(2) }],
       leftBehind: [
         { name: "moved", kind: "Moved", dataTime: day(1) },
