@@ -983,13 +983,13 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [BACKUP_TENANCY, "created again"],
   },
   "a new resource ignores a lost database's backups (await-recovery)": {
-    file: "src/statechart/guards/creation.ts",
-    edit: ["lostSeries(ctx).length > 0", "false"],
+    file: "src/resource/model/choice.ts",
+    edit: ["if (lost.length > 0)", "if (false)"],
     test: [LOST_CLUSTER, "the same manifest"],
   },
   "a create does not wait for the bucket (await-recovery)": {
-    file: "src/statechart/guards/creation.ts",
-    edit: ["awaitsBucket(ctx) || ", ""],
+    file: "src/resource/model/choice.ts",
+    edit: ["mustAwait(bucket, object)", "false"],
     test: [LOST_CLUSTER, "first list"],
   },
   "a check starts a recovery (recover-asked)": {

@@ -13,7 +13,7 @@ import { purgeLeftBehind, retire } from "./move/old_database.ts";
 import { moveSource } from "./move/source.ts";
 import { moveTarget } from "./move/target.ts";
 import { reopeningTarget } from "./recovery/reopening.ts";
-import { undeleteTarget } from "./recovery/target.ts";
+import { recoveryTarget } from "./recovery/target.ts";
 import { purgeReplaced } from "./restore/purge.ts";
 import { REPLACED_DATA, restoreTarget, undoTarget } from "./restore/target.ts";
 import { databaseSource } from "./transfer/source.ts";
@@ -28,7 +28,7 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Move: { source: moveSource, target: moveTarget },
   Recovery: {
     source: (steps, transfer) => reopens(transfer) ? REPLACED_DATA : databaseSource(steps, transfer),
-    target: (steps, transfer) => (reopens(transfer) ? reopeningTarget : undeleteTarget)(steps, transfer),
+    target: (steps, transfer) => (reopens(transfer) ? reopeningTarget : recoveryTarget)(steps, transfer),
   },
   Backup: { source: ownDatabase, target: backupTarget },
   ScheduledBackup: { source: ownDatabase, target: backupTarget },

@@ -28,12 +28,9 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
         "To use the older data instead, set spec.providerId to its ID.",
     );
   }
-  const cause = [
-    "A database with this namespace and name has backups, but is on no listed server.",
-    lostBackups(ctx).length > 0 ? recoveryAdvice(ctx) : backupObstacle(ctx, lost),
-    otherClusters(lost),
-  ];
-  return no("AwaitingRecovery", causeThen(cause.filter(Boolean).join(" "), freshStartAdvice(ctx)));
+  const fix = lostBackups(ctx).length > 0 ? recoveryAdvice(ctx) : backupObstacle(ctx, lost);
+  const cause = `A database with this namespace and name has backups, but is on no listed server. ${fix}`;
+  return no("AwaitingRecovery", causeThen(cause, otherClusters(lost), freshStartAdvice(ctx)));
 }
 
 /** Lists every unlisted cluster, because the one with the newest backup is more likely staging than the lost one. */

@@ -13,7 +13,8 @@ import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import type { LostDatabase } from "../model/lost_databases.ts";
 import { isNamed, type Skippable } from "../model/skips.ts";
-import { backupsOf, isBucketPending } from "../queries/backups.ts";
+import { backupsOf } from "../queries/backups.ts";
+import { situationOf } from "../queries/choice.ts";
 import { presentDatabase } from "../queries/observation.ts";
 import { lateLostDatabases, latePredecessors } from "../queries/skips.ts";
 import { type ConditionValue, no, storedCondition } from "./condition.ts";
@@ -38,7 +39,7 @@ function predecessorFound(ctx: Context): ConditionValue | undefined {
 }
 
 function backupsFound(ctx: Context): ConditionValue | undefined {
-  if (isBucketPending(ctx)) {
+  if (situationOf(ctx).bucket !== "read") {
     // After a restart, the report stays until the bucket has been read again.
     const stored = storedCondition(ctx.object, "Synced");
     return stored?.reason === "DatabaseExists" ? stored : undefined;
@@ -56,7 +57,12 @@ function restoreAdvice(ctx: Context, late: readonly LostDatabase[]): string | un
   const backup = backups?.find(hasData) ?? backups?.[0];
   if (backup === undefined) return undefined;
   const command = restoreCommand(ctx.object, { name: BACKUP_PREFIX + backup.id });
-  return `To replace this resource's data with that of ${backup.dataTime}, run "${command}".`;
+  return [
+    `To replace this resource's data with that of ${backup.dataTime}, run "${command}".`,
+    backup !== backups?.[0] && "The later backups are empty.",
+    !hasData(backup) && "That backup is empty, and so are the others.",
+    backup.trial?.error !== undefined && "That backup failed its trial. kubectl edb status lists the others.",
+  ].filter(Boolean).join(" ");
 }
 
 function undecided({ object }: Context, cause: string, earlier: readonly Skippable[]): ConditionValue {

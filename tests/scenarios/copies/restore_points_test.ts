@@ -289,7 +289,7 @@ pointsTest("skipping another tenant's old database does not make it a restore po
   const { world } = rig;
   await rig.move();
   await rig.drop();
-  await world.delete("orders");
+  for (const { metadata } of world.cluster.all()) await world.delete(metadata.name);
   world.kube.recreateNamespace("default");
   world.cluster.create("default", "orders");
   await followSkipAdvice(world);

@@ -80,7 +80,7 @@ const MUTATIONS: Record<string, ["create" | "modify" | "delete" | "lock", Step[]
     deletion,
     misfit: edit({ version: "15" }),
     startEmpty: (w) =>
-      w.store.annotate(w.get("orders")!.metadata, skipping(w.cloud.databases()[0]!.id).annotations),
+      w.store.annotate(w.get("orders")!.metadata, skipping(w.cloud.databases().at(-1)!.id).annotations),
   }],
   "delete of a failed database": [
     "delete",

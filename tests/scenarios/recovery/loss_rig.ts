@@ -5,6 +5,9 @@
  */
 import { assertEquals } from "@std/assert";
 import { serverOf } from "../../../src/api/provider_id.ts";
+import { recover as recoverClass } from "../../../src/plugin/commands/recover.ts";
+import { type Invocation } from "../../../src/plugin/invocation.ts";
+import { runPlugin } from "../../support/plugin.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
 import { inWorld, type World } from "../../support/world.ts";
 import { setUpBackups, SWEEP } from "../backups/backup_rig.ts";
@@ -73,4 +76,13 @@ export function withLossRig(body: (rig: LossRig) => Promise<void>): Promise<void
 /** Defines a test that starts with the resource `orders` on the server `a`, and the ID of its verified backup. */
 export function lossTest(name: string, body: (rig: LossRig, backup: string) => Promise<void>): void {
   Deno.test(name, () => withLossRig(async (rig) => await body(rig, await rig.backedUp())));
+}
+
+/** Runs the command, checks its exit code, and returns its output. */
+export async function exitsWith(expected: number, { world, classes }: LossRig): Promise<string> {
+  let code: number | undefined;
+  const recover = async (invocation: Invocation) => code = await recoverClass(invocation);
+  const output = await runPlugin(world, recover, "gold --yes", [], classes);
+  assertEquals(code, expected, output);
+  return output;
 }

@@ -5,22 +5,11 @@
  */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
-import { recover as recoverClass } from "../../../src/plugin/commands/recover.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
-import type { Invocation } from "../../../src/plugin/invocation.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
-import { type LossRig, lossTest } from "./loss_rig.ts";
-
-/** Runs the command, checks its exit code, and returns its output. */
-async function exitsWith(expected: number, { world, classes }: LossRig): Promise<string> {
-  let code: number | undefined;
-  const recover = async (invocation: Invocation) => code = await recoverClass(invocation);
-  const output = await runPlugin(world, recover, "gold --yes", [], classes);
-  assertEquals(code, expected, output);
-  return output;
-}
+import { exitsWith, type LossRig, lossTest } from "./loss_rig.ts";
 
 /** Runs the restore command in a message. */
 async function follow({ world }: LossRig, message: string): Promise<void> {

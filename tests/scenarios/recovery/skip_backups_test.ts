@@ -3,13 +3,13 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { recover } from "../../../src/plugin/commands/recover.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { followSkipAdvice, removeSkip, skipping } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
-import { type LossRig, lossTest } from "./loss_rig.ts";
+import { exitsWith, type LossRig, lossTest } from "./loss_rig.ts";
 
 const unrecovered = ({ classes }: LossRig) => classes.get("gold")!.status!.backups!.unrecoveredCount ?? 0;
 
@@ -57,7 +57,7 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
         await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
         await rig.skip(15 * DAY);
         assertEquals([world.condition("orders", "Ready"), unrecovered(rig)], ["True/Available", 1]);
-        await assertRejects(() => runPlugin(world, recover, "gold --yes", [], rig.classes));
+        await exitsWith(1, rig);
 
         await answer(rig, backup);
         await world.available("orders");
@@ -66,7 +66,7 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
         await world.run(SWEEP);
         assertEquals([world.condition("orders", "Synced"), unrecovered(rig)], ["True/Available", 0]);
         assert(rig.stored().includes(backup));
-        await runPlugin(world, recover, "gold --yes", [], rig.classes);
+        await exitsWith(0, rig);
       },
     );
   }
@@ -79,8 +79,10 @@ lossTest("neither a restart nor an undelete ends the report of backups", async (
   await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
   const seen = new Set<string>();
   world.store.listen(() => void seen.add(world.condition("orders", "Synced")));
-  rig.bucket.latencyMs = 2_000;
+  rig.bucket.fault = "slow";
   process.restart();
+  await world.run(SWEEP);
+  rig.bucket.fault = undefined;
   await world.run(SWEEP);
   assert(!seen.has("True/Available"));
   await world.delete("orders");

@@ -10,7 +10,7 @@ import { admit, type Backend, type Connection, outcomeOf, programOf, putIntoServ
 import { arrive, complete, discard, makeEmpty, unopened } from "./move.ts";
 import { leftOf, rejected, type Stored } from "./storage.ts";
 
-export function undeleteTarget(backend: Backend, transfer: TransferRef): Target<undefined, Connection> {
+export function recoveryTarget(backend: Backend, transfer: TransferRef): Target<undefined, Connection> {
   const { storage, step, notices } = backend;
   const { target: id, request } = transfer;
   const way = (reopens(transfer) ? reopening : rebuilding)(backend, transfer);

@@ -29,7 +29,7 @@ import { FakeBucket } from "./bucket.ts";
 import { copyTarget, databaseSource } from "./copy.ts";
 import { SimulatedJobs } from "./jobs.ts";
 import { moveSource, moveTarget, purgeLeftBehind, retire } from "./move.ts";
-import { undeleteTarget } from "./recovery.ts";
+import { recoveryTarget } from "./recovery.ts";
 import { purgeReplaced, REPLACED_DATA, restoreTarget, undoTarget } from "./restore.ts";
 import { Servers } from "./servers.ts";
 import { emptyData, isUp, rejected, SOURCE_BYTES, Storage } from "./storage.ts";
@@ -41,7 +41,7 @@ const ENDS: Readonly<Record<TransferKind, { source: End<Source>; target: End<Tar
   Restore: { source: databaseSource, target: restoreTarget },
   Undo: { source: () => REPLACED_DATA, target: undoTarget },
   Move: { source: moveSource, target: moveTarget },
-  Recovery: { source: databaseSource, target: undeleteTarget },
+  Recovery: { source: databaseSource, target: recoveryTarget },
   Backup: { source: databaseSource, target: backupTarget },
   ScheduledBackup: { source: databaseSource, target: backupTarget },
   Trial: { source: () => backupSource(undefined), target: trialTarget },

@@ -18,7 +18,7 @@ import { preventReopening } from "./reopening.ts";
 import { requireRoles } from "./roles.ts";
 
 /** Returns the target that rebuilds a lost database. */
-export function undeleteTarget(
+export function recoveryTarget(
   { read, change }: Steps,
   transfer: TransferRef,
 ): Target<Description, OpenedDatabase> {
