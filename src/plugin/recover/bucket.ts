@@ -5,7 +5,6 @@
  */
 import { removalCommand } from "../../api/backups.ts";
 import { formatQuantity } from "../../api/quantity.ts";
-import { keyText } from "../../api/schema.ts";
 import { alignColumns } from "../../util/columns.ts";
 import { isLost, nameOf } from "../cluster/resource.ts";
 import type { Survey } from "./survey.ts";
@@ -22,11 +21,12 @@ export function bucketProblems(survey: Survey): string[] {
   const byName = new Map(resources.map((each) => [nameOf(each), each]));
   const lines = unrecovered.flatMap((database) => {
     const { id, lastBackupAt, paths } = database;
-    const resource = byName.get(keyText(database));
+    const name = `${database.namespace}/${database.name}`;
+    const resource = byName.get(name);
     // The summary already has that resource.
     if (resource !== undefined && isLost(resource)) return [];
     return [
-      `${keyText(database)} (${id}) exists only in the bucket. Its last backup is from ${lastBackupAt}.`,
+      `${name} (${id}) exists only in the bucket. Its last backup is from ${lastBackupAt}.`,
       resource === undefined
         ? "  To recover it, apply its manifest again, and repeat the command."
         : "  A resource has its name, but not its data. To restore or skip that, follow its Synced condition.",
