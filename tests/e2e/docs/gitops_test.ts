@@ -102,7 +102,7 @@ Deno.test("following the advice about manifests loses no data", async (t) => {
 
   const cases: Record<string, (server: Server) => Promise<void>> = {
     async "applying a manifest again is an undo, before and after it starts empty on purpose"(server) {
-      const app = await withOrders(kube, server, "create", SECRET);
+      const app = await withOrders(kube, server, "create", { ...SECRET, ...READER });
       await app.undo();
       await app.assertRow();
       await app.follow("docs/tasks/developer/get-data-back.md", "Start empty on purpose");

@@ -87,7 +87,7 @@ function drawLives(rng: Rng, name: string, { chaosMs, actions: others }: Plan): 
       windowMs + MINUTE,
     ]);
     const change = rng.chance(0.3) ? rng.pick(changes) : {};
-    const skips = rng.pick([undefined, "stale", "stale", "all"] as const);
+    const skips = rng.chance(0.75) ? rng.pick(["stale", "stale", "all"] as const) : undefined;
     actions.push({ at, do: "reapply", name, spec: { ...spec, ...change }, skips });
     interrupt();
   }
