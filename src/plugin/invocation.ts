@@ -3,9 +3,14 @@
  *
  * @module
  */
+import type { ExternalDatabaseClass } from "../api/class_schema.ts";
+import type { ExternalDatabase } from "../api/schema.ts";
 import type { Clock } from "../util/clock.ts";
 import type { Verb } from "./cli/verbs.ts";
 import type { ClusterAccess } from "./cluster/kubectl.ts";
+import type { Watch } from "./cluster/watch.ts";
+import type { VisibleWorkloads } from "./cluster/workloads.ts";
+import type { Reporter, Screen } from "./terminal/screen.ts";
 
 /** A parsed command line. */
 export interface Command {
@@ -47,11 +52,14 @@ export interface Command {
 }
 
 /** A command line and the means to carry it out. */
-export interface Invocation extends Command {
+export interface Invocation extends Command, Reporter {
   readonly kubectl: ClusterAccess;
   readonly clock: Clock;
-  /** Prints one line, with control characters escaped. */
-  readonly print: (line: string) => void;
-  /** Sets what the user is told if, from now on, a signal or a failure of kubectl ends the command. */
-  readonly ifStopped: (note: string) => void;
+  readonly screen: Screen;
+  readonly databases: Watch<ExternalDatabase>;
+  readonly classes: Watch<ExternalDatabaseClass>;
+  /** The workloads that the command has listed, by namespace. */
+  readonly workloads: Map<string, Promise<VisibleWorkloads>>;
+  /** Runs `work` when the command returns or throws. */
+  readonly atEnd: (work: () => Promise<void>) => void;
 }

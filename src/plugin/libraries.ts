@@ -6,3 +6,4 @@
  * @module
  */
 export { Command as Parser, CommanderError, InvalidArgumentError, Option } from "npm:commander@15.1.0";
+export { default as cliProgress } from "npm:cli-progress@3.12.0";

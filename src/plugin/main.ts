@@ -4,7 +4,7 @@
  * @module
  */
 import { systemClock } from "../util/clock.ts";
-import { escapeUnsafe, messageOf } from "../util/text.ts";
+import { messageOf } from "../util/text.ts";
 import { addServer } from "./admin/add.ts";
 import { setCordon } from "./admin/cordon.ts";
 import { importDatabase } from "./admin/import.ts";
@@ -16,14 +16,18 @@ import { cancel } from "./commands/cancel.ts";
 import { connect } from "./commands/connect.ts";
 import { copy } from "./commands/copy.ts";
 import { drain } from "./commands/drain.ts";
-import { Kubectl, KubectlFailed, type RunKubectl } from "./cluster/kubectl.ts";
+import { Kubectl, KubectlFailed } from "./cluster/kubectl.ts";
 import { move } from "./commands/move.ts";
-import { PartingNote } from "./terminal/parting_note.ts";
 import { recover } from "./commands/recover.ts";
 import { reconcile, rotate } from "./commands/requests.ts";
 import { restore } from "./commands/restore.ts";
 import { status } from "./commands/status.ts";
 import { DetailedError } from "./terminal/detailed_error.ts";
+import { runInstalled, type RunKubectl } from "./cluster/run_kubectl.ts";
+import type { Command } from "./invocation.ts";
+import { invoke } from "./invoke.ts";
+import { Screen } from "./terminal/screen.ts";
+import { processStreams, type Streams } from "./terminal/streams.ts";
 
 const COMMANDS = {
   status,
@@ -47,33 +51,58 @@ const COMMANDS = {
 /** The longest time for one run of kubectl, in milliseconds. */
 const REQUEST_MS = 120_000;
 
+/** The signals that end a command, and the exit codes that a shell would report for them. */
+const SIGNALS = [["SIGINT", 130], ["SIGTERM", 143]] as const;
+
 /** Returns the exit code: 1 after any error, as in kubectl, or that of the database client. */
-export async function main(args: readonly string[], runKubectl?: RunKubectl): Promise<number> {
-  // Tenants control much of the text, which must not control the reader's terminal.
-  const print = (line: string) => console.log(escapeUnsafe(line));
-  const note = new PartingNote();
-  const ifStopped = (text: string) => note.set(text);
+export async function main(args: readonly string[], runKubectl = runInstalled): Promise<number> {
+  const streams = processStreams(systemClock);
   try {
     const command = parseCommand(args);
-    if (typeof command === "string") {
-      console.log(command);
-      return 0;
-    }
-    const kubectl = new Kubectl(
-      command.kubectlFlags,
-      Math.min(command.timeoutMs, REQUEST_MS),
-      systemClock,
-      runKubectl,
-    );
-    return await COMMANDS[command.verb]({ ...command, kubectl, clock: systemClock, print, ifStopped }) ?? 0;
+    if (typeof command !== "string") return await run(command, streams, runKubectl);
+    console.log(command);
+    return 0;
   } catch (error) {
-    if (error instanceof KubectlFailed) {
-      note.print();
-      return error.code;
-    }
-    console.error(`error: ${escapeUnsafe(messageOf(error))}`);
-    if (error instanceof DetailedError) error.details.forEach((line) => console.error(escapeUnsafe(line)));
+    streams.stderr(`error: ${messageOf(error)}`);
+    if (error instanceof DetailedError) error.details.forEach((line) => streams.stderr(line));
     return 1;
+  }
+}
+
+async function run(command: Command, streams: Streams, runKubectl: RunKubectl): Promise<number> {
+  const clock = systemClock;
+  const screen = new Screen(streams, clock, command.output === undefined ? "stdout" : "stderr");
+  const stopped = new AbortController();
+  const runBesideScreen: RunKubectl = (args, options) =>
+    runKubectl(args, {
+      ...(screen.isLive && { onError: (line) => screen.write("stderr", line) }),
+      ...options,
+      signal: AbortSignal.any([options.signal, stopped.signal]),
+    });
+  const kubectl = new Kubectl(
+    command.kubectlFlags,
+    Math.min(command.timeoutMs, REQUEST_MS),
+    clock,
+    runBesideScreen,
+  );
+
+  using listeners = new DisposableStack();
+  // `connect` leaves the signals to the database client.
+  for (const [signal, code] of command.verb === "connect" ? [] : SIGNALS) {
+    const stop = () => {
+      stopped.abort();
+      screen.printPartingNotes();
+      Deno.exit(code);
+    };
+    Deno.addSignalListener(signal, stop);
+    listeners.defer(() => Deno.removeSignalListener(signal, stop));
+  }
+  try {
+    return await invoke<number | void>(COMMANDS[command.verb], command, { kubectl, clock, screen }) ?? 0;
+  } catch (error) {
+    if (!(error instanceof KubectlFailed)) throw error;
+    screen.printPartingNotes();
+    return error.code;
   }
 }
 

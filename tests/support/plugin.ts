@@ -5,11 +5,15 @@
  */
 import { assert, fail } from "@std/assert";
 import type { ExternalDatabase } from "../../src/api/schema.ts";
-import type { JsonPatchOperation } from "../../src/kube/port.ts";
+import type { JsonPatchOperation, Watched } from "../../src/kube/port.ts";
 import { parseCommand } from "../../src/plugin/cli/parse.ts";
 import type { Command, Invocation } from "../../src/plugin/invocation.ts";
-import type { ClusterAccess } from "../../src/plugin/cluster/kubectl.ts";
+import type { ClusterAccess, WatchListener } from "../../src/plugin/cluster/kubectl.ts";
 import { patched } from "../../src/providers/provider.ts";
+import { invoke } from "../../src/plugin/invoke.ts";
+import { Screen } from "../../src/plugin/terminal/screen.ts";
+import { aborted } from "../../src/util/wait.ts";
+import type { ObjectStore } from "./kube/object_store.ts";
 import { HOUR } from "./fleet.ts";
 import type { FakeClasses } from "./kube/classes.ts";
 import type { World } from "./world.ts";
@@ -21,14 +25,16 @@ export async function runPlugin(
   args: string,
   lines: string[] = [],
   classes?: FakeClasses,
+  kubectl = accessTo(world, classes),
 ): Promise<string> {
   let hasEnded = false;
-  const running = command({
-    ...parseCommand([command.name, ...args.split(" ")]) as Command,
-    kubectl: accessTo(world, classes),
-    clock: world.clock,
-    print: (line) => lines.push(line),
-    ifStopped() {},
+  const { clock } = world;
+  const write = (line: string) => lines.push(line);
+  const screen = new Screen({ stdout: write, stderr: write }, clock, "stdout");
+  const running = invoke(command, parseCommand([command.name, ...args.split(" ")]) as Command, {
+    kubectl,
+    clock,
+    screen,
   });
   Promise.allSettled([running]).then(() => hasEnded = true);
   await world.until(`${command.name} ${args}`, () => hasEnded, HOUR, 1_000);
@@ -36,24 +42,42 @@ export async function runPlugin(
   return lines.join("\n");
 }
 
-function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
+async function watch<T extends Watched>(
+  store: Pick<ObjectStore<T>, "all" | "listen">,
+  { signal, onEvent }: WatchListener<T>,
+): Promise<void> {
+  for (const object of store.all()) onEvent("ADDED", object);
+  const unsubscribe = store.listen(({ type, object }) => onEvent(type, object));
+  await aborted(signal);
+  unsubscribe();
+}
+
+/** Returns the plugin's access to a world. Each method but `inNamespace` stands for one run of kubectl. */
+export function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
   const { cluster, secrets } = world;
   const database = (name: string) => {
     const found = world.get(name);
     assert(found, `${name} does not exist`);
     return Promise.resolve(found);
   };
+  const annotate = (name: string, changes: Record<string, string | null> | undefined) => {
+    const before = world.get(name)!.metadata.annotations ?? {};
+    cluster.meta("default", name, { annotations: patched(before, changes) });
+    return database(name);
+  };
   return {
     database,
     find: (name) => Promise.resolve(world.get(name)),
     list: () => Promise.resolve([...cluster.all()]),
     listAll: () => Promise.resolve([...cluster.all()]),
-    inNamespace: () => accessTo(world, classes),
+    inNamespace() {
+      return this;
+    },
+    watchDatabases: (_, listener) => watch(world.store, listener),
+    watchClasses: (listener) => watch(classes!, listener),
     databaseClass: (name) => Promise.resolve(classes?.get(name) ?? fail(`There is no class ${name}`)),
     classes: () => fail("The test world has no servers to manage"),
-    async patchClass(name, operations) {
-      await classes!.patch(name, operations as JsonPatchOperation[]);
-    },
+    patchClass: (name, operations) => classes!.patch(name, operations as JsonPatchOperation[]),
     namespace: () => fail("The test world has no servers to manage"),
     storedSecret: () => fail("The test world has no servers to manage"),
     patchSecret: () => fail("The test world has no servers to manage"),
@@ -61,12 +85,11 @@ function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
       const { metadata, spec }: ExternalDatabase = JSON.parse(JSON.stringify(manifest));
       return Promise.resolve(cluster.create("default", metadata.name, spec, metadata));
     },
-    patch({ metadata: { name } }, { metadata }) {
-      const before = world.get(name)!.metadata.annotations ?? {};
-      cluster.meta("default", name, {
-        annotations: patched(before, (metadata as Partial<ExternalDatabase["metadata"]>).annotations),
-      });
-      return database(name);
+    patch: ({ metadata: { name } }, { metadata }) =>
+      annotate(name, (metadata as Partial<ExternalDatabase["metadata"]>).annotations),
+    replaceAnnotation({ metadata: { name, annotations } }, key, value) {
+      const isUnchanged = world.get(name)?.metadata.annotations?.[key] === annotations?.[key];
+      return isUnchanged ? annotate(name, { [key]: value }) : Promise.resolve(undefined);
     },
     delete(name) {
       if (world.get(name)) world.store.delete({ namespace: "default", name });
@@ -74,7 +97,7 @@ function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
     },
     secret: (name) => Promise.resolve(secrets.read(name)!),
     events: () => Promise.resolve([]),
-    mayList: () => Promise.resolve(true),
+    visibleWorkloads: () => Promise.resolve({ workloads: [], hidden: [] }),
     workloads: () => Promise.resolve([]),
     restart: () => fail("The test world has no workloads"),
   };

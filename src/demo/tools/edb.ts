@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { RunKubectl } from "../../plugin/cluster/kubectl.ts";
+import type { RunKubectl } from "../../plugin/cluster/run_kubectl.ts";
 import { main } from "../../plugin/main.ts";
 import { WORKLOAD_RESOURCES } from "../../plugin/cluster/workloads.ts";
 import { escapeUnsafe, messageOf } from "../../util/text.ts";
@@ -23,23 +23,25 @@ export async function runTool(args: readonly string[], { directory }: ToolEnviro
 }
 
 function substitute(directory: string): RunKubectl {
-  return async (args, input, signal) => {
-    // The demo's API allows everything, and has no workloads.
-    if (args[0] === "auth") return { code: 0, text: "yes" };
-    if (args.includes(WORKLOAD_RESOURCES.join())) return { code: 0, text: JSON.stringify({ items: [] }) };
-    // This is how the plugin asks which namespace is selected.
-    if (args.includes("--dry-run=client")) {
-      const namespace = args.findLast((arg) => arg.startsWith("--namespace="))?.split("=")[1] ?? "default";
-      return { code: 0, text: JSON.stringify({ metadata: { namespace } }) };
-    }
-    const output: string[] = [];
-    const print = (text: string) => Promise.resolve(void output.push(text));
+  return async (args, { input, signal, onOutput, onError = (line) => console.error(escapeUnsafe(line)) }) => {
+    const print = (text: string) => Promise.resolve(onOutput(text));
     try {
-      await runKubectl(args, { directory, print, input, signal });
-      return { code: 0, text: output.join("") };
+      const answer = fixedAnswer(args);
+      if (answer === undefined) await runKubectl(args, { directory, print, input, signal });
+      else onOutput(JSON.stringify(answer));
+      return 0;
     } catch (error) {
-      console.error(`error: ${escapeUnsafe(messageOf(error))}`);
-      return { code: 1, text: "" };
+      if (!signal.aborted) onError(`error: ${messageOf(error)}`);
+      return 1;
     }
   };
+}
+
+/** Answers the requests that `demo kubectl` does not have. */
+function fixedAnswer(args: readonly string[]): object | undefined {
+  if (args.includes(WORKLOAD_RESOURCES.join())) return { items: [] };
+  // This is how the plugin asks which namespace is selected.
+  if (!args.includes("--dry-run=client")) return undefined;
+  const namespace = args.findLast((arg) => arg.startsWith("--namespace="))?.split("=")[1] ?? "default";
+  return { metadata: { namespace } };
 }

@@ -45,6 +45,7 @@ const FLAGS = {
   timeout: { type: "string", default: "30s" },
   wait: { type: "string" },
   watch: { type: "boolean", short: "w" },
+  "output-watch-events": { type: "boolean" },
   overwrite: { type: "boolean" },
   "ignore-not-found": { type: "boolean" },
   "field-selector": { type: "string" },
@@ -96,6 +97,7 @@ class Kubectl {
     const path = fieldSelector === undefined ? all : `${all}?${new URLSearchParams({ fieldSelector })}`;
     const { print } = this.environment;
     if (output === "" || output === "wide") return await this.#printTable(path);
+    if (output === "json" && this.flags.watch) return await this.#printChanges(operands);
 
     const result = await this.api.request<KubeObject & { items?: KubeObject[] }>("GET", path);
     if (output === "yaml") return await print(stringify(result));
@@ -232,6 +234,7 @@ class Kubectl {
     return {
       type: resource.kind.toLowerCase() + (resource.group && `.${resource.group}`),
       name,
+      collection,
       path: name ? `${collection}/${encodeURIComponent(name)}` : collection,
     };
   }
@@ -278,6 +281,18 @@ class Kubectl {
         throw new Error(`Timed out after ${this.flags.timeout} waiting for ${condition}`);
       }
       await delay(POLL_MS);
+    }
+  }
+
+  /** Prints each object, and then each change, as a line of JSON. */
+  async #printChanges(operands: string[]): Promise<void> {
+    const { flags, environment: { print, signal } } = this;
+    const { collection, name } = this.#select(operands);
+    const fieldSelector = name ? `metadata.name=${name}` : flags["field-selector"] ?? "";
+    for await (
+      const event of this.api.watch(`${collection}?${new URLSearchParams({ fieldSelector })}`, signal)
+    ) {
+      await print(`${flags["output-watch-events"] ? event : JSON.stringify(JSON.parse(event).object)}\n`);
     }
   }
 

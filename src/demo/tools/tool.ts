@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { lines } from "../../kube/transport/watch_stream.ts";
 import { DEMO_COMMAND } from "../command.ts";
 import { ApiError } from "../kube_api/errors.ts";
 
@@ -69,5 +70,14 @@ export class DemoClient {
     const json = await response.json();
     if (!response.ok) throw new ApiError(response.status, json.reason, json.message);
     return json;
+  }
+
+  /** Yields an event for each object of a collection and then for each change, as a line of JSON. */
+  async *watch(path: string, signal: AbortSignal | null = null): AsyncIterable<string> {
+    const url = new URL(this.url + path);
+    url.searchParams.set("watch", "true");
+    const response = await fetch(url, { signal });
+    if (!response.ok) throw new Error((await response.json()).message);
+    yield* lines(response.body!, "watch");
   }
 }

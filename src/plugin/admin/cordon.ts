@@ -27,7 +27,7 @@ export async function setCordon(invocation: Invocation): Promise<void> {
     }.`,
   );
   if (servers?.every(({ cordoned }) => cordoned)) {
-    print("Warning: All servers are cordoned, so new resources must wait.");
+    invocation.warn("All servers are cordoned, so new resources must wait.");
   }
 }
 

@@ -6,7 +6,7 @@
  * @module
  */
 import type { ClassServer, ExternalDatabaseClass } from "../../api/class_schema.ts";
-import { API_VERSION, KIND } from "../../api/constants.ts";
+import { API_VERSION, KIND, OWN_FIELD_MANAGER } from "../../api/constants.ts";
 import { majorVersionParts } from "../../api/engines.ts";
 import { databaseNameIn, lastingId, serverOf } from "../../api/provider_id.ts";
 import { escapeUnsafe } from "../../util/text.ts";
@@ -15,6 +15,7 @@ import { mysqlImportSql, postgresImportSql } from "./import_sql.ts";
 import { managingTool } from "./managing_tool.ts";
 import { namedServer } from "./named_server.ts";
 import { readServers } from "./server_secret.ts";
+import { kubectlCommand, shellQuote } from "../terminal/shell.ts";
 
 /** The form of an ID on a server, as opposed to a database's name. */
 const ID = /^\d{15,20}\//;
@@ -37,8 +38,33 @@ export async function importDatabase(invocation: Invocation): Promise<void> {
     if (!isCreatedByOperator) await tellSql(invocation, databaseClass, server, name);
     manifestOf(databaseClass, server, { namespace, name, target }).split("\n").forEach((line) => print(line));
   }
-  await grant(invocation, databaseClass, namespace, target);
+  const { spec } = await grant(invocation, databaseClass, namespace, target);
   tell(`-- The class ${className} lets the namespace ${namespace} take ${target}.`);
+  const patch = shellQuote(JSON.stringify(withdrawal(spec, namespace, target)));
+  const command = kubectlCommand(
+    invocation,
+    `patch edbclass ${className} --type=json -p ${patch} ${OWN_FIELD_MANAGER}`,
+  );
+  tell(`-- The plugin cannot check that name. If it is wrong, withdraw the grant: ${command}`);
+}
+
+/** Returns a JSON patch that removes one grant. It fails instead of removing another if the lists have changed. */
+function withdrawal(
+  { adoption = [] }: ExternalDatabaseClass["spec"],
+  namespace: string,
+  target: string,
+): object[] {
+  const index = adoption.findIndex((each) =>
+    each.namespace === namespace && each.providerIds.includes(target)
+  );
+  const { providerIds } = adoption[index]!;
+  const entry = `/spec/adoption/${index}`;
+  // The patch is valid even after the import was repeated with the right name.
+  const path = `${entry}/providerIds/${providerIds.indexOf(target)}`;
+  return [{ op: "test", path: `${entry}/namespace`, value: namespace }, { op: "test", path, value: target }, {
+    op: "remove",
+    path,
+  }];
 }
 
 /** Prints a line on the standard error. Remarks are SQL comments, so that all lines can be pasted into a client. */
@@ -105,12 +131,13 @@ spec:
 /** Appends to the lists, so that a grant that someone adds meanwhile stays. */
 async function grant(
   { kubectl }: Invocation,
-  { metadata, spec: { adoption = [] } }: ExternalDatabaseClass,
+  databaseClass: ExternalDatabaseClass,
   namespace: string,
   target: string,
-): Promise<void> {
+): Promise<ExternalDatabaseClass> {
+  const { metadata, spec: { adoption = [] } } = databaseClass;
   const index = adoption.findIndex((each) => each.namespace === namespace);
-  if (adoption[index]?.providerIds.includes(target)) return;
+  if (adoption[index]?.providerIds.includes(target)) return databaseClass;
   const entry = { namespace, providerIds: [target] };
   const tool = managingTool(metadata);
   if (tool !== undefined) {
@@ -119,7 +146,7 @@ async function grant(
         `Merge this into spec.adoption at its source: ${JSON.stringify(entry)}`,
     );
   }
-  await kubectl.patchClass(
+  return await kubectl.patchClass(
     metadata.name,
     index < 0 ? [{ op: "add", path: "/spec/adoption/-", value: entry }] : [
       { op: "test", path: `/spec/adoption/${index}/namespace`, value: namespace },

@@ -7,29 +7,36 @@ import type { ClassServer } from "../../api/class_schema.ts";
 import { alignColumns } from "../../util/columns.ts";
 import type { Invocation } from "../invocation.ts";
 import { hasChecked, readServers } from "./server_secret.ts";
+import { printJson } from "../terminal/json.ts";
 
 /** Prints a row for each server, and then the class's problems. */
 export async function listServers(invocation: Invocation): Promise<void> {
-  const { kubectl, name, print } = invocation;
+  const { kubectl, name, output, print, warn } = invocation;
   const databaseClass = await kubectl.databaseClass(name);
   const { status = {} } = databaseClass;
   const { servers, stored } = await readServers(invocation, databaseClass);
-  const rows = servers.map(({ address, cordoned, sslmode }) => {
+  const rows = servers.map(({ address, cordoned = false, sslmode }) => {
     const seen = status.servers?.find((each) => each.address === address);
-    const state = stateOf(seen) + (cordoned ? ",Cordoned" : "");
-    return [address, state, seen?.version, seen?.databases, sslmode, seen?.identity].map((cell) =>
-      `${cell ?? "<unknown>"}`
-    );
+    const { version, databases, identity, message } = seen ?? {};
+    return { address, state: stateOf(seen), cordoned, version, databases, sslmode, identity, message };
   });
-  const header = ["SERVER", "STATUS", "VERSION", "DATABASES", "SSLMODE", "IDENTITY"];
-  for (const line of alignColumns([header, ...rows])) print(line.trimEnd());
+  if (output === "json") printJson(invocation, { servers: rows });
+  else {
+    const cells = rows.map(({ address, state, cordoned, version, databases, sslmode, identity }) =>
+      [address, cordoned ? `${state},Cordoned` : state, version, databases, sslmode, identity].map((cell) =>
+        `${cell ?? "<unknown>"}`
+      )
+    );
+    const header = ["SERVER", "STATUS", "VERSION", "DATABASES", "SSLMODE", "IDENTITY"];
+    for (const line of alignColumns([header, ...cells])) print(line.trimEnd());
+  }
   const problems = status.conditions?.filter(({ type, status }) =>
     ["Ready", "Configured"].includes(type) && status === "False"
   );
   const messages = [...status.servers ?? [], ...problems ?? []].flatMap(({ message }) => message ?? []);
-  for (const message of new Set(messages)) print(`Warning: ${message}`);
+  for (const message of messages) warn(message);
   if (!hasChecked(status, stored)) {
-    print("Nothing has answered since the Secret last changed. If this lasts, check that the operator runs.");
+    warn("Nothing has answered since the Secret last changed. If this lasts, check that the operator runs.");
   }
 }
 

@@ -7,7 +7,7 @@ import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { ANNOTATION } from "../../api/constants.ts";
 import type { Invocation } from "../invocation.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import { poll } from "../waiting/poll.ts";
+import { poll, watchedClass } from "../waiting/poll.ts";
 
 /** How long the operator has to answer, in milliseconds. A silent server and a silent bucket each cost a timeout. */
 const ANSWER_TIMEOUT_MS = 300_000;
@@ -15,8 +15,8 @@ const ANSWER_TIMEOUT_MS = 300_000;
 /** Returns the command's class once its status is newer than this call. Throws if the operator does not answer. */
 export async function refreshClass(invocation: Invocation): Promise<ExternalDatabaseClass> {
   const { kubectl, name, clock } = invocation;
-  const read = () => kubectl.databaseClass(name);
-  const before = await read();
+  const before = await kubectl.databaseClass(name);
+  const read = () => watchedClass(invocation, before);
   const value = new Date(clock.now()).toISOString();
   await kubectl.patchClass(name, [
     before.metadata.annotations === undefined

@@ -16,7 +16,7 @@ import {
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import type { Invocation } from "../invocation.ts";
-import { poll } from "../waiting/poll.ts";
+import { poll, watchedClass } from "../waiting/poll.ts";
 import { managingTool } from "./managing_tool.ts";
 
 /** A server in the Secret, with the identity that the class reports for it. */
@@ -155,7 +155,8 @@ export async function awaitCheck(
   isComplete: (status: ClassStatus) => boolean = () => true,
 ): Promise<ClassStatus> {
   const { kubectl, name, timeoutMs } = invocation;
-  const read = async () => (await kubectl.databaseClass(name)).status ?? {};
+  const known = await kubectl.databaseClass(name);
+  const read = async () => (await watchedClass(invocation, known)).status ?? {};
   const isDone = (status: ClassStatus) => hasChecked(status, secret) && isComplete(status);
   const status = await poll(invocation, { read, isDone });
   if (isDone(status)) return status;

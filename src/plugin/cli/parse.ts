@@ -96,7 +96,7 @@ function flagsOf(parser: Parser) {
 }
 
 function problemIn({ verb, name, copy, server, database, from, clientArgs }: Command): string | undefined {
-  if ([name, copy, server, database, from].includes("")) return "a name cannot be empty";
+  if ([name, copy, server, database].includes("")) return "a name cannot be empty";
   if (verb !== "connect" && clientArgs.length > 0) return "only connect takes arguments after --";
   if (verb === "restore" && from === name) {
     return "--from must name a restore point, and not the database itself";

@@ -72,10 +72,9 @@ export function newProgram(write: (text: string) => void = () => {}): Program {
 /** Returns the lines of a verb's examples, with their heading. */
 export function examplesOf(verb: Verb): string[] {
   const examples = Object.entries(VERBS[verb].examples);
-  return [
-    "Examples:",
-    ...examples.flatMap(([purpose, args]) => [`  # ${purpose}`, `  kubectl edb ${verb} ${args}`]),
-  ];
+  const lines = examples.flatMap(([purpose, args]) => [`  # ${purpose}`, `  kubectl edb ${verb} ${args}`]);
+  const hint = VERBS[verb].operands[0] === "<CLASS>" ? ["", '"kubectl get edbclass" lists the classes.'] : [];
+  return ["Examples:", ...lines, ...hint];
 }
 
 function define(

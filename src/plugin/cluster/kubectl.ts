@@ -10,8 +10,8 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { secretTexts, type StoredSecret } from "../../kube/secrets_port.ts";
 import type { Clock } from "../../util/clock.ts";
 import { withDeadline } from "../../util/wait.ts";
-import { spawn } from "../terminal/programs.ts";
-import type { Workload } from "./workloads.ts";
+import type { RunKubectl, RunOptions } from "./run_kubectl.ts";
+import { type VisibleWorkloads, type Workload, WORKLOAD_RESOURCES } from "./workloads.ts";
 
 // Without the version, kubectl first reads the start of the group as one, and repeats its API discovery in each run.
 const DATABASES = `${PLURAL}.${VERSION}.${GROUP}`;
@@ -27,20 +27,20 @@ export class KubectlFailed extends Error {
   }
 }
 
-/** Runs one kubectl command, which prints its own errors. Returns its exit code and its output. */
-export type RunKubectl = (
-  args: readonly string[],
-  input: string | undefined,
-  signal: AbortSignal,
-) => Promise<{ code: number; text: string }>;
+/** Receives the events of a watch, such as `MODIFIED`, and kubectl's errors. */
+export interface WatchListener<T> {
+  readonly signal: AbortSignal;
+  readonly onEvent: (type: string, object: T) => void;
+  readonly onError: (line: string) => void;
+}
 
-/** Runs kubectl with the user's flags. `timeoutMs` limits each run. */
+/** Runs kubectl with the user's flags. `timeoutMs` limits each run but a watch. */
 export class Kubectl {
   constructor(
     readonly flags: readonly string[],
     readonly timeoutMs: number,
     readonly clock: Clock,
-    private readonly runKubectl: RunKubectl = runInstalled,
+    private readonly runKubectl: RunKubectl,
   ) {}
 
   /** Reads a resource that must exist. */
@@ -64,6 +64,18 @@ export class Kubectl {
     return JSON.parse(await this.#run("get", ["--all-namespaces", DATABASES])).items;
   }
 
+  /** Lists and then watches one resource or, without a name, those of all namespaces. Returns when kubectl ends. */
+  watchDatabases(name: string | undefined, listener: WatchListener<ExternalDatabase>): Promise<void> {
+    // With a name as its operand, kubectl drops the watch's first event, which can be a change.
+    const scope = name === undefined ? "--all-namespaces" : `--field-selector=metadata.name=${name}`;
+    return this.#watch([scope, DATABASES], listener);
+  }
+
+  /** Lists and then watches the classes. Returns when kubectl ends. */
+  watchClasses(listener: WatchListener<ExternalDatabaseClass>): Promise<void> {
+    return this.#watch([CLASSES], listener);
+  }
+
   /** Reads a class that must exist. */
   async databaseClass(name: string): Promise<ExternalDatabaseClass> {
     return JSON.parse(await this.#run("get", ["--", CLASSES, name]));
@@ -74,10 +86,10 @@ export class Kubectl {
     return JSON.parse(await this.#run("get", [CLASSES])).items;
   }
 
-  /** Applies a JSON patch to a class. */
-  async patchClass(name: string, operations: readonly object[]): Promise<void> {
+  /** Applies a JSON patch, and returns the changed class. */
+  async patchClass(name: string, operations: readonly object[]): Promise<ExternalDatabaseClass> {
     const patch = `--patch=${JSON.stringify(operations)}`;
-    await this.#run("patch", [FIELD_MANAGER, "--type=json", patch, "--", CLASSES, name]);
+    return JSON.parse(await this.#run("patch", [FIELD_MANAGER, "--type=json", patch, "--", CLASSES, name]));
   }
 
   /** Returns the namespace that the flags or the context select. */
@@ -113,6 +125,32 @@ export class Kubectl {
     );
   }
 
+  /**
+   * Replaces or, with `null`, removes an annotation that the resource has. Returns the changed resource, or
+   * `undefined` if someone else has changed the annotation since.
+   */
+  async replaceAnnotation(
+    { metadata: { name, uid, annotations = {} } }: ExternalDatabase,
+    key: string,
+    value: string | null,
+  ): Promise<ExternalDatabase | undefined> {
+    const path = `/metadata/annotations/${key.replace("/", "~1")}`;
+    const patch = JSON.stringify([
+      { op: "test", path: "/metadata/uid", value: uid },
+      { op: "test", path, value: annotations[key] },
+      value === null ? { op: "remove", path } : { op: "replace", path, value },
+    ]);
+    const args = [FIELD_MANAGER, "--type=json", `--patch=${patch}`, "--", DATABASES, name];
+    const text = await this.#attempt("patch", args);
+    if (text !== undefined) return JSON.parse(text);
+    // The API server does not say whether a test has failed, and the response may only have been lost.
+    const current = await this.find(name);
+    if (current?.metadata.uid !== uid) return undefined;
+    const found = current.metadata.annotations?.[key] ?? null;
+    if (found === value) return current;
+    return found === annotations[key] ? JSON.parse(await this.#run("patch", args)) : undefined;
+  }
+
   /** Requests the deletion of a resource, if it exists. */
   async delete(name: string): Promise<void> {
     await this.#run("delete", ["--ignore-not-found", "--wait=false", "--", DATABASES, name]);
@@ -145,13 +183,17 @@ export class Kubectl {
     return JSON.parse(await this.#run("get", ["events", `--field-selector=${selector}`])).items;
   }
 
-  /**
-   * Returns whether the user is known to be allowed to list a kind of resource in the namespace. If the API server
-   * cannot tell, as in the demo, kubectl prints why.
-   */
-  async mayList(resource: string): Promise<boolean> {
-    const { code } = await this.#exec("auth", ["can-i", ...this.flags, "list", resource]);
-    return code === 0;
+  /** Lists the namespace's workloads of the kinds that the user may list. */
+  async visibleWorkloads(): Promise<VisibleWorkloads> {
+    const all = await this.#attempt("get", [WORKLOAD_RESOURCES.join()]);
+    if (all !== undefined) return { workloads: JSON.parse(all).items, hidden: [] };
+    const hidden: string[] = [];
+    for (const resource of WORKLOAD_RESOURCES) {
+      const { code } = await this.#exec("auth", ["can-i", ...this.flags, "list", resource]);
+      if (code !== 0) hidden.push(resource);
+    }
+    const visible = WORKLOAD_RESOURCES.filter((resource) => !hidden.includes(resource));
+    return { workloads: visible.length === 0 ? [] : await this.workloads(visible), hidden };
   }
 
   /** Lists the namespace's workloads of these kinds. */
@@ -169,30 +211,43 @@ export class Kubectl {
 
   async #run(verb: string, args: readonly string[], input?: string): Promise<string> {
     const output = `--output=${verb === "delete" ? "name" : "json"}`;
-    const { code, text } = await this.#exec(verb, [...this.flags, output, ...args], input);
+    const { code, text } = await this.#exec(verb, [...this.flags, output, ...args], { input });
     if (code !== 0) throw new KubectlFailed(code);
     return text;
   }
 
-  #exec(verb: string, args: readonly string[], input?: string): Promise<{ code: number; text: string }> {
+  /** Returns `undefined` after a failure, and prints nothing. The caller finds out the cause with further requests. */
+  async #attempt(verb: string, args: readonly string[]): Promise<string | undefined> {
+    const { code, text } = await this.#exec(verb, [...this.flags, "--output=json", ...args], {
+      onError() {},
+    });
+    return code === 0 ? text : undefined;
+  }
+
+  async #exec(verb: string, args: readonly string[], options: Pick<RunOptions, "input" | "onError"> = {}) {
     const deadline = { clock: this.clock, ms: this.timeoutMs, action: `kubectl ${verb}` };
-    return withDeadline(deadline, (signal) => this.runKubectl([verb, ...args], input, signal));
+    let text = "";
+    const onOutput = (line: string) => text += line;
+    const code = await withDeadline(
+      deadline,
+      (signal) => this.runKubectl([verb, ...args], { ...options, signal, onOutput }),
+    );
+    return { code, text };
+  }
+
+  async #watch<T>(args: readonly string[], { signal, onEvent, onError }: WatchListener<T>): Promise<void> {
+    const flags = this.flags.filter((flag) => !flag.startsWith("--request-timeout="));
+    await this.runKubectl(["get", ...flags, "--output=json", "--watch", "--output-watch-events", ...args], {
+      signal,
+      onError,
+      onOutput(line) {
+        const { type, object } = JSON.parse(line);
+        // After an ERROR, such as an expired version, the server ends the watch.
+        if (["ADDED", "MODIFIED", "DELETED"].includes(type)) onEvent(type, object);
+      },
+    });
   }
 }
-
-const runInstalled: RunKubectl = async (args, input, signal) => {
-  const child = spawn("kubectl", {
-    args: [...args],
-    // A credential helper can prompt on the terminal. Piped input is for the database client.
-    stdin: input !== undefined ? "piped" : terminalInput(),
-    stdout: "piped",
-    signal,
-  });
-  if (child === undefined) throw new Error("kubectl is not on the PATH. Install it, and try again.");
-  if (input !== undefined) await new Blob([input]).stream().pipeTo(child.stdin);
-  const { code, stdout } = await child.output();
-  return { code, text: new TextDecoder().decode(stdout) };
-};
 
 /** The requests that commands can make. */
 export type ClusterAccess = Omit<Kubectl, "flags" | "timeoutMs" | "clock">;
@@ -205,8 +260,4 @@ export interface CoreEvent {
   readonly message?: string;
   readonly eventTime?: string | null;
   readonly series?: { readonly count: number; readonly lastObservedTime: string };
-}
-
-function terminalInput(): "inherit" | "null" {
-  return Deno.stdin.isTerminal() ? "inherit" : "null";
 }

@@ -9,9 +9,6 @@ import { isOpen, requestIdOf, type TransferKind, type TransferStatus } from "../
 import type { TransferIntent, TransferRequest } from "../../api/transfer_request.ts";
 import { currentCondition } from "./resource.ts";
 
-/** The reasons for `Synced` whose message describes a requested transfer. */
-const PROGRESS_REASONS = ["Restoring", "Moving", "Recovering", "BackingUp"];
-
 /** Returns the word for a kind of transfer, within a sentence. */
 export function nounOf(kind: TransferKind | undefined): string {
   return kind?.toLowerCase() ?? "request";
@@ -40,17 +37,6 @@ export function acceptedIntent(database: ExternalDatabase): TransferIntent | und
   const request: TransferRequest = JSON.parse(annotation);
   const { uid: _uid, providerId: _id, generation: _generation, time: _time, ...intent } = request;
   return intent;
-}
-
-/** Says what a requested transfer is doing, or what holds it up. It omits problems that do not concern it, such as drift. */
-export function progressOf(database: ExternalDatabase): string {
-  const synced = currentCondition(database, "Synced");
-  const isRelevant = synced?.status === "Unknown" || PROGRESS_REASONS.includes(synced?.reason ?? "");
-  const awaited = database.status?.scheduledTransfer?.kind === "ScheduledBackup"
-    ? "a scheduled backup to end"
-    : "the operator";
-  const step = synced && isRelevant ? synced.message : `Waiting for ${awaited}.`;
-  return isClosedByMove(database) ? `${step} Applications cannot connect.` : step;
 }
 
 /** Returns whether the status says that a move has stopped the logins. */

@@ -40,6 +40,13 @@ export interface Workload {
   };
 }
 
+/** Workloads of one namespace, as far as the caller can see. */
+export interface VisibleWorkloads {
+  readonly workloads: readonly Workload[];
+  /** The kinds of workload that the caller may not list. */
+  readonly hidden: readonly string[];
+}
+
 /** Returns those of a namespace's workloads that use the Secret of any of the resource's users. */
 export function workloadsOf({ status }: ExternalDatabase, all: readonly Workload[]): Workload[] {
   const secrets = [status?.binding ?? [], status?.userBindings ?? []].flat().map(({ name }) => name);

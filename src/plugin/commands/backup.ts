@@ -7,23 +7,36 @@ import { BACKUP_PREFIX, MAX_REQUESTED_BACKUPS } from "../../api/backups.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen, requestIdOf } from "../../api/transfer.ts";
 import type { Invocation } from "../invocation.ts";
-import { requirePostgres } from "../cluster/resource.ts";
+import { nameOf, requirePostgres } from "../cluster/resource.ts";
 import { finish, otherRequest, requireReachable, start } from "../transfer/transfer.ts";
 import { acceptedIntent, annotationOf, answerTo } from "../cluster/transfer_status.ts";
+import { formatQuantity } from "../../api/quantity.ts";
+import { printJson } from "../terminal/json.ts";
 
 /** Takes a backup and waits for it. If a requested one is already under way, follows that. */
 export async function backup(invocation: Invocation): Promise<void> {
-  const { kubectl, name, print } = invocation;
+  const { kubectl, databases, name, output, print } = invocation;
   const requested = await request(invocation, requirePostgres(await kubectl.database(name)));
-  const { backup: id, dataTime } = await finish(invocation, requested);
-  print(`${name} is backed up as ${BACKUP_PREFIX}${id}, with the data from ${dataTime}.`);
-  const remaining = requestedBackups(await kubectl.database(name));
-  if (remaining.length < MAX_REQUESTED_BACKUPS) return;
-  for (const old of requestedBackups(requested).filter((each) => !remaining.includes(each))) {
-    print(
-      `It displaces ${BACKUP_PREFIX}${old}, because only ${MAX_REQUESTED_BACKUPS} requested backups are kept.`,
-    );
+  const { backup: id, dataTime, notices = [], elapsed } = await finish(invocation, requested);
+  const after = databases.lastKnown(requested);
+  const restorePoint = BACKUP_PREFIX + id;
+  const bytes = after.status?.backups?.find((each) => each.id === id)?.bytes;
+  const displaced = displacedPoints(requested, after);
+  if (output === "json") {
+    const { namespace } = after.metadata;
+    return printJson(invocation, { namespace, name, id, restorePoint, dataTime, bytes, notices, displaced });
   }
+  const size = bytes === undefined ? "" : ` (${formatQuantity(bytes)})`;
+  print(`✓ Backed up ${nameOf(after)} as ${restorePoint}${size} in ${elapsed}.`);
+  for (const old of displaced) {
+    print(`  It displaces ${old}, because only ${MAX_REQUESTED_BACKUPS} requested backups are kept.`);
+  }
+}
+
+function displacedPoints(before: ExternalDatabase, after: ExternalDatabase): string[] {
+  const remaining = requestedBackups(after);
+  if (remaining.length < MAX_REQUESTED_BACKUPS) return [];
+  return requestedBackups(before).filter((id) => !remaining.includes(id)).map((id) => BACKUP_PREFIX + id);
 }
 
 /** Returns the IDs of the requested backups. Until its removal, a displaced one is listed as expiring at its own time. */
@@ -36,7 +49,7 @@ function requestedBackups({ status }: ExternalDatabase): string[] {
 async function request(invocation: Invocation, database: ExternalDatabase): Promise<ExternalDatabase> {
   if (isOpen(database.status?.transfer)) {
     if (acceptedIntent(database)?.kind !== "Backup") throw otherRequest(invocation);
-    invocation.print("Warning: A backup is already running. It can lack what was written since it began.");
+    invocation.warn("A backup is already running. It can lack what was written since it began.");
     return database;
   }
   // Nobody is asked first, so a script's backup must not replace a restore that is about to start.

@@ -17,14 +17,8 @@ import { reach } from "../waiting/follow.ts";
 import { unreadiness } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { annotate } from "../transfer/transfer.ts";
-import {
-  annotationOf,
-  answerTo,
-  isClosedByMove,
-  nounOf,
-  outageOf,
-  progressOf,
-} from "../cluster/transfer_status.ts";
+import { annotationOf, answerTo, isClosedByMove, nounOf, outageOf } from "../cluster/transfer_status.ts";
+import { progressOf } from "../transfer/progress.ts";
 
 /** Throws if the transfer has committed, is a copy, or cannot be ended now. */
 export async function cancel(invocation: Invocation): Promise<void> {

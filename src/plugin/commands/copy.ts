@@ -10,17 +10,22 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Invocation } from "../invocation.ts";
 import { chooseBackup } from "../transfer/chosen_backup.ts";
 import { reach } from "../waiting/follow.ts";
-import { currentCondition, requirePostgres, unreadiness } from "../cluster/resource.ts";
+import { isStalled, requirePostgres, unreadiness } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
+import { isOpen } from "../../api/transfer.ts";
+import { progressOf } from "../transfer/progress.ts";
 
 /** Copies a database and waits until the copy is ready. */
 export async function copy(invocation: Invocation): Promise<void> {
   const { kubectl, name, className, from, clock, print, ifStopped } = invocation;
   const source = requirePostgres(await kubectl.database(name));
   const leftBehind = source.status?.leftBehind?.find((each) => each.name === from)?.name;
-  const backup = from === undefined || leftBehind !== undefined
-    ? undefined
-    : chooseBackup(invocation, source, from);
+  const isFromBackup = from !== undefined && leftBehind === undefined;
+  const backup = isFromBackup ? chooseBackup(invocation, source, from) : undefined;
+  if (isFromBackup && backup === undefined) {
+    const list = kubectlCommand(invocation, `edb status ${name} --verbose`);
+    throw new Error(`${name} has no backup named "${from}". To list its backups, run: ${list}`);
+  }
   if (backup !== undefined) print(`Copying ${backup.description}.`);
   const date = new Date(clock.now()).toISOString().replace(/[-:]|\..*/g, "").replace("T", "-");
   const made = invocation.copy ?? `${shorten(name, 200)}-${date}`;
@@ -75,8 +80,10 @@ async function awaitCopy(
 ): Promise<ExternalDatabase> {
   const ready = await reach(invocation, resource, {
     remaining(each) {
-      const [problem, synced] = [unreadiness(each), currentCondition(each, "Synced")];
-      return problem !== undefined && synced?.reason === "Copying" ? synced.message : problem;
+      const problem = unreadiness(each);
+      if (problem === undefined) return undefined;
+      const isRunning = isOpen(each.status?.transfer) && !isStalled(each, []);
+      return isRunning ? progressOf(each) : problem;
     },
     advice,
     async withdraw({ metadata, status }) {
@@ -86,7 +93,7 @@ async function awaitCopy(
     },
   });
   for (const notice of ready.status?.transferHistory?.[0]?.notices ?? []) {
-    invocation.print(`Warning: ${notice}`);
+    invocation.warn(notice);
   }
   return ready;
 }

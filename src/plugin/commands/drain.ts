@@ -13,10 +13,10 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
 import { namedServer } from "../admin/named_server.ts";
 import type { Invocation } from "../invocation.ts";
-import { forResource } from "../transfer/batch.ts";
+import { runBatch } from "../transfer/batch.ts";
 import { KubectlFailed } from "../cluster/kubectl.ts";
 import { finishMove, type StartedMove, startMove } from "./move.ts";
-import { poll } from "../waiting/poll.ts";
+import { poll, watchedClass } from "../waiting/poll.ts";
 import { withoutResource } from "../transfer/remaining.ts";
 import { nameOf } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
@@ -30,8 +30,8 @@ const LIST_TIMEOUT_MS = 30_000;
 /** Returns the exit code, which is 0 only if the server holds nothing but what moves have left behind. */
 export async function drain(invocation: Invocation): Promise<number> {
   const { kubectl, name: className, print } = invocation;
-  const readServer = async () => cordonedServer(invocation, await kubectl.databaseClass(className));
-  const { address, identity } = await readServer();
+  const databaseClass = await kubectl.databaseClass(className);
+  const { address, identity } = cordonedServer(invocation, databaseClass);
   const isOnServer = ({ status }: ExternalDatabase) =>
     status?.providerId?.startsWith(`${identity}/`) === true;
   const resources = (await kubectl.listAll()).filter(isOnServer);
@@ -39,17 +39,18 @@ export async function drain(invocation: Invocation): Promise<number> {
   const reasons = new Map<string, string>();
   let hasFailed = false;
   invocation.ifStopped(STOPPED);
-  for (const resource of resources.toSorted((a, b) => turnOf(a) - turnOf(b))) {
-    const outcome = await moveOne(invocation, resource, isOnServer);
-    if (outcome === undefined) continue;
-    print(outcome.reason);
+  resources.sort((a, b) => turnOf(a) - turnOf(b));
+  await runBatch(invocation, { resources, width: 1, phase: "Finished" }, async (each, resource) => {
+    const outcome = hasFailed ? undefined : await moveOne(each, className, isOnServer);
+    if (outcome === undefined) return;
+    print(`${nameOf(resource)}: ${outcome.reason}`);
     reasons.set(nameOf(resource), outcome.reason);
     hasFailed = outcome.hasFailed;
-    if (hasFailed) break;
-  }
+  });
 
+  const drained = await kubectl.databaseClass(className);
   const server = await poll(invocation, {
-    read: readServer,
+    read: async () => cordonedServer(invocation, await watchedClass(invocation, drained)),
     isDone: ({ held, reachable }) => held !== undefined || !reachable,
     limitMs: LIST_TIMEOUT_MS,
   });
@@ -96,17 +97,15 @@ interface Outcome {
 }
 
 async function moveOne(
-  drain: Invocation,
-  listed: ExternalDatabase,
+  invocation: Invocation,
+  drainedClass: string,
   isOnServer: (resource: ExternalDatabase) => boolean,
 ): Promise<Outcome | undefined> {
-  const invocation = forResource(drain, listed, STOPPED);
   // Earlier moves can take hours.
   const resource = await invocation.kubectl.find(invocation.name);
   if (resource === undefined || !isOnServer(resource)) return undefined;
-  drain.print(`== ${nameOf(resource)}`);
   const { className } = resource.status!;
-  if (className !== drain.name) {
+  if (className !== drainedClass) {
     return { reason: `It belongs to the class ${className}. Drain that class too.`, hasFailed: false };
   }
   let started: StartedMove | undefined;

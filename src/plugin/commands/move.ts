@@ -9,7 +9,14 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Invocation } from "../invocation.ts";
 import { reach } from "../waiting/follow.ts";
 import { confirm } from "../terminal/programs.ts";
-import { currentCondition, problemOf, requirePostgres, unreadiness, usersOf } from "../cluster/resource.ts";
+import {
+  currentCondition,
+  nameOf,
+  problemOf,
+  requirePostgres,
+  unreadiness,
+  usersOf,
+} from "../cluster/resource.ts";
 import {
   announceRestart,
   type Applications,
@@ -17,7 +24,6 @@ import {
   restartOrAdvise,
   restartReminder,
 } from "../transfer/restart.ts";
-import { kubectlCommand } from "../terminal/shell.ts";
 import { check, finish, otherRequest, start } from "../transfer/transfer.ts";
 import { acceptedIntent, isBusy } from "../cluster/transfer_status.ts";
 
@@ -29,6 +35,8 @@ export interface StartedMove {
   /** The resource with the request. */
   readonly requested: ExternalDatabase;
   readonly applications: Applications;
+  /** The restore point of a recovery, for the result. */
+  readonly description?: string | undefined;
 }
 
 /** Moves a database. If that is already under way, follows it. */
@@ -44,7 +52,7 @@ export async function startMove(
   invocation: Invocation,
   database: ExternalDatabase,
 ): Promise<StartedMove> {
-  const { name, version, yes, print } = invocation;
+  const { name, version, yes, print, warn } = invocation;
   const { metadata: { namespace }, status } = requirePostgres(database);
   if (isBusy(database)) {
     const intent = acceptedIntent(database);
@@ -55,41 +63,41 @@ export async function startMove(
   const applications = await findApplications(invocation, database);
   const checked = await check(invocation, database, { kind: "Move", version });
 
-  print(`This moves ${namespace}/${name} away from ${status.endpoint}. ${checked.message}`);
-  print(`Its applications are down while about ${formatQuantity(checked.sourceBytes ?? 0)} are copied.`);
-  print("No committed write is lost. The Secrets get the new address, and keep their passwords.");
-  print("An application that does not read its Secret again stays down until it is restarted.");
+  print(`This moves ${namespace}/${name} away from ${status.endpoint}.`);
+  print(`  ${checked.message}`);
+  print(`  Its applications are down while about ${formatQuantity(checked.sourceBytes ?? 0)} are copied.`);
+  print("  No committed write is lost. The Secrets keep their passwords.");
+  print("  An application stays down until it reads the new address from its Secret.");
   announceRestart(invocation, applications);
   printWayBack(invocation, database);
-  for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
+  for (const notice of checked.notices ?? []) warn(notice);
   if (!yes && !await confirm("Move?")) throw new Error("The move was not confirmed. In a script, add --yes.");
   const intent = { kind: "Move", version, target: checked.target } as const;
   return { requested: await start(invocation, database, intent, checked), applications };
 }
 
 function printWayBack(invocation: Invocation, { spec, status }: ExternalDatabase): void {
-  const { name, version, print } = invocation;
+  const { version, print, warn } = invocation;
   const window = replacedWindow(spec, status?.policies);
   const kept = window ? `for at least ${window}` : "until an administrator drops it";
-  const list = kubectlCommand(invocation, `edb status ${name}`);
-  print(`The old database is locked, and kept ${kept}. Until then, "${list}" lists it as a restore point.`);
+  print(`  The old database is locked, and kept as a restore point ${kept}.`);
   const running = Number.parseInt(status?.observed?.version ?? spec.version);
-  print(
-    Number(version) > running
-      ? `Warning: An upgrade is final. There is no way back from PostgreSQL ${version} to ${running}, ` +
-        `because a restore also loads its data into ${version}.`
-      : "To go back, move it again.",
-  );
+  if (Number(version) > running) {
+    warn(
+      `An upgrade is final. There is no way back from PostgreSQL ${version} to ${running}, ` +
+        `because a restore also loads its data into ${version}.`,
+    );
+  } else print("  To go back, move it again.");
 }
 
 /** Waits until the database has moved and its Secrets lead to it, and sees to the restart. Throws if either fails. */
 export async function finishMove(
   invocation: Invocation,
-  { requested, applications }: StartedMove,
+  { requested, applications, description }: StartedMove,
 ): Promise<void> {
   const { name, timeoutMs, print } = invocation;
   const reminder = restartReminder(invocation, applications);
-  const { kind, target } = await finish(invocation, requested, reminder);
+  const { kind, target, elapsed } = await finish(invocation, requested, reminder);
   const done = `${name} ${kind === "Move" ? "has moved" : "is recovered"}`;
   const todo = `Wait until it is ready. ${reminder}`;
   invocation.ifStopped(`${done}, and the operator updates its Secrets. ${todo}`);
@@ -104,10 +112,15 @@ export async function finishMove(
           binding === undefined || binding.id === target
         );
         const isSyncing = currentCondition(each, "Synced")?.reason === "SecretPending";
-        return isPublished && !isSyncing ? unreadiness(each) : problemOf(each) ?? "Updating the Secrets.";
+        const detail = isPublished && !isSyncing
+          ? unreadiness(each)
+          : problemOf(each) ?? "Updating the Secrets.";
+        return detail === undefined ? undefined : { phase: "Finishing", detail };
       },
     },
   );
-  print(`${done} to ${moved.status!.endpoint}.`);
+  const origin = description === undefined ? "" : ` from ${description}`;
+  const verb = kind === "Move" ? "Moved" : "Recovered";
+  print(`✓ ${verb} ${nameOf(moved)}${origin} to ${moved.status!.endpoint} in ${elapsed}.`);
   await restartOrAdvise(invocation, moved, applications);
 }

@@ -6,6 +6,7 @@
  * @module
  */
 import type { ExternalDatabaseClass } from "../../api/class_schema.ts";
+import { isCopyName } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
 import { refreshClass } from "../admin/refresh.ts";
@@ -13,7 +14,7 @@ import type { Invocation } from "../invocation.ts";
 import { printPlan } from "../recover/plan.ts";
 import { type Attempts, isSettled, printSummary } from "../recover/summary.ts";
 import { awaitSurvey, chosenPoint, type Survey } from "../recover/survey.ts";
-import { forResource } from "../transfer/batch.ts";
+import { type Batch, runBatch } from "../transfer/batch.ts";
 import { chosenData } from "../transfer/chosen_data.ts";
 import { confirm } from "../terminal/programs.ts";
 import { followRecovery, previewRecovery, recoverOne, runningPoint } from "../transfer/recovery.ts";
@@ -51,6 +52,9 @@ export async function recover(invocation: Invocation): Promise<number> {
     await refreshClass(invocation);
     survey = await awaitSurvey(invocation, mayGoOn);
   }
+  if (attempts.planned.size > attempts.failures.size && !invocation.restart) {
+    invocation.print("Restart the applications, so that they read their Secrets again.");
+  }
   return printSummary(invocation, survey, attempts) ? 0 : 1;
 }
 
@@ -71,12 +75,14 @@ async function recoverAll(
   planned: readonly ExternalDatabase[],
   width: number,
 ): Promise<Map<string, string>> {
+  // A copy can be in another class.
+  const hasCopies = planned.some((each) => isCopyName(chosenPoint(each)!));
+  const copies = hasCopies ? await invocation.kubectl.listAll() : [];
   if (!invocation.yes) {
     const refusals = await forEachLost(
       invocation,
-      planned,
-      width,
-      async (each, resource) => previewRecovery(each, resource, await chosenData(each, resource)),
+      { resources: planned, width, phase: "Checked" },
+      (each, resource) => previewRecovery(each, resource, chosenData(each, resource, copies)),
     );
     for (const [name, message] of refusals) invocation.print(`${name}: ${message}`);
     invocation.ifStopped(STOPPED);
@@ -84,37 +90,33 @@ async function recoverAll(
   }
 
   invocation.ifStopped(STOPPED);
-  return await forEachLost(invocation, planned, width, async (each, resource) => {
-    if (runningPoint(resource) !== undefined) return await followRecovery(each, resource);
-    await recoverOne(each, resource, await chosenData(each, resource));
-  });
+  return await forEachLost(
+    invocation,
+    { resources: planned, width, phase: "Finished" },
+    async (each, resource) => {
+      if (runningPoint(resource) !== undefined) return await followRecovery(each, resource);
+      await recoverOne(each, resource, chosenData(each, resource, copies));
+    },
+  );
 }
 
-/** Runs `work` for the resources that are still lost, `width` at a time. Returns the failures by `namespace/name`. */
+/** Runs `work` for the resources that are still lost. Returns the failures by `namespace/name`. */
 async function forEachLost(
-  batch: Invocation,
-  plan: readonly ExternalDatabase[],
-  width: number,
+  invocation: Invocation,
+  batch: Batch,
   work: (invocation: Invocation, resource: ExternalDatabase) => Promise<void>,
 ): Promise<Map<string, string>> {
-  const run = async (planned: ExternalDatabase) => {
-    const invocation = {
-      ...forResource(batch, planned, STOPPED),
-      // The user has seen this point, even if the operator would now choose another.
-      from: chosenPoint(planned),
-      yes: true,
-      print: (line: string) => batch.print(`${nameOf(planned)}: ${line}`),
-    };
-    // Earlier recoveries can take hours.
-    const resource = await invocation.kubectl.find(invocation.name);
-    if (resource?.metadata.uid === planned.metadata.uid && isLost(resource)) await work(invocation, resource);
-  };
   const failures = new Map<string, string>();
-  const queue = plan.values();
-  await Promise.all(Array.from({ length: width }, async () => {
-    for (const planned of queue) {
-      await run(planned).catch((error: unknown) => failures.set(nameOf(planned), messageOf(error)));
+  await runBatch(invocation, batch, async (each, planned) => {
+    try {
+      // Earlier recoveries can take hours.
+      const resource = await each.databases.read(planned);
+      if (resource === undefined || !isLost(resource)) return;
+      // The user has seen this point, even if the operator would now choose another.
+      await work({ ...each, from: chosenPoint(planned), yes: true }, resource);
+    } catch (error) {
+      failures.set(nameOf(planned), messageOf(error));
     }
-  }));
+  });
   return failures;
 }

@@ -88,8 +88,8 @@ async function send(
 ): Promise<ExternalDatabase | undefined> {
   const { kubectl, name, clock } = invocation;
   const value = new Date(clock.now()).toISOString();
-  await kubectl.patch(before, { metadata: { annotations: { [annotation]: value } } });
-  return await follow(invocation, before, {
+  const requested = await kubectl.patch(before, { metadata: { annotations: { [annotation]: value } } });
+  return await follow(invocation, requested, {
     despite,
     advice: "The request applies as soon as it can.",
     remaining(database) {

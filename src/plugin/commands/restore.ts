@@ -10,9 +10,9 @@ import type { Invocation } from "../invocation.ts";
 import { chosenData, type Incoming } from "../transfer/chosen_data.ts";
 import { confirm } from "../terminal/programs.ts";
 import { recoverOne } from "../transfer/recovery.ts";
-import { isLost, requirePostgres, unreadiness } from "../cluster/resource.ts";
+import { isLost, nameOf, requirePostgres, unreadiness } from "../cluster/resource.ts";
 import { type Applications, restartOrAdvise, restartReminder } from "../transfer/restart.ts";
-import { planRestart, printCopyGaps } from "../transfer/restore_effects.ts";
+import { planRestart } from "../transfer/restore_effects.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { check, finish, otherRequest, requireReachable, start } from "../transfer/transfer.ts";
 import { acceptedIntent, isBusy } from "../cluster/transfer_status.ts";
@@ -22,9 +22,11 @@ const DATA_LOST = ["ExternalMissing", "MassAbsence", "DatabaseFailed"];
 
 /** Restores a database from a restore point, or from any resource of its namespace. If that is already under way, follows it. */
 export async function restore(invocation: Invocation): Promise<void> {
-  const { kubectl, name, from, print } = invocation;
-  const target = requirePostgres(await kubectl.database(name));
-  if (isLost(target)) return await recoverOne(invocation, target, await chosenData(invocation, target));
+  const { kubectl, name, print } = invocation;
+  const resources = await kubectl.list();
+  const listed = resources.find(({ metadata }) => metadata.name === name);
+  const target = requirePostgres(listed ?? await kubectl.database(name));
+  if (isLost(target)) return await recoverOne(invocation, target, chosenData(invocation, target, resources));
   if (target.status?.endpoint === undefined) {
     throw new Error(`${name} has never been ready, so it has no data to replace. ${unreadiness(target)}`);
   }
@@ -34,15 +36,21 @@ export async function restore(invocation: Invocation): Promise<void> {
       `The server of ${name} is not gone, so a restore keeps its version. Leave out --version.`,
     );
   }
-  const incoming = await chosenData(invocation, target);
+  const incoming = chosenData(invocation, target, resources);
   const { requested, applications } = isBusy(target)
     ? {
       requested: requireSameRestore(invocation, target, incoming),
       applications: await planRestart(invocation, target),
     }
     : await checkAndRequest(invocation, target, incoming);
-  await finish(invocation, requested, applications && restartReminder(invocation, applications));
-  print(`${name} is restored${from === undefined ? "" : ` from ${from}`}.`);
+  const { elapsed } = await finish(
+    invocation,
+    requested,
+    applications && restartReminder(invocation, applications),
+  );
+  print(`✓ Restored ${nameOf(target)} from ${incoming.description} in ${elapsed}.`);
+  const undo = kubectlCommand(invocation, `edb restore ${name} --undo`);
+  if (hasData(target)) print(`  To go back: ${undo}`);
   if (applications !== undefined) await restartOrAdvise(invocation, target, applications);
 }
 
@@ -62,27 +70,22 @@ async function checkAndRequest(
   target: ExternalDatabase,
   { intent, description }: Incoming,
 ): Promise<{ requested: ExternalDatabase; applications: Applications | undefined }> {
-  const { name, yes, print } = invocation;
-  const { metadata: { namespace }, spec, status } = target;
+  const { yes, print, warn } = invocation;
+  const { spec, status } = target;
   const checked = await check(invocation, target, intent);
 
   const window = replacedWindow(spec, status?.policies);
-  print(`This replaces the data in ${namespace}/${name} with ${description}.`);
-  print("Applications keep their Secrets. Their sessions end once, at the swap.");
-  if (!DATA_LOST.includes(readyReason(target) ?? "")) {
-    print("All tables are replaced, so the database loses every row that the restored data lacks.");
-    const undo = kubectlCommand(invocation, `edb restore ${name} --undo`);
-    print(
-      `The current data is kept${window ? ` for at least ${window}` : ""}. To go back to it, run: ${undo}`,
-    );
+  print(`This replaces the data of ${nameOf(target)} with ${description}.`);
+  if (hasData(target)) {
+    print(`  All tables are replaced. The current data is kept${window ? ` for at least ${window}` : ""}.`);
   }
-  for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
-  await printCopyGaps(invocation, intent);
+  print("  Applications keep their Secrets. Open sessions end once.");
+  for (const notice of checked.notices ?? []) warn(notice);
   const applications = await planRestart(invocation, target, checked);
   if (!yes && !await confirm("Restore?")) throw new Error("Nothing was changed. In a script, add --yes.");
   return { requested: await start(invocation, target, intent, checked), applications };
 }
 
-function readyReason({ status }: ExternalDatabase): string | undefined {
-  return status?.conditions?.find(({ type }) => type === "Ready")?.reason;
+function hasData({ status }: ExternalDatabase): boolean {
+  return !status?.conditions?.some(({ type, reason }) => type === "Ready" && DATA_LOST.includes(reason));
 }

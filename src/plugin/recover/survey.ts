@@ -3,14 +3,14 @@
  *
  * @module
  */
-import type { ClassStatus } from "../../api/class_schema.ts";
+import type { ClassStatus, ExternalDatabaseClass } from "../../api/class_schema.ts";
 import { serverOf } from "../../api/provider_id.ts";
 import { offersRecovery } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { currentCondition, isLost } from "../cluster/resource.ts";
 import type { Invocation } from "../invocation.ts";
 import { runningPoint } from "../transfer/recovery.ts";
-import { poll } from "../waiting/poll.ts";
+import { poll, watchedClass } from "../waiting/poll.ts";
 
 /** How long the operator may go without deciding about another resource, in milliseconds. */
 const DECISION_TIMEOUT_MS = 60_000;
@@ -29,9 +29,23 @@ export async function awaitSurvey(
   invocation: Invocation,
   isDone: (survey: Survey) => boolean,
 ): Promise<Survey> {
-  const read = () => readSurvey(invocation);
-  let survey = await read();
-  if (!isDone(survey)) invocation.print("Waiting for the operator to check the class's resources.");
+  const { kubectl, databases, name } = invocation;
+  const list = async () => ({
+    databaseClass: await kubectl.databaseClass(name),
+    all: await kubectl.listAll(),
+  });
+  let listed = await list();
+  const read = async () => {
+    const watched = surveyOf(
+      await watchedClass(invocation, listed.databaseClass),
+      databases.lastKnownOf(listed.all),
+    );
+    if (!isDone(watched)) return watched;
+    // Only a new list is sure to have every resource.
+    listed = await list();
+    return surveyOf(listed.databaseClass, listed.all);
+  };
+  let survey = surveyOf(listed.databaseClass, listed.all);
   let before = Infinity;
   while (!isDone(survey) && survey.undecided.length < before) {
     before = survey.undecided.length;
@@ -45,9 +59,11 @@ export function chosenPoint(resource: ExternalDatabase): string | undefined {
   return runningPoint(resource) ?? resource.status?.recoveryPoint;
 }
 
-async function readSurvey({ kubectl, name }: Invocation): Promise<Survey> {
-  const { spec, status = {} } = await kubectl.databaseClass(name);
-  const resources = (await kubectl.listAll()).filter((each) => {
+function surveyOf(
+  { metadata: { name }, spec, status = {} }: ExternalDatabaseClass,
+  all: readonly ExternalDatabase[],
+): Survey {
+  const resources = all.filter((each) => {
     const className = each.status?.className ?? each.spec.className;
     return className === undefined ? isPending(each) : className === name;
   });

@@ -4,14 +4,16 @@
  * @module
  */
 
-/** Quotes a text as one word for a POSIX shell. */
+/** Quotes a text as one word for a POSIX shell, if it needs that. */
 export function shellQuote(text: string): string {
+  if (/^[\w./:=-]+$/.test(text)) return text;
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** Returns a kubectl command for the cluster and namespace that the user selected. It omits flags that can hold credentials. */
 export function kubectlCommand({ kubectlFlags }: { kubectlFlags: readonly string[] }, args: string): string {
-  const context = kubectlFlags.filter((flag) => /^--(context|kubeconfig|namespace)=/.test(flag));
+  const context = ["--kubeconfig=", "--context=", "--namespace="]
+    .flatMap((name) => kubectlFlags.findLast((flag) => flag.startsWith(name)) ?? []);
   return ["kubectl", args, ...context.map(shellQuote)].join(" ");
 }
 
@@ -20,7 +22,5 @@ export function pluginCommand(args: readonly string[]): string {
   const words = args.map((arg, index) =>
     args[index - 1] === "--token" ? "HIDDEN" : arg.replace(/(^--token=|password=|:\/\/).*/s, "$1HIDDEN")
   );
-  return ["kubectl edb", ...words.map((word) => /^[\w./:=-]+$/.test(word) ? word : shellQuote(word))].join(
-    " ",
-  );
+  return ["kubectl edb", ...words.map(shellQuote)].join(" ");
 }

@@ -4,46 +4,51 @@
  * @module
  */
 import { BACKUP_PREFIX } from "../../api/backups.ts";
-import {
-  asRestorePoint,
-  isCopyName,
-  isCopyOf,
-  type RestorePoint,
-  restorePointsOf,
-} from "../../api/restore_points.ts";
+import { asRestorePoint, isCopyOf, type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { TransferIntent } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
 import { chooseBackup } from "./chosen_backup.ts";
 import { requirePostgres, unreadiness } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
+import { pointTable } from "../status/points.ts";
+import { DetailedError } from "../terminal/detailed_error.ts";
 
 /** The data that is to become the live data. */
 export interface Incoming {
   readonly intent: TransferIntent;
-  /** Completes the sentence "This replaces the data in NAME with". */
+  /** Completes the sentence "Restored NAME from". */
   readonly description: string;
 }
 
-/** Throws if the resource has no such point. */
-export async function chosenData(invocation: Invocation, target: ExternalDatabase): Promise<Incoming> {
-  const { name, from, undo } = invocation;
-  if (from !== undefined && isCopyName(from)) return await chosenCopy(invocation, target, from);
-  if (from?.startsWith(BACKUP_PREFIX)) {
-    const { id, description } = chooseBackup(invocation, target, from);
-    return { intent: { kind: "Restore", backup: id }, description };
+/** Prints what speaks against the point. Throws if there is no such point. `resources` include those of the namespace. */
+export function chosenData(
+  invocation: Invocation,
+  target: ExternalDatabase,
+  resources: readonly ExternalDatabase[],
+): Incoming {
+  const { from, undo } = invocation;
+  const neighbors = resources.filter(({ metadata }) => metadata.namespace === target.metadata.namespace);
+  const copy = neighbors.find(({ metadata }) => metadata.name === from);
+  if (copy !== undefined) return chosenCopy(invocation, target, requirePostgres(copy));
+  const backup = from?.startsWith(BACKUP_PREFIX) ? chooseBackup(invocation, target, from) : undefined;
+  if (backup !== undefined) {
+    return { intent: { kind: "Restore", backup: backup.id }, description: backup.description };
   }
-  const points = restorePointsOf(target, []);
-  const point = points.find((each) => undo ? each.kind === "Replaced" : each.name === from);
-  if (point !== undefined) return { intent: point.intent, description: describeKept(point) };
-  const problem = from === undefined
-    ? "no replaced data, so there is nothing to undo"
-    : `no restore point ${from}`;
-  throw new Error(
-    `${name} has ${problem}. To list its restore points, run: ${
-      kubectlCommand(invocation, `edb status ${name}`)
-    }`,
+  const point = restorePointsOf(target, []).find((each) =>
+    undo ? each.kind === "Replaced" : each.name === from
   );
+  if (point !== undefined) return { intent: point.intent, description: describeKept(point) };
+  throw noSuchPoint(invocation, restorePointsOf(target, neighbors));
+}
+
+function noSuchPoint({ name, from, undo, clock }: Invocation, points: readonly RestorePoint[]): Error {
+  if (undo) return new Error(`${name} has no replaced data, so there is nothing to undo.`);
+  const problem = from === undefined
+    ? "A restore needs a restore point."
+    : `${name} has no restore point "${from}".`;
+  if (points.length === 0) return new Error(`${problem} The status of ${name} lists none.`);
+  return new DetailedError(`${problem} Choose one with --from:`, pointTable(points, clock.now()));
 }
 
 function describeKept({ kind, dataTime }: RestorePoint): string {
@@ -51,9 +56,9 @@ function describeKept({ kind, dataTime }: RestorePoint): string {
   return `the data that it had until ${kind === "Moved" ? `its move at ${dataTime}` : dataTime}`;
 }
 
-async function chosenCopy(invocation: Invocation, target: ExternalDatabase, copy: string): Promise<Incoming> {
-  const { kubectl, name } = invocation;
-  const source = requirePostgres(await kubectl.database(copy));
+function chosenCopy(invocation: Invocation, target: ExternalDatabase, source: ExternalDatabase): Incoming {
+  const { name, warn } = invocation;
+  const copy = source.metadata.name;
   const isItsCopy = isCopyOf(source, target);
   if (!isItsCopy && isCopyOf(target, source)) {
     throw new Error(
@@ -63,11 +68,12 @@ async function chosenCopy(invocation: Invocation, target: ExternalDatabase, copy
     );
   }
   if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
+  if (!isItsCopy) warn(`${copy} is not a copy of ${name}.`);
+  // The operator's check cannot see in the copy what was left out of it.
+  const made = source.status?.transferHistory?.find(({ kind, phase }) =>
+    kind === "Copy" && phase === "Complete"
+  );
+  for (const notice of made?.notices ?? []) warn(`From when ${copy} was made: ${notice}`);
   const { intent, dataTime } = asRestorePoint(source);
-  const moment = source.spec.restoreFrom ? `, which was copied at ${dataTime}` : "";
-  const caution = isItsCopy ? "" : `. ${copy} is not a copy of ${name}`;
-  return {
-    intent,
-    description: `the data in ${copy}${moment}${caution}`,
-  };
+  return { intent, description: source.spec.restoreFrom ? `${copy} (copied at ${dataTime})` : copy };
 }

@@ -12,7 +12,6 @@ import { finishMove } from "../commands/move.ts";
 import { confirm } from "../terminal/programs.ts";
 import { nameOf, unreadiness } from "../cluster/resource.ts";
 import { announceRestart, findApplications } from "./restart.ts";
-import { printCopyGaps } from "./restore_effects.ts";
 import { check, otherRequest, start } from "./transfer.ts";
 import { acceptedIntent, isBusy } from "../cluster/transfer_status.ts";
 
@@ -22,7 +21,7 @@ export async function recoverOne(
   database: ExternalDatabase,
   { intent: point, description }: Incoming,
 ): Promise<void> {
-  const { name, yes, print } = invocation;
+  const { name, verb, yes, print, warn } = invocation;
   if (point.kind !== "Restore") {
     throw new Error(`The replaced data of ${name} is lost with its server. ${unreadiness(database)}`);
   }
@@ -33,17 +32,23 @@ export async function recoverOne(
   const applications = await findApplications(invocation, database);
   const intent = recoveryOf(invocation, point);
   const checked = await check(invocation, database, intent);
-  print(`This recovers ${nameOf(database)} from ${description}. ${checked.message}`);
-  print(
-    "Every later write is lost. The Secrets get the new address. Only a lost Secret gets a new password.",
-  );
-  if (database.status?.recoveryProblem) print(`Warning: ${database.status.recoveryProblem}`);
-  announceRestart(invocation, applications);
-  for (const notice of checked.notices ?? []) print(`Warning: ${notice}`);
-  await printCopyGaps(invocation, point);
+  // `recover` has shown one plan for all databases.
+  if (verb !== "recover") {
+    print(`This recovers ${nameOf(database)} from ${description}.`);
+    print(`  ${checked.message}`);
+    print("  Every later write is lost.");
+    print("  The Secrets get the new address. Only a lost Secret gets a new password.");
+    announceRestart(invocation, applications);
+  }
+  if (database.status?.recoveryProblem) warn(database.status.recoveryProblem);
+  for (const notice of checked.notices ?? []) warn(notice);
   if (!yes && !await confirm("Recover?")) throw new Error("Nothing was changed. In a script, add --yes.");
   const requested = await start(invocation, database, { ...intent, target: checked.target }, checked);
-  await finishMove(invocation, { requested, applications });
+  await finishMove(invocation, {
+    requested,
+    applications,
+    description: verb === "recover" ? undefined : description,
+  });
 }
 
 /** Has the operator check the recovery, and prints its warnings. Throws if it cannot work. */
@@ -53,9 +58,8 @@ export async function previewRecovery(
   { intent: point }: Incoming,
 ): Promise<void> {
   if (point.kind !== "Restore" || isBusy(database)) return;
-  const { print } = invocation;
   const { notices = [] } = await check(invocation, database, recoveryOf(invocation, point));
-  for (const notice of notices) print(`Warning: ${notice}`);
+  for (const notice of notices) invocation.warn(notice);
 }
 
 function recoveryOf({ version, withoutRoles }: Invocation, point: IntentOf<"Restore">): IntentOf<"Recovery"> {

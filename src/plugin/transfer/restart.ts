@@ -14,17 +14,14 @@ import { kubectlCommand } from "../terminal/shell.ts";
 import {
   referenceTo,
   rolloutObstacle,
+  type VisibleWorkloads,
   type Workload,
   WORKLOAD_RESOURCES,
   workloadsOf,
 } from "../cluster/workloads.ts";
 
 /** The workloads that use a resource's Secrets, as far as the caller can see. */
-export interface Applications {
-  readonly workloads: readonly Workload[];
-  /** The kinds of workload that the caller may not list. */
-  readonly hidden: readonly string[];
-}
+export type Applications = VisibleWorkloads;
 
 /** Finds the applications. With `--restart`, throws unless the caller can restart all of them. */
 export async function findApplications(
@@ -32,13 +29,14 @@ export async function findApplications(
   database: ExternalDatabase,
 ): Promise<Applications> {
   const { kubectl, restart } = invocation;
-  const hidden: string[] = [];
-  for (const resource of WORKLOAD_RESOURCES) if (!await kubectl.mayList(resource)) hidden.push(resource);
+  const { namespace } = database.metadata;
+  const listing = invocation.workloads.get(namespace) ?? kubectl.visibleWorkloads();
+  invocation.workloads.set(namespace, listing);
+  const { workloads: all, hidden } = await listing;
   if (restart && hidden.length > 0) {
     throw cannotRestart(invocation, `You may not list ${hidden.join(", ")} in its namespace.`);
   }
-  const visible = WORKLOAD_RESOURCES.filter((resource) => !hidden.includes(resource));
-  const workloads = workloadsOf(database, visible.length === 0 ? [] : await kubectl.workloads(visible));
+  const workloads = workloadsOf(database, all);
   if (restart) {
     for (const workload of workloads) {
       const problem = await tryRestart(invocation, workload, { dryRun: true });
@@ -58,12 +56,14 @@ function cannotRestart({ name }: Invocation, cause: string): Error {
 /** Prints the applications, and who restarts them. */
 export function announceRestart({ restart, print }: Invocation, { workloads, hidden }: Applications): void {
   if (workloads.length > 0) {
-    print(`These workloads use its Secrets: ${workloads.map(referenceTo).join(", ")}.`);
-    print(restart ? "This command restarts them afterward." : "To have them restarted, add --restart.");
+    print(`  These workloads use its Secrets: ${workloads.map(referenceTo).join(", ")}.`);
+    print(restart ? "  This command restarts them afterward." : "  To have them restarted, add --restart.");
   }
   if (hidden.length > 0) {
-    print(`You may not list ${hidden.join(", ")}, so any of those that use its Secrets are not named here.`);
-  } else if (workloads.length === 0) print("No Deployment, StatefulSet or DaemonSet uses its Secrets.");
+    print(
+      `  You may not list ${hidden.join(", ")}, so any of those that use its Secrets are not named here.`,
+    );
+  } else if (workloads.length === 0) print("  No Deployment, StatefulSet or DaemonSet uses its Secrets.");
 }
 
 /** Returns the sentences for a user whose command ends before the applications were restarted. */
@@ -82,10 +82,10 @@ export async function restartOrAdvise(
   const { name, kubectl, restart, print } = invocation;
   if (!restart) {
     const command = restartCommand(invocation, applications.workloads);
-    print(
-      command === undefined ? "Restart its applications." : `To restart its applications, run: ${command}`,
-    );
-    return manualRestarts(applications.workloads).forEach((line) => print(line));
+    if (command !== undefined) print(`  To restart its applications, run: ${command}`);
+    // `recover` says this once for all databases.
+    else if (invocation.verb !== "recover") print("  Restart its applications.");
+    return manualRestarts(applications.workloads).forEach((line) => print(`  ${line}`));
   }
   invocation.ifStopped(`The transfer of ${name} is complete. ${restartReminder(invocation, applications)}`);
   // A transfer can take hours, in which workloads come and go.
@@ -95,7 +95,7 @@ export async function restartOrAdvise(
     const problem = await tryRestart(invocation, workload, { dryRun: false });
     if (problem !== undefined) failed.push(workload);
     const watch = kubectlCommand(invocation, `rollout status ${referenceTo(workload)}`);
-    print(problem ?? `Restarted ${referenceTo(workload)}. To wait for its new pods, run: ${watch}`);
+    print(problem ?? `  Restarted ${referenceTo(workload)}. To wait for its new pods, run: ${watch}`);
   }
   if (failed.length === 0) return;
   const command = restartCommand(invocation, failed);

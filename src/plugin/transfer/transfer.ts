@@ -20,10 +20,18 @@ import type { Invocation } from "../invocation.ts";
 import { reach } from "../waiting/follow.ts";
 import { isLost, problemOf } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import { annotationOf, answerTo, isBusy, nounOf, outageOf, progressOf } from "../cluster/transfer_status.ts";
+import { annotationOf, answerTo, isBusy, nounOf, outageOf } from "../cluster/transfer_status.ts";
+import { formatDuration } from "../../util/format_duration.ts";
+import { progressOf } from "./progress.ts";
 
-/** How long the operator has to answer a check, in milliseconds. */
-const CHECK_TIMEOUT_MS = 120_000;
+/** How long the operator has to answer a check, in milliseconds. It retries one for five minutes, and then refuses. */
+const CHECK_TIMEOUT_MS = 360_000;
+
+/** A complete transfer. */
+export interface Finished extends EndedTransfer {
+  /** How long the command has waited for it, such as `72s`. */
+  readonly elapsed: string;
+}
 
 /** Has the operator check a request, and returns its answer. Throws if the request cannot work. */
 export async function check(
@@ -38,9 +46,10 @@ export async function check(
     invocation.print(`This cancels the running backup of ${invocation.name}.`);
   }
   const checking = { ...invocation, timeoutMs: Math.min(invocation.timeoutMs, CHECK_TIMEOUT_MS) };
-  const requested = await send(invocation, database, intent);
+  const requested = await send(invocation, database, requestFor(invocation, database, intent));
   const { answer, answered } = await awaitAnswer(checking, requested, advice);
-  await removeRequest(invocation, answered, answer);
+  // Usually, the second request has replaced this one by then.
+  invocation.atEnd(() => removeRequest(invocation, answered, answer));
   if (answer.phase === "Checked") return answer;
   throw failure(invocation, answered, answer);
 }
@@ -52,13 +61,12 @@ export async function start(
   intent: TransferIntent,
   checked?: CheckedTransfer,
 ): Promise<ExternalDatabase> {
-  const { kubectl, name } = invocation;
   // The user's answer can take hours, and a new request would cancel one that someone made meanwhile.
-  if (isBusy(await kubectl.database(name))) {
-    throw new Error(`Someone else has started a restore or a move of ${name}. Nothing was changed.`);
-  }
+  const current = await invocation.databases.read(database);
+  if (current === undefined) throw new Error(`${invocation.name} was deleted.`);
+  if (isBusy(current)) throw overtaken(invocation);
   invocation.ifStopped(`The ${nounOf(intent.kind)} may have started. ${howToCancel(invocation)}`);
-  return await send(invocation, database, intent, checked?.generation);
+  return await send(invocation, current, requestFor(invocation, database, intent, checked?.generation));
 }
 
 /**
@@ -70,24 +78,22 @@ export async function finish(
   invocation: Invocation,
   requested: ExternalDatabase,
   reminder?: string,
-): Promise<EndedTransfer> {
-  const { name, print, ifStopped } = invocation;
+): Promise<Finished> {
+  const { name, clock, warn, ifStopped } = invocation;
+  const startedAt = clock.monotonic();
   const { kind }: TransferRequest = JSON.parse(annotationOf(requested)!);
   const subject = `${nounOf(kind)} of ${name}`;
   const downtime = kind === "Move" ? " Its applications are down while the data is copied." : "";
   const afterward = reminder === undefined ? "" : ` ${reminder}`;
   const advice = `The operator goes on with the ${subject}.${downtime}${afterward}`;
   ifStopped(`${advice} ${howToCancel(invocation)}`);
-  print(`The operator finishes this even if you stop waiting. ${howToCancel(invocation)}`);
   const status = kubectlCommand(invocation, `edb status ${name}`);
   const { answer, answered } = await awaitAnswer(invocation, requested, `${advice} Check "${status}".`);
   ifStopped(`The ${subject} has ended.${afterward} To see its result, run: ${status}`);
   await removeRequest(invocation, answered, answer);
   if (answer.phase !== "Complete") throw failure(invocation, answered, answer);
-  const before = requested.status?.transfer;
-  const shown = before?.phase === "Checked" ? before.notices : undefined;
-  for (const notice of answer.notices ?? []) if (!shown?.includes(notice)) print(`Warning: ${notice}`);
-  return answer;
+  for (const notice of answer.notices ?? []) warn(notice);
+  return { ...answer, elapsed: formatDuration(clock.monotonic() - startedAt) };
 }
 
 /** Returns the error for a resource whose open request is not the one that the user asks for. */
@@ -106,17 +112,35 @@ export function annotate(
   return kubectl.patch(database, { metadata: { annotations: { [ANNOTATION.transfer]: value } } });
 }
 
-function send(
+function requestFor(
   invocation: Invocation,
   database: ExternalDatabase,
   intent: TransferIntent,
   generation?: number,
-): Promise<ExternalDatabase> {
+): TransferRequest {
   const { metadata: { uid }, status } = database;
   if (intent.kind !== "Recovery" && isLost(database)) throw new Error(problemOf(database));
   const time = new Date(invocation.clock.now()).toISOString();
-  const request: TransferRequest = { ...intent, uid, providerId: status!.providerId!, generation, time };
-  return annotate(invocation, database, JSON.stringify(request));
+  return { ...intent, uid, providerId: status!.providerId!, generation, time };
+}
+
+/** The watch can lag, so an earlier request is replaced only if it is still the one in `database`. */
+async function send(
+  invocation: Invocation,
+  database: ExternalDatabase,
+  request: TransferRequest,
+): Promise<ExternalDatabase> {
+  const value = JSON.stringify(request);
+  const requested = annotationOf(database) === undefined
+    ? await annotate(invocation, database, value)
+    : await invocation.kubectl.replaceAnnotation(database, ANNOTATION.transfer, value);
+  if (requested === undefined) throw overtaken(invocation);
+  invocation.databases.record(requested);
+  return requested;
+}
+
+function overtaken({ name }: Invocation): Error {
+  return new Error(`Someone else has made a request for ${name} meanwhile. Nothing was changed.`);
 }
 
 /** Waits until the request in the annotation has its last answer. */
@@ -126,7 +150,7 @@ async function awaitAnswer(
   advice: string,
 ): Promise<{ answer: TransferStatus; answered: ExternalDatabase }> {
   const annotation = annotationOf(requested)!;
-  const { generation }: TransferRequest = JSON.parse(annotation);
+  const { kind, generation }: TransferRequest = JSON.parse(annotation);
   const request = requestIdOf(annotation);
   const answered = await reach(invocation, requested, {
     advice,
@@ -141,7 +165,8 @@ async function awaitAnswer(
         );
       }
       if (generation === undefined) requireReachable(invocation, each);
-      return progressOf(each);
+      const isCheck = generation === undefined && kind !== "Backup";
+      return { phase: isCheck ? "Checking" : "Starting", detail: progressOf(each).detail };
     },
   });
   return { answer: answerTo(request, answered)!, answered };
@@ -149,11 +174,14 @@ async function awaitAnswer(
 
 /** Removes the annotation, unless it already holds another request. */
 async function removeRequest(
-  invocation: Invocation,
-  database: ExternalDatabase,
+  { kubectl, databases }: Invocation,
+  answered: ExternalDatabase,
   { request }: TransferStatus,
 ): Promise<void> {
-  if (requestIdOf(annotationOf(database) ?? "") === request) await annotate(invocation, database, null);
+  const current = databases.lastKnown(answered);
+  if (requestIdOf(annotationOf(current) ?? "") !== request) return;
+  const removed = await kubectl.replaceAnnotation(current, ANNOTATION.transfer, null);
+  if (removed !== undefined) databases.record(removed);
 }
 
 function failure(invocation: Invocation, database: ExternalDatabase, answer: TransferStatus): Error {

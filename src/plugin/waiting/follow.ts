@@ -1,23 +1,28 @@
 /**
- * Waits for the operator, and prints its progress.
+ * Waits for the operator, and shows its progress.
  *
  * @module
  */
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { formatDuration } from "../../util/format_duration.ts";
-import { sleep } from "../../util/wait.ts";
 import type { Invocation } from "../invocation.ts";
 import { isStalled } from "../cluster/resource.ts";
 import { SilenceNotice } from "./silence.ts";
+import { sleep } from "../../util/wait.ts";
+import { KubectlFailed } from "../cluster/kubectl.ts";
+import type { Step } from "../terminal/step.ts";
 
-const POLL_MS = { min: 250, max: 2_000 };
+/** How often the deadlines are checked while nothing changes, in milliseconds. */
+const TICK_MS = 1_000;
+/** How long a wait outlasts an API server that fails, as during its upgrade, and the pause between its reads. */
+const OUTAGE = { limitMs: 300_000, pauseMs: 10_000 };
 /** How long `Stalled` must last to count as a refusal. At first, it can describe the time before the request. */
 const STALLED_MS = 5_000;
 
 /** What to wait for. */
 export interface Goal {
   /** Says what remains to be done. Returns `undefined` if nothing does. */
-  readonly remaining: (database: ExternalDatabase) => string | undefined;
+  readonly remaining: (database: ExternalDatabase) => Step | string | undefined;
   /** A sentence about what happens or what to do if the wait fails. */
   readonly advice: string;
   /** Reasons for `Stalled` that do not block the goal. */
@@ -28,32 +33,31 @@ export interface Goal {
 
 /** Returns the resource when it has reached the goal, or `undefined` if it is gone. Throws if it stalls or times out. */
 export async function follow(
-  { kubectl, clock, timeoutMs, print }: Invocation,
-  { metadata: { name, uid }, status }: ExternalDatabase,
+  invocation: Invocation,
+  known: ExternalDatabase,
   { remaining, advice, despite = [], withdraw }: Goal,
 ): Promise<ExternalDatabase | undefined> {
-  const start = clock.monotonic();
-  const silence = new SilenceNotice({ clock, timeoutMs, print }, status);
-  let [shown, progressAt] = ["", start];
-  for (let pauseMs = POLL_MS.min;;) {
-    await sleep(clock, pauseMs);
-    const readAt = clock.monotonic();
-    const database = await kubectl.find(name);
-    pauseMs = nextPause(readAt - start, clock.monotonic() - readAt);
-    if (database?.metadata.uid !== uid) return undefined;
-    const step = remaining(database);
-    if (step === undefined) return database;
-    if (step !== shown) print(shown = step);
+  const { databases, clock, timeoutMs, progress } = invocation;
+  const deadline = clock.monotonic() + timeoutMs;
+  const silence = new SilenceNotice(invocation, known.status);
+  let progressAt = clock.monotonic();
+  using _row = { [Symbol.dispose]: () => progress(undefined) };
+  while (true) {
+    const database = await readPatiently(invocation, known, deadline);
+    const rest = database && remaining(database);
+    if (database === undefined || rest === undefined) return database;
+    const step = typeof rest === "string" ? { phase: "Waiting", detail: rest } : rest;
+    progress(step);
     silence.observe(database.status);
 
     const now = clock.monotonic();
+    const { detail = `The last phase was: ${step.phase}.` } = step;
     if (despite === "any" || !isStalled(database, despite)) progressAt = now;
     if (now - progressAt >= STALLED_MS) {
-      throw new Error(`The operator cannot continue now. ${await withdraw?.(database) ?? advice} ${step}`);
+      throw new Error(`The operator cannot continue now. ${await withdraw?.(database) ?? advice} ${detail}`);
     }
-    if (now - start >= timeoutMs) {
-      throw new Error(`Timed out after ${formatDuration(timeoutMs)}. ${advice} ${step}`);
-    }
+    if (now >= deadline) throw new Error(`Timed out after ${formatDuration(timeoutMs)}. ${advice} ${detail}`);
+    await databases.changed(database, TICK_MS);
   }
 }
 
@@ -68,7 +72,18 @@ export async function reach(
   return after;
 }
 
-/** Adds about a tenth to a wait, at most. Each read starts kubectl, so a busy machine or API server gets longer pauses. */
-function nextPause(waitedMs: number, readMs: number): number {
-  return Math.min(Math.max(POLL_MS.min, waitedMs / 10, 5 * readMs), POLL_MS.max);
+async function readPatiently(
+  { databases, clock }: Invocation,
+  known: ExternalDatabase,
+  deadline: number,
+): Promise<ExternalDatabase | undefined> {
+  const giveUpAt = Math.min(deadline, clock.monotonic() + OUTAGE.limitMs);
+  while (true) {
+    try {
+      return await databases.read(known);
+    } catch (error) {
+      if (!(error instanceof KubectlFailed) || clock.monotonic() >= giveUpAt) throw error;
+      await sleep(clock, OUTAGE.pauseMs);
+    }
+  }
 }

@@ -6,8 +6,8 @@
  *
  * @module
  */
-import type { Clock } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
+import type { Invocation } from "../invocation.ts";
 
 /** The first answer is usually immediate, but a later step of a transfer can be long. */
 const PATIENCE_MS = { first: 10_000, later: 60_000 };
@@ -20,7 +20,7 @@ export class SilenceNotice {
   #isPrinted = false;
 
   constructor(
-    readonly invocation: { clock: Clock; timeoutMs: number; print: (line: string) => void },
+    readonly invocation: Pick<Invocation, "clock" | "timeoutMs" | "screen">,
     status: unknown,
   ) {
     this.#status = JSON.stringify(status);
@@ -29,9 +29,9 @@ export class SilenceNotice {
     this.#patienceMs = Math.min(PATIENCE_MS.first, invocation.timeoutMs / 2);
   }
 
-  /** Takes the status that a poll returned. */
+  /** Takes the current status. */
   observe(status: unknown): void {
-    const { clock, print } = this.invocation;
+    const { clock, screen } = this.invocation;
     if (JSON.stringify(status) !== this.#status) {
       this.#status = JSON.stringify(status);
       this.#since = clock.monotonic();
@@ -39,7 +39,7 @@ export class SilenceNotice {
     }
     if (this.#isPrinted || clock.monotonic() - this.#since < this.#patienceMs) return;
     this.#isPrinted = true;
-    print(
+    screen.tellOnce(
       `Nothing has answered for ${formatDuration(this.#patienceMs)}. The operator is busy or not running. ` +
         "If this lasts, ask an administrator to check it.",
     );

@@ -15,7 +15,7 @@ import { KubeError, type Source } from "../../../src/kube/port.ts";
 import type { StoredSecret } from "../../../src/kube/secrets_port.ts";
 
 import { FakeKube } from "./api.ts";
-import { ObjectStore } from "./object_store.ts";
+import { type ObjectChange, ObjectStore } from "./object_store.ts";
 import { apply, withoutEmpty } from "./patch.ts";
 import { KubeStore } from "./store.ts";
 import type { ClassesDeps } from "../../../src/controller/classes/runtime.ts";
@@ -95,6 +95,11 @@ export class FakeClasses implements ClassesPort {
 
   all(): ExternalDatabaseClass[] {
     return this.#classes.all();
+  }
+
+  /** Calls `listener` on every change. Returns a function that unsubscribes. */
+  listen(listener: (change: ObjectChange<ExternalDatabaseClass>) => void): () => void {
+    return this.#classes.listen(listener);
   }
 
   /** Deletes a class as the API server does: one that has finalizers is only marked. */

@@ -1,0 +1,124 @@
+/**
+ * Decides what a command shows, and when: lines, warnings, progress, and its last words if it is stopped.
+ *
+ * @module
+ */
+import type { Clock } from "../../util/clock.ts";
+import type { Row, Step } from "./step.ts";
+import type { Streams } from "./streams.ts";
+
+/** How long a step must last before its detail is worth a line, in milliseconds. */
+const LASTING_MS = 5_000;
+
+/** The label of a batch's last row. */
+export const TOTAL = "Total";
+
+/** How a command speaks about one resource, or about itself. */
+export interface Reporter {
+  /** Prints one line of the result on the standard output. */
+  readonly print: (line: string) => void;
+  /** Prints a warning once, and again at the end if progress has followed it. */
+  readonly warn: (text: string) => void;
+  /** Shows the current step or, with `undefined`, removes it. Repeat the call while the step lasts. */
+  readonly progress: (step: Step | undefined) => void;
+  /** Sets what the user is told if, from now on, a signal or a failure of kubectl ends the command. */
+  readonly ifStopped: (note: string | undefined) => void;
+}
+
+/** The output of one command. */
+export class Screen {
+  readonly #rows = new Map<string, Row & { stepSince: number }>();
+  readonly #told = new Set<string>();
+  readonly #partingNotes = new Map<string, string | undefined>();
+  readonly #warnings = new Set<string>();
+  #warningsBeforeProgress = 0;
+
+  /** `warningStream` is `stderr` if a program reads the standard output. */
+  constructor(
+    private readonly streams: Streams,
+    private readonly clock: Clock,
+    private readonly warningStream: "stdout" | "stderr",
+  ) {}
+
+  /** Whether another program's output would disturb the rows. */
+  get isLive(): boolean {
+    return this.streams.live !== undefined && this.#rows.size > 0;
+  }
+
+  /** Returns the reporter for one resource of a batch or, without a label, for the command. */
+  reporter(label = ""): Reporter {
+    return {
+      print: (line) => this.write("stdout", line),
+      warn: (text) => this.#warn(`Warning: ${labeled(label, text)}`),
+      progress: (step) => step === undefined ? this.#removeRow(label) : this.#showStep(label, step),
+      ifStopped: (note) => this.#partingNotes.set(label, note),
+    };
+  }
+
+  /** Prints a line above the rows. */
+  write(stream: "stdout" | "stderr", line: string): void {
+    this.streams.live?.show([]);
+    this.streams[stream](line);
+    this.#draw();
+  }
+
+  /** Prints a line on the standard error, unless it was printed before. */
+  tellOnce(line: string): void {
+    if (!this.#told.has(line)) this.write("stderr", line);
+    this.#told.add(line);
+  }
+
+  /** Repeats the warnings that may have scrolled away. */
+  repeatWarnings(): void {
+    for (const line of [...this.#warnings].slice(0, this.#warningsBeforeProgress)) {
+      this.write(this.warningStream, line);
+    }
+  }
+
+  /** Removes the rows, and says what the operator goes on to do. It starts a new line, after any `^C` or question. */
+  printPartingNotes(): void {
+    this.#rows.clear();
+    this.#draw();
+    const notes = [...this.#partingNotes.values()].filter((note) => note !== undefined);
+    if (notes.length > 0) ["", ...notes].forEach((line) => this.streams.stderr(line));
+  }
+
+  #warn(line: string): void {
+    if (!this.#warnings.has(line)) this.write(this.warningStream, line);
+    this.#warnings.add(line);
+  }
+
+  #showStep(label: string, step: Step): void {
+    const now = this.clock.monotonic();
+    this.#warningsBeforeProgress = this.#warnings.size;
+    if (!this.#rows.has(label)) {
+      this.#rows.set(label, { label, step, startedAt: now, stepSince: now });
+      this.#draw();
+    }
+    const row = this.#rows.get(label)!;
+    if (row.step.phase !== step.phase || row.step.detail !== step.detail) row.stepSince = now;
+    row.step = step;
+
+    const hasLasted = now - row.stepSince >= LASTING_MS;
+    const isLogged = this.streams.live === undefined && label !== TOTAL;
+    if (isLogged && (hasLasted || !step.isBrief)) this.tellOnce(labeled(label, `${step.phase}...`));
+    if (hasLasted && step.detail !== undefined) this.tellOnce(labeled(label, step.detail));
+  }
+
+  #removeRow(label: string): void {
+    if (this.#rows.delete(label)) this.#draw();
+  }
+
+  /** The total is hidden while nothing runs, because a drain then asks its next question. */
+  #draw(): void {
+    const { running = [], total = [] } = Object.groupBy(
+      this.#rows.values(),
+      ({ label }) => label === TOTAL ? "total" : "running",
+    );
+    this.streams.live?.show(running.length === 0 ? [] : [...running, ...total]);
+  }
+}
+
+function labeled(label: string, text: string): string {
+  return label === "" ? text : `${label}: ${text}`;
+}

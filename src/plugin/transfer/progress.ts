@@ -1,0 +1,60 @@
+/**
+ * Describes the progress of a transfer. Users see fewer phases than the operator has.
+ *
+ * @module
+ */
+import { formatQuantity } from "../../api/quantity.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { isCommitted, isOpen, type OpenTransfer } from "../../api/transfer.ts";
+import { currentCondition } from "../cluster/resource.ts";
+import { outageOf } from "../cluster/transfer_status.ts";
+import type { Step } from "../terminal/step.ts";
+
+/** The reasons for `Synced` whose message describes a transfer. */
+const PROGRESS_REASONS = ["Copying", "CopyFailed", "Restoring", "Moving", "Recovering", "BackingUp"];
+
+/** Says what the resource's transfer is doing, or what holds it up. */
+export function progressOf(database: ExternalDatabase): Step {
+  const transfer = database.status?.transfer;
+  const detail = detailOf(database);
+  if (!isOpen(transfer)) return { phase: "Starting", detail };
+  switch (transfer.phase) {
+    case "Queued":
+      return { phase: "Queued", isBrief: true, detail: obstacleOf(database) };
+    case "Preparing":
+    case "Starting":
+    case "Stopping":
+      return { phase: "Starting", detail };
+    case "Filling":
+      return { ...filling(transfer), detail: obstacleOf(database) };
+    case "Committing":
+      return { phase: "Finishing", detail };
+    default:
+      return { phase: isCommitted(transfer) ? "Finishing" : "Aborting", detail };
+  }
+}
+
+/** The target can end up larger than the source. The operator does not measure a backup until it is stored. */
+function filling({ kind, sourceBytes = 0, copiedBytes = 0 }: OpenTransfer & { phase: "Filling" }): Step {
+  const [copied, total] = [formatQuantity(copiedBytes), formatQuantity(sourceBytes)];
+  if (kind === "Backup") return { phase: "Backing up", amount: `about ${total}` };
+  if (sourceBytes === 0) return { phase: "Loading", amount: copied };
+  return {
+    phase: "Loading",
+    amount: `${copied} of about ${total}`,
+    fraction: Math.min(1, copiedBytes / sourceBytes),
+  };
+}
+
+/** Omits problems that do not concern the transfer, such as drift. */
+function detailOf(database: ExternalDatabase): string | undefined {
+  const synced = currentCondition(database, "Synced");
+  if (synced !== undefined && PROGRESS_REASONS.includes(synced.reason)) return synced.message;
+  const isBackingUp = database.status?.scheduledTransfer?.kind === "ScheduledBackup";
+  return obstacleOf(database) ?? (isBackingUp ? "Waiting for a scheduled backup to end." : undefined);
+}
+
+function obstacleOf(database: ExternalDatabase): string | undefined {
+  const synced = currentCondition(database, "Synced");
+  return synced?.status === "Unknown" ? synced.message : outageOf(database);
+}
