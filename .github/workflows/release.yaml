@@ -43,8 +43,9 @@ jobs:
             deno compile --target "${platform#*:}" --output dist/plugin/kubectl-edb --no-config --no-check --no-prompt \
               --allow-run=kubectl,psql,mysql,mariadb --allow-write=/tmp --allow-env='PG*,LD_*,DYLD_*' --ignore-env \
               src/plugin/main.ts
-            cp LICENSE tools/release/LICENSE.deno dist/plugin/
-            tar -czf "dist/release/kubectl-edb-${platform%:*}.tar.gz" -C dist/plugin kubectl-edb LICENSE LICENSE.deno
+            deno run -A --frozen tools/release/plugin.ts dist/plugin
+            tar -czf "dist/release/kubectl-edb-${platform%:*}.tar.gz" -C dist/plugin \
+              kubectl-edb kubectl_complete-edb LICENSE LICENSE.deno third_party
             rm -r dist/plugin
           done
       - name: Log in to the registry

@@ -68,17 +68,17 @@ async function speed(megabytes: number): Promise<string[][]> {
     const dumpTime = await seconds(() => bareBackup(uri));
     const loadTime = await seconds(() => bareRestore(rig.server, "bare"));
     await sql(rig.server, "DROP DATABASE bare");
-    samples.Backup.push([await seconds(() => edb("backup", "db")), dumpTime]);
-    samples.Restore.push([
-      await seconds(() => edb("restore", "db", "--from=backup/latest", "--yes")),
-      loadTime,
-    ]);
+    const backup = await timed(() => edb("backup", "db"));
+    const restore = await timed(() => edb("restore", "db", "--from=backup/latest", "--yes"));
+    samples.Backup.push([backup.time, dumpTime, backup.runs]);
+    samples.Restore.push([restore.time, loadTime, restore.runs]);
   }
   const rows = Object.entries(samples).map(([label, pairs]) => {
     const median = (n: number) => pairs.map((pair) => pair[n]!).sort((a, b) => a - b)[SAMPLES >> 1]!;
-    return [label, ...[median(0), median(1), median(0) / median(1)].map((value) => value.toFixed(2))];
+    const times = [median(0), median(1), median(0) / median(1)].map((value) => value.toFixed(2));
+    return [label, ...times, `${Math.max(...pairs.map(([, , runs]) => runs!))}`];
   });
-  return [[size, "kubectl edb, s", "Bare programs, s", "Ratio"], ...rows];
+  return [[size, "kubectl edb, s", "Bare programs, s", "Ratio", "Runs of kubectl"], ...rows];
 }
 
 /** The dump arrives as fast as the uploader reads it, which is the worst case. */
@@ -160,10 +160,14 @@ async function recovery(megabytes: number): Promise<string[][]> {
   for (const name of names) {
     await rig.until(name, () => rig.resources.get(name)?.status?.recoveryPoint !== undefined);
   }
-  const time = await seconds(() => edb("recover", "postgres", "--yes"));
+  const { time, runs } = await timed(() => edb("recover", "postgres", "--yes"));
   return [
-    ["Databases", "kubectl edb recover, s", "Bare programs, s", "Ratio"],
-    [`${names.length} of ${size}`, ...[time, bareTime, time / bareTime].map((value) => value.toFixed(2))],
+    ["Databases", "kubectl edb recover, s", "Bare programs, s", "Ratio", "Runs of kubectl"],
+    [
+      `${names.length} of ${size}`,
+      ...[time, bareTime, time / bareTime].map((value) => value.toFixed(2)),
+      `${runs}`,
+    ],
   ];
 }
 
@@ -215,6 +219,13 @@ async function turnOnBackups({ kube }: PostgresRig, stringData: object, settings
 
 function backupsOf(rig: PostgresRig, name: string) {
   return rig.resources.get(name)?.status?.backups ?? [];
+}
+
+/** Returns the seconds and the runs of kubectl that a command of the plugin takes. */
+async function timed(command: () => Promise<number>): Promise<{ time: number; runs: number }> {
+  let runs = 0;
+  const time = await seconds(async () => runs = await command());
+  return { time, runs };
 }
 
 async function seconds(work: () => Promise<unknown>): Promise<number> {

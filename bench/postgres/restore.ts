@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { dirname } from "node:path";
 import { delay } from "@std/async";
 // @ts-types="@types/pg"
 import pg from "pg";
@@ -28,10 +27,19 @@ export interface Outage {
   readonly commandMs: number;
 }
 
-/** Installs the plugin, and returns a function that runs it. */
+/** Installs the plugin, and returns a function that runs it. That returns how often the plugin has run kubectl. */
 export async function pluginOf({ kube: { dir, kubeconfig, kubectlBin } }: PostgresRig) {
-  const env = { ...shellEnv(await installPlugin(dir), dirname(kubectlBin)), KUBECONFIG: kubeconfig };
-  return (...args: string[]) => runOrThrow(kubectlBin, ["edb", ...args], { env, timeoutMs: 300_000 });
+  const bin = await installPlugin(dir);
+  const log = `${dir}/kubectl-runs`;
+  await Deno.writeTextFile(`${bin}/kubectl`, `#!/bin/sh\necho >> ${log}\nexec ${kubectlBin} "$@"\n`, {
+    mode: 0o755,
+  });
+  const env = { ...shellEnv(bin), KUBECONFIG: kubeconfig };
+  return async (...args: string[]) => {
+    await Deno.writeTextFile(log, "");
+    await runOrThrow(kubectlBin, ["edb", ...args], { env, timeoutMs: 300_000 });
+    return (await Deno.stat(log)).size;
+  };
 }
 
 /** Creates the table `t`, and returns the size of the database. */

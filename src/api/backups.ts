@@ -1,5 +1,5 @@
 /**
- * The names and settings of backups. They are separate from the schemas, because the plugin loads no packages.
+ * The names and settings of backups. They are separate from the schemas, because the plugin does not load Zod.
  *
  * @module
  */

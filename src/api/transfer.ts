@@ -1,6 +1,6 @@
 /**
  * The types of `status.transfer`, with one member for each phase. They are separate from the schemas, because the
- * plugin loads no packages.
+ * plugin does not load Zod.
  *
  * ```text
  * Queued -> Preparing -> Starting -> [Stopping] -> Filling -> Committing -> Finishing -> CleaningUp -> Complete

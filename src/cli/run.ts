@@ -9,6 +9,8 @@ import { systemRandom } from "../util/random.ts";
 import { noTracing, type Tracing } from "../telemetry/tracing.ts";
 import { createLogger, stdoutWriter } from "../telemetry/logger.ts";
 import { loadTracing } from "../telemetry/opentelemetry.ts";
+import { DEMO_DIRECTORY, runDemoTool } from "./demo_tools.ts";
+import { type Output, PROCESS_OUTPUT } from "./output.ts";
 import { describeFailure } from "./failure.ts";
 import type { Invocation } from "./flags/parse.ts";
 import { EXIT_USAGE, parseCommandLine } from "./flags/parse.ts";
@@ -16,28 +18,6 @@ import type { LogOptions } from "./flags/start.ts";
 import { INTERACTIVE_SIGNALS, untilSignal } from "./signals.ts";
 
 const EXIT_FAILED = 1;
-
-/** Where a command writes its output. */
-export interface Output {
-  readonly stdout: (text: string) => Promise<void>;
-  readonly stderr: (text: string) => Promise<void>;
-}
-
-const PROCESS_OUTPUT: Output = {
-  stdout: (text) => writeAll(Deno.stdout, text),
-  stderr: (text) => writeAll(Deno.stderr, text),
-};
-
-const DEMO_DIRECTORY = ".demo";
-
-const DEMO_TOOLS = {
-  kubectl: () => import("../demo/tools/kubectl.ts"),
-  edb: () => import("../demo/tools/edb.ts"),
-  crash: () => import("../demo/tools/crash.ts"),
-  "lose-server": () => import("../demo/tools/lose_server.ts"),
-  psql: () => import("../demo/tools/psql.ts"),
-  console: () => import("../demo/tools/console.ts"),
-};
 
 /** Runs a command and returns its exit code: 0 for success, 1 for failure and 2 for an invalid command line. */
 export async function run(
@@ -86,10 +66,8 @@ async function dispatch(
       const work = (signal: AbortSignal) => runDemo(invocation.options, { ...environment, signal });
       return await untilSignal(SYSTEM.clock, work, INTERACTIVE_SIGNALS);
     }
-    case "demo-tool": {
-      const { runTool } = await DEMO_TOOLS[invocation.tool]();
-      return await runTool(invocation.args, { directory: DEMO_DIRECTORY, print });
-    }
+    case "demo-tool":
+      return await runDemoTool(invocation, print);
     case "cloud": {
       const { runCloud } = await import("./commands/cloud.ts");
       const log = logger({ logFormat: "text", logLevel: "info" });
@@ -109,14 +87,4 @@ function logger(options: LogOptions, tracing: Tracing = noTracing) {
     context: tracing.enabled ? tracing.ids : undefined,
     write: stdoutWriter(),
   });
-}
-
-/** Writes the whole text. A closed pipe, as with `| head`, is not an error. */
-async function writeAll(to: typeof Deno.stdout | typeof Deno.stderr, text: string): Promise<void> {
-  const bytes = new TextEncoder().encode(text);
-  try {
-    for (let at = 0; at < bytes.length;) at += await to.write(bytes.subarray(at));
-  } catch (error) {
-    if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
-  }
 }

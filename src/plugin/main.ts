@@ -10,22 +10,23 @@ import { setCordon } from "./admin/cordon.ts";
 import { importDatabase } from "./admin/import.ts";
 import { listServers } from "./admin/list.ts";
 import { removeServer } from "./admin/remove.ts";
+import { complete } from "./cli/completion.ts";
 import { parseCommand } from "./cli/parse.ts";
+import { Kubectl, KubectlFailed } from "./cluster/kubectl.ts";
+import { runInstalled, type RunKubectl } from "./cluster/run_kubectl.ts";
 import { backup } from "./commands/backup.ts";
 import { cancel } from "./commands/cancel.ts";
 import { connect } from "./commands/connect.ts";
 import { copy } from "./commands/copy.ts";
 import { drain } from "./commands/drain.ts";
-import { Kubectl, KubectlFailed } from "./cluster/kubectl.ts";
 import { move } from "./commands/move.ts";
 import { recover } from "./commands/recover.ts";
 import { reconcile, rotate } from "./commands/requests.ts";
 import { restore } from "./commands/restore.ts";
 import { status } from "./commands/status.ts";
-import { DetailedError } from "./terminal/detailed_error.ts";
-import { runInstalled, type RunKubectl } from "./cluster/run_kubectl.ts";
 import type { Command } from "./invocation.ts";
 import { invoke } from "./invoke.ts";
+import { DetailedError } from "./terminal/detailed_error.ts";
 import { Screen } from "./terminal/screen.ts";
 import { processStreams, type Streams } from "./terminal/streams.ts";
 
@@ -50,6 +51,8 @@ const COMMANDS = {
 };
 /** The longest time for one run of kubectl, in milliseconds. */
 const REQUEST_MS = 120_000;
+/** The same during a completion, which blocks the shell. */
+const COMPLETION_MS = 10_000;
 
 /** The signals that end a command, and the exit codes that a shell would report for them. */
 const SIGNALS = [["SIGINT", 130], ["SIGTERM", 143]] as const;
@@ -58,6 +61,7 @@ const SIGNALS = [["SIGINT", 130], ["SIGTERM", 143]] as const;
 export async function main(args: readonly string[], runKubectl = runInstalled): Promise<number> {
   const streams = processStreams(systemClock);
   try {
+    if (args[0] === "__complete") return await printCompletions(args.slice(1), streams, runKubectl);
     const command = parseCommand(args);
     if (typeof command !== "string") return await run(command, streams, runKubectl);
     console.log(command);
@@ -67,6 +71,18 @@ export async function main(args: readonly string[], runKubectl = runInstalled): 
     if (error instanceof DetailedError) error.details.forEach((line) => streams.stderr(line));
     return 1;
   }
+}
+
+/** kubectl's errors are dropped, because they would land in the middle of the user's command line. */
+async function printCompletions(
+  words: readonly string[],
+  streams: Streams,
+  runKubectl: RunKubectl,
+): Promise<number> {
+  const runQuietly: RunKubectl = (args, options) => runKubectl(args, { ...options, onError() {} });
+  const lines = await complete(words, (flags) => new Kubectl(flags, COMPLETION_MS, systemClock, runQuietly));
+  for (const line of lines) streams.stdout(line);
+  return 0;
 }
 
 async function run(command: Command, streams: Streams, runKubectl: RunKubectl): Promise<number> {

@@ -6,6 +6,7 @@
 import { crdsPage } from "./crds.ts";
 import { flagsPage } from "./flags.ts";
 import { observabilityPage } from "./observability.ts";
+import { pluginPage } from "./plugin.ts";
 import { reasonsPage } from "./reasons.ts";
 import { STATECHART_DIAGRAMS, statechartPage } from "./statechart.ts";
 
@@ -24,4 +25,5 @@ export const PAGES: readonly GeneratedPage[] = [
   { path: "docs/reference/monitoring.md", make: observabilityPage },
   { path: "docs/reference/crds.md", make: crdsPage },
   { path: "docs/reference/flags.md", make: flagsPage },
+  { path: "docs/reference/kubectl-commands.md", make: pluginPage },
 ];

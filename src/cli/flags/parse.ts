@@ -6,6 +6,7 @@
 import { Command, CommanderError } from "commander";
 import { messageOf } from "../../util/text.ts";
 import { maskUrls } from "../../telemetry/mask.ts";
+import { type DemoTool, parseDemoTool } from "../demo_tools.ts";
 import { CLOUD_FLAGS, type CloudOptions } from "./cloud.ts";
 import type { Flag } from "./flag.ts";
 import { addFlags, readFlags } from "./flag.ts";
@@ -15,8 +16,6 @@ import { STATECHART_FLAGS, type StatechartOptions } from "./statechart.ts";
 
 /** The exit code for an invalid command line. */
 export const EXIT_USAGE = 2;
-
-const DEMO_TOOLS = ["kubectl", "edb", "psql", "crash", "lose-server", "console"] as const;
 
 const DEMO_TOOLS_HELP = `
 While the demo is running, use these commands in another terminal:
@@ -33,11 +32,7 @@ While the demo is running, use these commands in another terminal:
 export type Invocation =
   | { readonly command: "start"; readonly options: StartOptions }
   | { readonly command: "demo"; readonly options: DemoOptions }
-  | {
-    readonly command: "demo-tool";
-    readonly tool: typeof DEMO_TOOLS[number];
-    readonly args: readonly string[];
-  }
+  | DemoTool
   | { readonly command: "cloud"; readonly options: CloudOptions }
   | { readonly command: "statechart"; readonly options: StatechartOptions }
   /** The output of `--help` or `--version`. */
@@ -49,15 +44,6 @@ export type Invocation =
 export interface CommandLineOptions extends Surroundings {
   /** Shown by `--version`. */
   readonly version: string;
-}
-
-/** The demo's subcommands parse their own arguments, so those are passed on unchanged. Only the plugin has its own help. */
-function parseDemoTool([command, name, ...args]: readonly string[]): Invocation | undefined {
-  const tool = DEMO_TOOLS.find((each) => each === name);
-  if (command !== "demo" || tool === undefined) return undefined;
-  if (tool === "kubectl" && args[0] === "edb") return parseDemoTool([command, ...args]);
-  const wantsHelp = args.includes("--help") || args.includes("-h");
-  return wantsHelp && tool !== "edb" ? undefined : { command: "demo-tool", tool, args };
 }
 
 /** Parses the arguments and the `EDB_*` environment variables. */

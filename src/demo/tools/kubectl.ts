@@ -5,7 +5,7 @@
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { delay } from "@std/async";
+import { setTimeout as delay } from "node:timers/promises";
 import { parseAllDocuments, stringify } from "yaml";
 import { parseDuration } from "../../api/duration.ts";
 import { messageOf } from "../../util/text.ts";

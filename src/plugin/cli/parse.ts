@@ -105,6 +105,6 @@ function problemIn({ verb, name, copy, server, database, from, clientArgs }: Com
 }
 
 /** Accepts the output of `kubectl get -o name`. */
-function bare(name: string): string {
+export function bare(name: string): string {
   return name.replace(/^(edb|externaldatabases?)(\.[\w.]+)?\//, "");
 }

@@ -24,8 +24,8 @@ export interface VerbDefinition {
 /** Verbs that move data can take hours. */
 const LONG = "12h";
 
-const OUTPUT = { "-o, --output <FORMAT>": "print the result in this format" };
-const WITHOUT_ROLE = { "--without-role <NAME>": "load the backup without this missing role (repeatable)" };
+const OUTPUT = { "-o, --output <FORMAT>": "print the result as json" };
+const WITHOUT_ROLE = { "--without-role <ROLE>": "load the backup without this missing role (repeatable)" };
 const SWITCH_FLAGS = {
   "--restart": "afterward, restart the workloads that use the Secrets",
   "-y, --yes": "do not ask for confirmation",

@@ -5,6 +5,7 @@ import { eventually } from "../../support/eventually.ts";
 import { readText } from "../../unit/cli/support.ts";
 import { run } from "../support/process.ts";
 
+const TO_FIRST_COLUMN = "\x1b[1G";
 const PROMPT = /\[exit (\d+)\] /;
 /** Long enough to download Deno, the dependencies and PostgreSQL on a busy machine. */
 const LIMIT_MS = 300_000;
@@ -46,9 +47,9 @@ export class Terminal implements AsyncDisposable {
     return terminal;
   }
 
-  /** What was printed since the last command was entered, as plain text. */
+  /** What was printed since the last command was entered, as plain text. Each drawing of a live row is a line. */
   get screen(): string {
-    return stripVTControlCharacters(this.#output).replaceAll("\r", "");
+    return stripVTControlCharacters(this.#output.replaceAll(TO_FIRST_COLUMN, "\n")).replaceAll("\r", "");
   }
 
   /** Types a command, without waiting for it to end. */

@@ -19,10 +19,10 @@ async function commandOf(task: string): Promise<string> {
 const HIDE_KUBECTL = 'mkdir ~/bin; for each in ${PATH//:/ }; do ln -s "$each"/* ~/bin 2> /dev/null; done; ' +
   "rm -f ~/bin/kubectl*; PATH=~/bin; ! type kubectl";
 
-/** Skips the five processes that `npx --yes deno@VERSION task -q` starts before each command. */
-const SKIP_NPX = `npx() { shift 4; '${
+/** Skips the processes that `npx --yes deno@VERSION task -q` starts before each command. */
+const SKIP_NPX = `npx() { shift 5; '${
   [Deno.execPath(), ...denoFlags(PERMISSIONS)].join("' '")
-}' main.ts "$@"; }`;
+}' tools/demo.ts "$@"; }`;
 
 /** Types one line, answers its question with yes, and returns the output. */
 async function succeeds(terminal: Terminal, line: string): Promise<string> {

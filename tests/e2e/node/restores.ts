@@ -23,7 +23,7 @@ const SPEC = {
 
 /** Stands in for kubectl, and kills the plugin after its first change whose command line matches `KILL_AFTER`. */
 const killer = (kubectl: string) =>
-  `#!/bin/bash\n${kubectl} "$@" || exit\n[[ ! "$*" =~ \${KILL_AFTER:-^$} ]] || kill -KILL $PPID\n`;
+  `#!/bin/bash\n[[ "$*" =~ \${KILL_AFTER:-^$} ]] || exec ${kubectl} "$@"\n${kubectl} "$@" && kill -KILL $PPID\n`;
 
 /** Runs the steps. Call `installTwoServers` first. Run this last, because it edits the class `postgres`. */
 export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Promise<void> {

@@ -178,7 +178,7 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
 
   await step("a request that the operator has not seen is withdrawn without it", async () => {
     await rig.restart(async () => {
-      assertMatch(await interrupt(app, MOVE, (text) => text.includes("Waiting")), /Nothing was changed/);
+      assertMatch(await interrupt(app, MOVE, (text) => text.includes("Checking")), /Nothing was changed/);
       assertMatch(await succeeds(app.shell(CANCEL)), /withdrawn/);
       assertEquals((await app.ns.get("db"))!.metadata.annotations?.[ANNOTATION.transfer], undefined);
     });

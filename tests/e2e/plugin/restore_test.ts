@@ -222,13 +222,12 @@ async function cancel(app: App): Promise<void> {
   const secret = await app.copyAndChange();
   await sql(server, "CREATE ROLE hold");
   const before = await leftovers(server);
-  const output = `${ns.kube.dir}/${ns.name}.out`;
-  const restoring = app.shell(`${RESTORE} > ${output}`);
+  const restoring = app.shell(RESTORE);
   const held =
     "SELECT FROM pg_stat_activity WHERE application_name = 'pg_restore' AND wait_event = 'PgSleep'";
   await until("the Job is held up", async () => (await sql(server, held)).length > 0);
 
-  await succeeds(app.shell(/kubectl edb cancel .*/.exec(await Deno.readTextFile(output))![0]));
+  await succeeds(app.shell("kubectl edb cancel db"));
   assertEquals((await restoring).code, 1);
   assertEquals((await ns.ready("db")).status!.transfer!.phase, "Canceled");
   assertEquals([await app.word(secret), await leftovers(server)], ["later", before]);
@@ -284,8 +283,7 @@ Deno.test("kubectl edb restore", async (t) => {
   }
   await Promise.all(Object.entries(STORIES).map(([name, story], index) => tell(index, name, story)));
   await concurrently(t, {
-    "the printed command cancels a restore, and leaves nothing on the server": () =>
-      appOn(older).then(cancel),
+    "a canceled restore fails its command, and leaves nothing on the server": () => appOn(older).then(cancel),
     "without its server, a restore is refused at once, with steps that work": async () =>
       await loseServer(await appOn(doomed), newer),
   });
