@@ -76,7 +76,7 @@ export function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
     watchDatabases: (_, listener) => watch(world.store, listener),
     watchClasses: (listener) => watch(classes!, listener),
     databaseClass: (name) => Promise.resolve(classes?.get(name) ?? fail(`There is no class ${name}`)),
-    classes: () => fail("The test world has no servers to manage"),
+    classes: () => Promise.resolve(classes!.all()),
     patchClass: (name, operations) => classes!.patch(name, operations as JsonPatchOperation[]),
     namespace: () => fail("The test world has no servers to manage"),
     storedSecret: () => fail("The test world has no servers to manage"),

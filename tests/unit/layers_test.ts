@@ -48,6 +48,16 @@ Deno.test("the kubectl plugin imports only the API types, the Kubernetes client 
   assertEquals(targets.filter((target) => !/^(plugin|api|kube|util)\//.test(target)), []);
 });
 
+Deno.test("the demo's subcommands load neither the operator nor a package from JSR", () => {
+  const reached = new Set(["cli/demo_tools.ts"]);
+  for (const file of reached) imports.get(file)?.forEach((target) => reached.add(target));
+  const usesJsr = (file: string) => Deno.readTextFileSync(join(root, file)).includes('from "@std/');
+  assertEquals(
+    [...reached].filter((file) => /^(controller|actor|statechart)\//.test(file) || usesJsr(file)),
+    [],
+  );
+});
+
 Deno.test("src/ has no import cycles", () => {
   const cycles: string[] = [];
   const visited = new Set<string>();

@@ -1,5 +1,5 @@
 /** The commands of the README and the tutorial, as a new user runs them. `.ci/run` runs the test command to its end. */
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { HistoryAnswer } from "../../../src/actor/history/types.ts";
 import { linePattern } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
@@ -55,7 +55,7 @@ async function follow(terminal: Terminal, markdown: string): Promise<void> {
 /** Also follows the README's restore, and makes a copy. */
 async function followTutorial(first: Terminal): Promise<void> {
   await using terminal = await first.openSecond();
-  await succeeds(terminal, `${SKIP_NPX}; ${HIDE_KUBECTL}`);
+  await succeeds(terminal, `stty cols 80; ${SKIP_NPX}; ${HIDE_KUBECTL}`);
   const [_introduction, ...sections] = (await read("docs/tutorials/first-database.md")).split("\n## ");
   await follow(terminal, sections.join("\n"));
 
@@ -63,10 +63,12 @@ async function followTutorial(first: Terminal): Promise<void> {
   await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);
   await follow(terminal, (await readSection("README.md", "Try it")).split("Now **drop the table")[1]!);
   await succeeds(terminal, "demo edb copy my-database twin");
-  assertMatch(
-    await succeeds(terminal, "unset -f npx; demo edb connect twin -- -c 'TABLE notes'"),
-    /still here/,
-  );
+  const backup = await succeeds(terminal, "demo edb backup my-database");
+  assertMatch(backup, /^Starting +0:0\d$[^]*^✓ Backed up/m);
+  assertNotMatch(backup, /Starting\.\.\./);
+  const connected = await succeeds(terminal, "unset -f npx; demo edb connect twin -- -c 'TABLE notes'");
+  assertMatch(connected, /still here/);
+  assertNotMatch(connected, /JSR/);
 }
 
 async function runDemo(terminal: Terminal, meanwhile?: typeof followTutorial): Promise<void> {

@@ -1,15 +1,18 @@
 /** Interrupts and cancels transfers with the installed plugin, an operator process and real servers. */
 import { dirname } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { LOGGING_IN } from "../../../src/kube/job_messages.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { readSection } from "../../docs/support.ts";
+import { readText } from "../../unit/cli/support.ts";
 import { App, isSleeping, MOVE, type Rig, startRig } from "../move/rig.ts";
 import { leftovers, sql, STORE } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { until } from "../support/namespace.ts";
 import type { PostgresServer } from "../support/postgres.ts";
+import { run } from "../support/process.ts";
 import { assertRefused } from "../support/refusals.ts";
 import { inOrder } from "../support/steps.ts";
 
@@ -21,8 +24,8 @@ function envOf({ kube }: Rig): Record<string, string> {
 }
 
 /**
- * Runs a command until `isDue` passes for its output. Then signals its process group, as Ctrl-C does, and returns
- * the last line of its standard error.
+ * Runs a command until `isDue` passes for its output. Then interrupts only the plugin, which must end its watch, and
+ * returns the last line of its standard error.
  */
 async function interrupt(
   { rig, ns }: App,
@@ -42,11 +45,39 @@ async function interrupt(
     for await (const text of child[name].pipeThrough(new TextDecoderStream())) output[name] += text;
   });
   await until("the moment for Ctrl-C", () => isDue(output.stdout + output.stderr));
-  Deno.kill(-child.pid, "SIGINT");
+  child.kill("SIGINT");
   await Promise.all(reading);
   await child.stdin.close();
   assertEquals((await child.status).code, 130, output.stderr);
+  await noWatchIn(ns.name);
   return output.stderr.trim().split("\n").at(-1)!;
+}
+
+function noWatchIn(namespace: string): Promise<unknown> {
+  return until(
+    "the watch has ended",
+    async () => (await run("pgrep", ["-f", `=${namespace} .*--watch`])).code === 1,
+  );
+}
+
+/** Runs a command in a terminal of 80 columns, and presses Ctrl-C once it has drawn `row`. Returns the raw output. */
+async function interruptInTerminal({ rig, ns }: App, line: string, row: RegExp): Promise<string> {
+  await using child = new Deno.Command("script", {
+    args: ["-qec", `stty cols 80 rows 24; exec ${line} -n ${ns.name}`, "/dev/null"],
+    env: { ...envOf(rig), NO_COLOR: "1" },
+    stdin: "piped",
+    stdout: "piped",
+  }).spawn();
+  let output = "";
+  const reading = readText(child.stdout, (text) => output += text);
+  await until(`${row}`, () => row.test(stripVTControlCharacters(output)));
+  const keyboard = child.stdin.getWriter();
+  await keyboard.write(Uint8Array.of(3));
+  await reading;
+  await keyboard.close();
+  assertEquals((await child.status).code, 130, output);
+  await noWatchIn(ns.name);
+  return output;
 }
 
 /** Holds up the Jobs that fill a database on this server, until the result is disposed. */
@@ -136,6 +167,24 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
     await rig.configure();
   });
 
+  await step("in a terminal, a drain has a row and a total, and NO_COLOR applies", async () => {
+    await rig.configure(from);
+    {
+      await using _held = await hold(to);
+      const drain = `kubectl edb drain shared 127.0.0.1:${from.port} --version=18 --yes`;
+      const output = await interruptInTerminal(
+        app,
+        drain,
+        /\/db +Loading .* \d+:\d\d\s+Total .* 0 of 1 +\d+:\d\d/,
+      );
+      assertStringIncludes(output, "Warning: ");
+      assertNotMatch(output, /\[\d+m/);
+      await succeeds(rig.shell(advised(output)));
+    }
+    await assertCanceled("Move");
+    await rig.configure();
+  });
+
   await step("a copy is canceled by deleting its resource", async () => {
     const before = await leftovers(from);
     {
@@ -148,12 +197,19 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
     assertEquals([await app.ns.get("saved"), await leftovers(from)], [undefined, before]);
   });
 
-  await step("the guide's command cancels a restore", async () => {
+  await step("a restore has one live line, and the guide's command cancels it", async () => {
     await succeeds(app.shell("kubectl edb copy db saved"));
     await app.write();
     {
       await using _held = await hold(from);
-      assertMatch(await interrupt(app, RESTORE, () => isSleeping(from)), /goes on.*kubectl edb cancel db/);
+      // Two drawings with no line break between them.
+      const output = await interruptInTerminal(
+        app,
+        RESTORE,
+        /(Loading +[█░]{10} +\S+ of about \S+ +\d+:\d\d){2}/,
+      );
+      const afterErasing = output.split("\x1b[0J").at(-1)!;
+      assertMatch(afterErasing, /^\s*The operator goes on.*kubectl edb cancel db/);
       await follow(app, "docs/tasks/developer/copy-and-restore.md", "Cancel a restore");
     }
     await assertCanceled("Restore");

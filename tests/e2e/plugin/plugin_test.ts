@@ -4,6 +4,8 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { ANNOTATION, API_VERSION, CLASS_KIND } from "../../../src/api/constants.ts";
 import { secretTexts } from "../../../src/kube/secrets_port.ts";
+import { Kubectl } from "../../../src/plugin/cluster/kubectl.ts";
+import { systemClock } from "../../../src/util/clock.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { startOperator } from "../../support/operator_process.ts";
 import { newServer, OPERATOR, serveTls } from "../postgres/support.ts";
@@ -138,6 +140,33 @@ Deno.test("kubectl edb", async (t) => {
     fails(await edb(`connect orders --context=viewer -n=${namespace}`), /Forbidden/);
     fails(await edb(`rotate orders --context=viewer --namespace=${namespace}`), /Forbidden/);
     fails(await edb("status orders --context=viewer"), /Forbidden.*"default"/);
+  });
+
+  await t.step("kubectl completes names for a viewer", async () => {
+    const words = ["status", "--context=viewer", "-n", namespace, "ord"];
+    assertEquals(await succeeds(run("kubectl", ["__complete", "edb", ...words], { env })), "orders\n:4\n");
+  });
+
+  await t.step("an annotation is replaced only if it is as the plugin last saw it", async () => {
+    const kubectl = new Kubectl(
+      [`--namespace=${namespace}`],
+      60_000,
+      systemClock,
+      async (args, { onOutput }) => {
+        const { code, stdout } = await kube.kubectl(...args);
+        onOutput(stdout);
+        return code;
+      },
+    );
+    const key = "example.com/request";
+    const seen = await kubectl.patch(await kubectl.database("typo"), {
+      metadata: { annotations: { [key]: "first" } },
+    });
+    await kubectl.replaceAnnotation(seen, key, "theirs");
+    for (const value of ["ours", null]) {
+      assertEquals(await kubectl.replaceAnnotation(seen, key, value), undefined);
+    }
+    assertEquals((await kubectl.database("typo")).metadata.annotations![key], "theirs");
   });
 
   await t.step("mistakes exit with 1", async () => {

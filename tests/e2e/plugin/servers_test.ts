@@ -1,6 +1,6 @@
 /** Runs `kubectl edb server` with the real kubectl, an operator and two PostgreSQL servers. @module */
 import { dirname } from "node:path";
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import { postgresImportSql } from "../../../src/plugin/admin/import_sql.ts";
 import { identifier } from "../../../src/providers/postgres/statements.ts";
 import { shellEnv } from "../../docs/run.ts";
@@ -90,6 +90,11 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
     await refused("server add production --replace", "password", url.replace(PASSWORD, `${PASSWORD}x`));
     await edb(0, "server add production --replace", url);
     assertStringIncludes(await edb(0, "server list production"), "Cordoned");
+    const json = await run(`${bin}/kubectl-edb`, ["server", "list", "production", "-o", "json"], { env });
+    assertObjectMatch(JSON.parse(json.stdout), {
+      servers: [{ address: one, cordoned: false }, { address: two, cordoned: true }],
+    });
+    assert(!json.stdout.includes(PASSWORD));
     await edb(0, `server uncordon production ${two}`);
     assertEquals(await secret(), both);
   });
@@ -119,6 +124,13 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
     await edb(0, "server add production", first.urlOf(OPERATOR));
   });
 
+  await step("the command that import prints withdraws a mistyped grant, and no other", async () => {
+    const [withdraw] = /kubectl patch .*/.exec(await edb(0, "import production biling"))!;
+    await edb(0, "import production billing");
+    for (const code of [0, 1]) assertEquals((await run("sh", ["-c", withdraw], { env })).code, code);
+    const classes = JSON.stringify(await cluster.request("GET", CLASSES));
+    assertEquals([classes.includes("biling"), classes.includes("billing")], [false, true]);
+  });
   await step("what another tool manages is not changed", async () => {
     const metadata = { labels: { "kustomize.toolkit.fluxcd.io/name": "platform" } };
     for (const path of [`${SECRETS}/account`, `${CLASSES}/production`]) {

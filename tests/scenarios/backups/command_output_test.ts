@@ -1,0 +1,92 @@
+/** What the plugin prints and completes outside a terminal. @module */
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { complete } from "../../../src/plugin/cli/completion.ts";
+import { backup } from "../../../src/plugin/commands/backup.ts";
+import { recover } from "../../../src/plugin/commands/recover.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
+import type { Invocation } from "../../../src/plugin/invocation.ts";
+import { DetailedError } from "../../../src/plugin/terminal/detailed_error.ts";
+import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { accessTo, runPlugin } from "../../support/plugin.ts";
+import { lossTest } from "../recovery/loss_rig.ts";
+import { backupTest } from "./backup_rig.ts";
+
+backupTest(
+  "restore names the backup that it took, and lists the points if it cannot take one",
+  {},
+  async (rig) => {
+    const id = await rig.backedUp();
+    await rig.skip(9 * HOUR);
+    const output = await runPlugin(rig.world, restore, "orders --from backup/latest --yes");
+    assertMatch(output, new RegExp(`^✓.*backup/${id} \\(9h old`, "m"));
+    for (const from of ["", " --from yesterday", " --from backup/monday", " --from="]) {
+      const { details } = await assertRejects(
+        () => runPlugin(rig.world, restore, `orders --yes${from}`),
+        DetailedError,
+      );
+      assertMatch(details.join("\n"), new RegExp(`AGE.*SIZE[^]*^backup/${id} .* 9h `, "m"));
+    }
+    assertEquals(rig.status().transferHistory!.length, 1);
+  },
+);
+
+backupTest(
+  "a backup prints one line for each phase, and its JSON names a point to restore",
+  {},
+  async (rig) => {
+    await rig.backedUp();
+    rig.jobs.fate = () => ["succeeds", MINUTE / 2];
+    const [phases, json] = (await runPlugin(rig.world, backup, "orders -o json")).split(/\n(?=\{)/);
+    assertEquals(phases!.split("\n"), ["Starting...", "Backing up...", "Finishing..."]);
+    const { restorePoint, bytes } = JSON.parse(json!);
+    assertEquals(typeof bytes, "number");
+    await runPlugin(rig.world, restore, `orders --from=${restorePoint} --yes`);
+    assertEquals(rig.status().transferHistory![0]!.source.backup, rig.listed()[1]);
+  },
+);
+
+backupTest("a warning comes before the work, and again after the result", {}, async (rig) => {
+  await rig.backedUp();
+  await rig.backedUp("other");
+  const output = await runPlugin(rig.world, restore, "orders --from=other --yes");
+  assertMatch(output, /^(Warning: other is not a copy.*)\n[^]*✓[^]*\n\1$/);
+});
+
+lossTest(
+  "an interrupted recover names each cancel command with only the resource's namespace",
+  async (rig) => {
+    await rig.lose();
+    rig.jobs.fate = () => ["succeeds", 2 * MINUTE];
+    const interrupted = {
+      recover(invocation: Invocation) {
+        invocation.clock.setTimeout(() => invocation.screen.printPartingNotes(), MINUTE);
+        return recover(invocation);
+      },
+    };
+    const output = await runPlugin(rig.world, interrupted.recover, "gold --yes -n shop", [], rig.classes);
+    assertEquals(output.match(/kubectl edb cancel.*/g), ["kubectl edb cancel orders --namespace=default"]);
+  },
+);
+
+backupTest("the shell completes verbs, flags, resources and restore points", {}, async (rig) => {
+  const points = ["backup/latest", `backup/${await rig.backedUp()}`];
+  const expected = {
+    "res": ["restore"],
+    "server un": ["uncordon"],
+    "restore orders --un": ["--undo"],
+    "backup orders --un": [],
+    "backup orders -o ": ["json"],
+    "restore --timeout 1h ": ["orders"],
+    "restore orders ": [],
+    "restore orders --from ": points,
+    "restore --yes edb/orders --from=b": points,
+    "recover g": ["gold"],
+  };
+  for (const [line, candidates] of Object.entries(expected)) {
+    const answer = await complete(`-n shop ${line}`.split(" "), (flags) => {
+      assertEquals(flags, ["--namespace=shop"]);
+      return accessTo(rig.world, rig.classes);
+    });
+    assertEquals(answer, [...candidates, ":4"], line);
+  }
+});
