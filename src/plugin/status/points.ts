@@ -28,6 +28,16 @@ export function pointTable(points: readonly RestorePoint[], now: number, verbose
   );
 }
 
+/** Returns a narrower table, for a user who has to choose a point. */
+export function choiceTable(points: readonly RestorePoint[], now: number): string[] {
+  return table(
+    ["RESTORE POINT", "KIND", "AGE", "SIZE", "VERIFIED"],
+    points.map((
+      point,
+    ) => [point.name, kindCell(point), ageOf(point.dataTime, now), ...backupCells(point, false)]),
+  );
+}
+
 function kindCell({ kind, unready, backup, isOfEarlierDatabase }: RestorePoint): string {
   const remark = [unready, isOfEarlierDatabase && "earlier database", backup?.requested && "requested"].find(
     Boolean,

@@ -29,7 +29,7 @@ export interface Reporter {
 export class Screen {
   readonly #rows = new Map<string, Row & { stepSince: number }>();
   readonly #told = new Set<string>();
-  readonly #partingNotes = new Map<string, string | undefined>();
+  readonly #partingNotes = new Map<string, string>();
   readonly #warnings = new Set<string>();
   #warningsBeforeProgress = 0;
 
@@ -51,7 +51,8 @@ export class Screen {
       print: (line) => this.write("stdout", line),
       warn: (text) => this.#warn(`Warning: ${labeled(label, text)}`),
       progress: (step) => step === undefined ? this.#removeRow(label) : this.#showStep(label, step),
-      ifStopped: (note) => this.#partingNotes.set(label, note),
+      ifStopped: (note) =>
+        note === undefined ? this.#partingNotes.delete(label) : this.#partingNotes.set(label, note),
     };
   }
 
@@ -79,7 +80,7 @@ export class Screen {
   printPartingNotes(): void {
     this.#rows.clear();
     this.#draw();
-    const notes = [...this.#partingNotes.values()].filter((note) => note !== undefined);
+    const notes = [...this.#partingNotes.values()];
     if (notes.length > 0) ["", ...notes].forEach((line) => this.streams.stderr(line));
   }
 

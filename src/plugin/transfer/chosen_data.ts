@@ -11,7 +11,7 @@ import type { Invocation } from "../invocation.ts";
 import { chooseBackup } from "./chosen_backup.ts";
 import { requirePostgres, unreadiness } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import { pointTable } from "../status/points.ts";
+import { choiceTable } from "../status/points.ts";
 import { DetailedError } from "../terminal/detailed_error.ts";
 
 /** The data that is to become the live data. */
@@ -48,7 +48,7 @@ function noSuchPoint({ name, from, undo, clock }: Invocation, points: readonly R
     ? "A restore needs a restore point."
     : `${name} has no restore point "${from}".`;
   if (points.length === 0) return new Error(`${problem} The status of ${name} lists none.`);
-  return new DetailedError(`${problem} Choose one with --from:`, pointTable(points, clock.now()));
+  return new DetailedError(`${problem} Choose one with --from:`, choiceTable(points, clock.now()));
 }
 
 function describeKept({ kind, dataTime }: RestorePoint): string {

@@ -32,7 +32,10 @@ export async function findApplications(
   const { namespace } = database.metadata;
   const listing = invocation.workloads.get(namespace) ?? kubectl.visibleWorkloads();
   invocation.workloads.set(namespace, listing);
-  const { workloads: all, hidden } = await listing;
+  const { workloads: all, hidden } = await listing.catch((error) => {
+    invocation.workloads.delete(namespace); // The namespace's next database tries again.
+    throw error;
+  });
   if (restart && hidden.length > 0) {
     throw cannotRestart(invocation, `You may not list ${hidden.join(", ")} in its namespace.`);
   }
