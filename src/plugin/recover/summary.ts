@@ -71,7 +71,7 @@ function remainingResources({ resources, undecided }: Survey, failures: Attempts
     const failure = failures.get(nameOf(each));
     if (failure === undefined && isBack(each) && !undecided.includes(each)) return [];
     const cause = failure ?? problemOf(each) ?? UNDECIDED;
-    const advice = isLost(each) ? otherWays(each, failure) : [];
+    const advice = isLost(each) ? otherWays(each, resources, failure) : [];
     return [`  ${nameOf(each)}: ${cause}`, ...advice.map((line) => `    ${line}`)];
   });
   return lines.length === 0 ? [] : ["These resources remain:", ...lines];
@@ -85,14 +85,20 @@ function isBack(resource: ExternalDatabase): boolean {
     currentCondition(resource, "Synced")?.reason !== "DatabaseExists";
 }
 
-function otherWays(resource: ExternalDatabase, failure: string | undefined): string[] {
+function otherWays(
+  resource: ExternalDatabase,
+  all: Survey["resources"],
+  failure: string | undefined,
+): string[] {
   const { transfer } = resource.status ?? {};
   const lines = [];
   if (failure !== undefined && transfer?.phase === "Failed" && transfer.source.backup !== undefined) {
     lines.push(`The backup was not loaded. ${UNLOADABLE_ADVICE}`);
   }
   // Replaced data was on the lost server.
-  const points = restorePointsOf(resource, []).filter(({ intent }) => intent.kind === "Restore");
+  const points = restorePointsOf(resource, all).filter(({ intent, unready }) =>
+    intent.kind === "Restore" && !unready
+  );
   const names = points.slice(0, POINTS_SHOWN).map(({ name, backup }) => {
     if (backup?.trialFailedAt !== undefined) return `${name} (trial failed)`;
     return backup?.empty ? `${name} (empty)` : name;

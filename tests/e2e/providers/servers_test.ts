@@ -328,6 +328,10 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
       await Promise.all([classIs("False", cure), notReady("new", cure)]);
     }
     await notReady("on-a", "carried over");
+    await cluster.until(
+      "it has drifted",
+      async () => (await cluster.get("on-a"))!.status!.state === "Drifted",
+    );
     assertEquals(await a.databases(), before);
     await list(`${a.url}&identity=${identity}`);
     await rotates("on-a");

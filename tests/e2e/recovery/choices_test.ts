@@ -1,13 +1,15 @@
 /** What a recovery leaves to a person. Each step starts where the last one ended. */
 import { dirname } from "node:path";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
 import { identifier } from "../../../src/providers/postgres/statements.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { Reader } from "../docs/reader.ts";
-import { READER } from "../move/rig.ts";
+import { isSleeping, READER } from "../move/rig.ts";
 import { leftovers, newServer, sql } from "../postgres/support.ts";
-import { INSTALLATIONS } from "../support/local_jobs.ts";
+import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
+import { until } from "../support/namespace.ts";
 import { runOrThrow } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { startSite } from "./rig.ts";
@@ -47,12 +49,20 @@ Deno.test("on a bad day", async (t) => {
   await step("a database returns to a server that went back to before its creation", async () => {
     await whileHalted("cp -a data snapshot");
     const id = await ns.provision("orders", SHOP);
-    await site.query("orders", "CREATE TABLE orders AS SELECT 1 AS n");
+    await site.query("orders", `CREATE TABLE orders AS SELECT 1 AS n; ${GATE}`);
     await site.list([old, next]);
     await ns.reaches("orders", "BackedUp", "True");
     const secret = await site.secret("orders/reader");
     await whileHalted("rm -r data && mv snapshot data");
-    await site.edb("recover shared --yes");
+    await sql(old, "CREATE ROLE hold");
+    // The poll lists the unopened database under the lost one's ID, and must leave it alone.
+    const pollDuringLoad = async () => {
+      await until("the load waits", () => isSleeping(old));
+      await ns.kubectl(`annotate edbclass shared --overwrite ${ANNOTATION.reconcile}=now`);
+      await ns.kubectl("wait edbclass/shared --for=jsonpath={.status.lastHandledReconcile}=now --timeout=2m");
+      await sql(old, "DROP ROLE hold");
+    };
+    await Promise.all([site.edb("recover shared --yes"), pollDuringLoad()]);
     assertEquals(await site.query(secret, "TABLE orders"), [{ n: 1 }]);
     assertEquals((await ns.ready("orders")).status!.providerId, id);
   });
@@ -88,7 +98,7 @@ Deno.test("on a bad day", async (t) => {
     assert(statements, refusal);
     await sql(next, statements);
     const restore = "restore orders --from=backup/latest";
-    assertStringIncludes(await site.refused(`${restore} --version=18 --yes`), 'CREATE ROLE "unwanted"');
+    assertStringIncludes(await site.refused(`${restore} --version=18 --yes`), "--without-role=unwanted");
     await site.edb(`${restore} ${flags}`);
     const named = await sql(next, "SELECT DISTINCT pg_get_userbyid(refobjid) AS role FROM pg_shdepend");
     const lost = [...Object.keys(GRANTS), "db_other"].filter((name) =>

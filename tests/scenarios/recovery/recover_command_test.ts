@@ -145,10 +145,12 @@ lossTest(
     await world.run(2 * SWEEP);
     rig.jobs.fate = () => ["fails", 3 * SWEEP];
     await rig.begin();
+    rig.edit({ onMissing: "Recreate" }); // It must not apply meanwhile.
     await world.run(SWEEP);
     rig.process.restart();
     await world.run(SWEEP);
     assertEquals([rig.status().state, rig.status().transfer?.phase], ["Drifted", "Filling"]);
+    rig.edit({ onMissing: "Report" });
     rig.jobs.fate = () => ["fails", 0];
     await world.waitFor(() => rig.status().transfer?.phase === "Failed", HOUR, 1_000);
     await world.run(MINUTE);

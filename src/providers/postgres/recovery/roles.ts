@@ -12,7 +12,9 @@ import { cannotRestore } from "../transfer/checks.ts";
 import type { Step } from "../transfer/step.ts";
 
 /** How many characters of statements fit into a refusal, which `MAX_ADVICE` limits. One statement always does. */
-const MAX_SQL = 560;
+const MAX_SQL = 540;
+
+const POLICY_RULE = "A role in a policy must exist.";
 
 const EXISTING = `SELECT rolname::text AS name, ${IS_TENANTS_OWN("r.oid")} AS "isTenants"
   FROM pg_roles r WHERE rolname = ANY($1)`;
@@ -27,9 +29,14 @@ export async function requireRoles(
   const isInPolicy = (name: string) => source.sharing.policies.some(({ role }) => role === name);
   const needed = administratorsRoles(source).filter((name) => isInPolicy(name) || !waived.includes(name));
   const existing = await session.query<{ name: string; isTenants: boolean }>(EXISTING, [needed]);
-  const alternative = (names: readonly string[]) =>
-    "To give up a role's grants, add --without-role=NAME" +
-    (names.some(isInPolicy) ? ", but a role that a policy names must exist." : ".");
+  const alternative = (names: readonly string[]) => {
+    const waivable = names.filter((name) => !isInPolicy(name));
+    if (waivable.length === 0) return POLICY_RULE;
+    // Any other name would need quotes that depend on the shell.
+    const example = waivable.find((name) => /^[\w.@-]+$/.test(name)) ?? "NAME";
+    const advice = `To give up a role's grants, name it as in "--without-role=${example}".`;
+    return waivable.length < names.length ? `${advice} ${POLICY_RULE}` : advice;
+  };
 
   const taken = existing.filter(({ isTenants }) => isTenants).map(({ name }) => name);
   if (taken.length > 0) {
