@@ -52,7 +52,7 @@ export async function archive(
     type: "Normal",
     reason: "SecretWritten",
     action: "Archive",
-    note: `Saved the previous credentials in Secret ${name}`,
+    note: `Saved the previous credentials in Secret ${name}.`,
   });
 }
 

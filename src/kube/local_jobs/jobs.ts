@@ -47,7 +47,7 @@ export class LocalJobs implements Jobs, Disposable {
     const job: LocalJob = {
       folder: this.#newFolder("job"),
       stop: new AbortController(),
-      state: { phase: "Pending", message: "The operator is looking for PostgreSQL's client programs" },
+      state: { phase: "Pending" },
       timer: clock.setTimeout(
         () => this.#finish(name, job, { phase: "Failed", message }),
         deadlineSeconds * 1_000,

@@ -52,9 +52,14 @@ export function whyNoRecoveryPoint(ctx: Context): string | undefined {
   }
 }
 
-/** Returns the advice for missing data: the restore command, if there is a restore point, and then `otherwise`. */
-export function restoreFirst(ctx: Context, otherwise: string): string {
+/** Returns how to get missing data back, if there is a restore point. */
+export function missingDataAdvice(ctx: Context): string | undefined {
   const hasOwnData = awaitsRecovery(ctx) && newestData(ctx)?.kind !== "none";
-  const advice = hasOwnData ? recoveryAdvice(ctx) : restoreAdvice(ctx);
+  return hasOwnData ? recoveryAdvice(ctx) : restoreAdvice(ctx);
+}
+
+/** Returns that advice, if there is any, and then `otherwise`. */
+export function restoreFirst(ctx: Context, otherwise: string): string {
+  const advice = missingDataAdvice(ctx);
   return advice === undefined ? otherwise : `${advice} Otherwise: ${otherwise}`;
 }

@@ -5,7 +5,7 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import { copyRequestOf } from "../../api/copy_request.ts";
-import { restoreFirst } from "../../resource/conditions/recovery_advice.ts";
+import { missingDataAdvice, restoreFirst } from "../../resource/conditions/recovery_advice.ts";
 import { NEVER, NOW } from "../../util/clock.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { quote, quoteAll, truncateText } from "../../util/text.ts";
@@ -363,7 +363,10 @@ function unrepairable(ctx: Context): ConditionValue {
 }
 
 function notFound(ctx: Context): ConditionValue {
-  const advice = restoreFirst(ctx, lossAdvice(ctx));
+  // A coming recreation is announced even if there is a restore point.
+  const advice = policiesOf(ctx.object).missing === "Report"
+    ? missingDataAdvice(ctx) ?? lossAdvice(ctx)
+    : restoreFirst(ctx, lossAdvice(ctx));
   return no("ExternalMissing", `Database ${quotedId(ctx)} was not found at the provider. ${advice}`);
 }
 
