@@ -260,6 +260,11 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["hasTakenPlaceOf", "hasSkipped"],
     test: ["tests/scenarios/copies/restore_points_test.ts", "skipping another tenant"],
   },
+  "a skipped database never frees its chosen name": {
+    file: "src/account/purge_dependents.ts",
+    edit: ["!isNamed(object, purge.database)", "true"],
+    test: ["tests/scenarios/recovery/recovery_test.ts", "databaseName skips it"],
+  },
   "a renamed resource starts empty": {
     file: "src/resource/model/choice.ts",
     edit: ["mayBeRename(object, candidate)", "false"],

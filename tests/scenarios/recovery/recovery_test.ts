@@ -10,7 +10,7 @@ import { keptRows } from "../../../src/dashboard/server/operator/rows.ts";
 import { KubeError } from "../../../src/kube/port.ts";
 import { GOLD, withAccounts } from "../../support/accounts.ts";
 import { applyFromBackup, fleet, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { followSkipAdvice, provisionSkipping, removeSkip } from "../../support/skips.ts";
+import { followSkipAdvice, provisionSkipping, removeSkip, skipping } from "../../support/skips.ts";
 import {
   type Change,
   DEPARTURES,
@@ -349,6 +349,10 @@ const LAST_MOMENT: Record<string, [Change, "kept" | "purged"]> = {
   }, "kept"],
   "the resources cannot be listed": [(s) => s.world.refuse("list", NO_RESPONSE), "kept"],
   "a resource waits for its databaseName": [(s) => claim(s, "default/new", NAMED_SHOP), "kept"],
+  "a resource that waits for its databaseName skips it": [(s) => {
+    claim(s, "default/orders", NAMED_SHOP);
+    s.world.cluster.annotate("default", "orders", skipping(s.id).annotations);
+  }, "purged"],
   "a resource asks to adopt it": [(s) => claim(s, "default/new", { providerId: s.id }), "kept"],
   "another namespace records it": [(s) => claim(s, "other/new", {}, { providerId: s.id }), "kept"],
   "another namespace is switching to it": [

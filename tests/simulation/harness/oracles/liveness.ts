@@ -151,8 +151,10 @@ function mustBeCleanedUp(
   world: PlannedWorld,
   safety: SafetyOracle,
   uid: string,
-  { state }: CloudRecord,
+  { id, state }: CloudRecord,
 ): boolean {
+  // An undeleted database has data, and must stay.
+  if (!world.cloud.ledger.createEffects(uid).some((each) => each.id === id)) return false;
   const vanished = safety.ledger.vanished.get(uid);
   if (vanished === undefined || vanished.writer !== world.working?.name || state === "Deleting") return false;
   // A status patch that returned an error may still have stored the ID, so the operator may keep the
