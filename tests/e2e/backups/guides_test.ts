@@ -67,6 +67,10 @@ Deno.test("the guides to backups work", async (t) => {
       return holds(status) === true && status.scheduledTransfer === undefined;
     });
   const isVerified = ({ backups }: ExternalDatabaseStatus) => backups?.some(({ verifiedAt }) => verifiedAt);
+  const keysOf = async (name: string) =>
+    (await bucket.list()).filter((key) => key.includes(`/default/${name}/`));
+  const manifestOf = async (name: string) =>
+    (await keysOf(name)).find((key) => key.endsWith("/manifest.age"))!;
   const removalAdvice = async () => {
     const { status }: ExternalDatabaseClass = JSON.parse(await ns.kubectl("get edbclass postgres -o json"));
     return status?.conditions?.find(({ type }) => type === "BackupsReady")?.message.match(/"(aws .*)"/)?.[1];
@@ -92,9 +96,7 @@ Deno.test("the guides to backups work", async (t) => {
 
   await step("restore with only aws, age and pg_restore", async () => {
     await reader.follow(SET_UP, "Find a backup in the bucket");
-    const FOLDER = `backups/${
-      dirname((await bucket.list("default/orders/")).find((key) => key.endsWith("/manifest.age"))!)
-    }`;
+    const FOLDER = `backups/${dirname(await manifestOf("orders"))}`;
     await reader.follow(SET_UP, "Restore without the operator", {
       FOLDER,
       URI: await reader.secret("spare-connection"),
@@ -119,9 +121,15 @@ Deno.test("the guides to backups work", async (t) => {
   await step("turn backups off, and erase them", async () => {
     await developer.follow(USE, "Turn backups off");
     await settles("orders", ({ backups }) => backups?.every(({ purgeAt }) => purgeAt));
-    await reader.follow(SET_UP, "Erase backups");
+    const own = await manifestOf("orders");
+    const [cluster = "", , , DATABASE_KEY = ""] = own.split("/");
+    const ofStaging = own.replace(cluster, "staging").replace(DATABASE_KEY, "0".repeat(20));
+    for (const key of [own.replace(cluster, "rehearsal"), ofStaging]) {
+      await bucket.put(key, new Uint8Array(1));
+    }
+    await reader.follow(SET_UP, "Erase backups", { DATABASE_KEY });
     await settles("orders", ({ backups }) => backups === undefined);
-    assertEquals(await bucket.list("default/orders"), []);
+    assertEquals(await keysOf("orders"), [ofStaging]);
   });
 
   await step("remove unclaimed backups as the class advises", async () => {
@@ -132,9 +140,9 @@ Deno.test("the guides to backups work", async (t) => {
     await sql(server, `DROP DATABASE ${database} WITH (FORCE)`);
     await until("the advice", async () => await removalAdvice() !== undefined);
     await reader.follow(SET_UP, "Remove unclaimed backups");
-    assert((await bucket.list()).length > 0);
+    assert((await keysOf("spare")).length > 0);
     await reader.run((await removalAdvice())!);
-    assertEquals(await bucket.list("default/"), []);
+    assertEquals(await keysOf("spare"), []);
     await until("the advice ends", async () => await removalAdvice() === undefined);
   });
 });

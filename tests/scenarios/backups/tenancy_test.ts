@@ -8,7 +8,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
 import { provisionSkipping } from "../../support/skips.ts";
-import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
+import { type BackupRig, backupTest, DAY, LIST } from "./backup_rig.ts";
 
 /** Asserts that a resource and its namespace can neither see, restore nor copy a backup of `default/orders`. */
 async function assertHidden(
@@ -70,7 +70,7 @@ backupTest("another cluster's backups in the same bucket are neither read nor ex
   const value = structuredClone(bucket.objects.get(key)!.value) as Manifest;
   value.database.tags[TAG.cluster] = "another";
   bucket.tamper(key, { value });
-  await world.run(SWEEP);
+  await world.run(LIST);
   await rig.backedUp();
   await assertHidden(rig, backup);
   await rig.skip(15 * DAY);

@@ -57,6 +57,7 @@ export class FakeKube {
   /** Returns the delay of the next watch event, in milliseconds. */
   protected watchLag: (() => number) | undefined;
   readonly #watches = new Set<OpenWatch>();
+  firstClusterId = CLUSTER_ID;
   readonly #namespaceUids = new Map<string, string>();
 
   constructor(readonly store: KubeStore, readonly clock: Clock) {
@@ -81,7 +82,7 @@ export class FakeKube {
   }
 
   get clusterId(): string {
-    return CLUSTER_ID + "-new".repeat(this.previousClusters.length);
+    return this.firstClusterId + "-new".repeat(this.previousClusters.length);
   }
 
   /** Resets the connection of every open watch. */

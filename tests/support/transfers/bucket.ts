@@ -37,7 +37,6 @@ export type Stream = StreamTask & { readonly identities: readonly string[] };
 const digestOf = ({ bytes, version }: StoredObject) => ({ bytes, head: version.padStart(64, "0") });
 
 export class FakeBucket {
-  readonly objects = new Map<string, StoredObject>();
   /** The folders with an unfinished upload. */
   readonly uploads = new Set<string>();
   /** The operator's requests so far, as `verb key`. */
@@ -51,8 +50,15 @@ export class FakeBucket {
   fails: (request: string) => boolean = () => false;
   maxListed = MAX_OBJECTS;
   #versions = 0;
+  #neighbor: string | undefined;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: Clock, readonly objects = new Map<string, StoredObject>()) {}
+
+  /** Returns the same objects for a second cluster, with its own faults, requests and listeners. */
+  sharedWith(cluster: string): FakeBucket {
+    this.#neighbor = cluster;
+    return new FakeBucket(this.clock, this.objects);
+  }
 
   /** Every URL leads to this bucket. Any words are keys in `ageIdentity`. */
   readonly open: OpenBucket = (_url, { ageIdentity }) => {
@@ -78,9 +84,10 @@ export class FakeBucket {
     });
   };
 
-  /** Returns the folders that have this file, oldest first. */
-  having(file: string): string[] {
+  /** Returns the folders that have this file, oldest first. By default, it omits the second cluster's. */
+  having(file: string, { withNeighbor = false } = {}): string[] {
     return [...this.objects.keys()].filter((key) => key.endsWith(`/${file}`))
+      .filter((key) => withNeighbor || key.split("/")[0] !== this.#neighbor)
       .map((key) => key.slice(0, -file.length - 1));
   }
 

@@ -53,6 +53,7 @@ export interface TransferOptions {
   /** The identities of the servers. A move needs two. */
   readonly servers?: readonly string[] | undefined;
   readonly coverage?: Coverage | undefined;
+  readonly bucket?: FakeBucket;
 }
 
 export class SimulatedTransfers implements Backend {
@@ -70,12 +71,12 @@ export class SimulatedTransfers implements Backend {
   faultRate = 0;
   readonly #random: Random;
 
-  constructor(readonly world: Observed, { random, fail, servers = [], coverage }: TransferOptions) {
+  constructor(readonly world: Observed, { random, fail, servers = [], coverage, bucket }: TransferOptions) {
     this.#random = random;
     this.storage = new Storage(world);
     this.servers = new Servers(world, servers);
     this.oracle = new DataOracle(world, this.storage, this.servers, fail, coverage);
-    this.bucket = new FakeBucket(world.clock);
+    this.bucket = bucket ?? new FakeBucket(world.clock);
     this.backupOracle = new BackupOracle(this, fail, coverage);
     this.lossOracle = new LossOracle(this, fail, coverage);
     this.jobs = new SimulatedJobs(this, () => {

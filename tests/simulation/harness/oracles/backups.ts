@@ -8,6 +8,7 @@
  * - `backup-early`: a backup stays for `keep`, unless it is one of more than ten requested ones.
  * - `backup-in-use`: a backup stays while a Job reads it.
  * - `backup-unclaimed`: a backup stays if it has neither a database nor an end marker.
+ * - `own-folder`: a cluster writes and deletes only below its own ID.
  * - `end-marker`: a database that has backups is purged only after its end marker was written.
  *
  * @module
@@ -23,6 +24,7 @@ import { type Data, leftOf } from "../../../support/transfers/storage.ts";
 import type { Coverage } from "../coverage.ts";
 
 const parentOf = (key: string) => key.slice(0, key.lastIndexOf("/"));
+const withoutCluster = (key: string) => key.slice(key.indexOf("/"));
 const CONTENTS = [FILES.description, FILES.dump, FILES.privileges];
 
 /** How long a due backup may take to begin on an idle server, in milliseconds. */
@@ -59,6 +61,10 @@ export class BackupOracle {
     backend.bucket.listeners.push((verb, key, value) =>
       verb === "write" ? this.#writing(key, value) : this.#deleting(key)
     );
+    backend.bucket.listeners.push((verb, key) => {
+      const { clusterId } = backend.world.kube;
+      if (!key.startsWith(`${clusterId}/`)) fail("own-folder", `${clusterId} ${verb}s ${key}`);
+    });
     backend.world.store.listen(({ object: { metadata, spec, status }, before }) => {
       if (spec.backupPolicy === "None") this.#optedOut.add(metadata.uid);
       const { kind, phase } = status?.scheduledTransfer ?? {};
@@ -79,16 +85,16 @@ export class BackupOracle {
 
   /** Returns the folder of a backup of this database that has no end marker, if there is one. */
   unended(id: string): string | undefined {
-    return this.#backupsOf(id).find((folder) => !this.#has(parentOf(folder), END_MARKER));
+    return this.#backupsOf(id).find((folder) => !this.#isEnded(folder));
   }
 
   /** Returns whether a database with this name has backups and no end marker, but no listed server has its data. */
   hasLost({ namespace, name }: { namespace: string; name: string }): boolean {
     const { bucket, storage, servers } = this.backend;
-    return bucket.having(FILES.manifest).some((folder) => {
+    return bucket.having(FILES.manifest, { withNeighbor: true }).some((folder) => {
       const { id, tags } = this.#manifest(folder).database;
       return tags[TAG.namespace] === namespace && tags[TAG.crName] === name &&
-        !this.#has(parentOf(folder), END_MARKER) &&
+        !this.#isEnded(folder) &&
         !this.#sidesOf(id).some((each) => storage.exists(each) && !servers.isGone(each.cloud.id));
     });
   }
@@ -107,7 +113,7 @@ export class BackupOracle {
       );
       if (!backups.some((each) => this.#isScheduled(each))) return `${name} lacks a scheduled backup`;
       if (!this.#hasRows(backups[0]!) && reason("BackedUp") === "BackedUp") return [];
-      const isTried = backups.some((each) => this.#has(each, FILES.trial));
+      const isTried = backups.some((each) => this.#records(each, FILES.trial).length > 0);
       const isSettled = ["BackedUp", "TrialFailed"].includes(reason("BackedUp") ?? "") &&
         !status.internal?.trialFailure;
       return isTried && isSettled ? [] : `${name} lacks a backup or its trial (${reason("BackedUp")})`;
@@ -119,7 +125,10 @@ export class BackupOracle {
     if (key.endsWith(END_MARKER)) this.coverage?.add("transfers", "end marker written");
     if (key.endsWith(FILES.trial)) {
       this.coverage?.add("transfers", "Trial committed");
-      if ((value as Trial).error !== undefined || this.streamed.has(`download ${folder}`)) return;
+      const wasLoaded = [...this.streamed].some((each) =>
+        each.startsWith("download") && each.endsWith(withoutCluster(folder))
+      );
+      if ((value as Trial).error !== undefined || wasLoaded) return;
       this.fail("backup-complete", `${folder} is verified, but no Job has loaded it`);
     }
     if (!key.endsWith(FILES.manifest)) return;
@@ -166,8 +175,7 @@ export class BackupOracle {
   #isLast(folder: string, isOfKind: (folder: string) => boolean): boolean {
     const { id, tags } = this.#manifest(folder).database;
     // A purge cannot reach a lost server: it had only begun there, or it dropped the recovered database.
-    const isPurged = (side: string) =>
-      this.backend.servers.isGone(side) && this.#has(parentOf(folder), END_MARKER);
+    const isPurged = (side: string) => this.backend.servers.isGone(side) && this.#isEnded(folder);
     if (isPurged(id)) return false;
     const live = this.#sidesOf(id).find((each) =>
       this.backend.storage.exists(each) && each.cloud.state !== "Deleting" && !isPurged(each.cloud.id)
@@ -197,7 +205,7 @@ export class BackupOracle {
 
   #isUnclaimed(folder: string): boolean {
     const { id } = this.#manifest(folder).database;
-    return !this.#has(parentOf(folder), END_MARKER) &&
+    return !this.#isEnded(folder) &&
       [id, ...this.#sidesOf(id).map(({ cloud }) => cloud.id)].every((each) =>
         this.backend.oracle.isLost(each)
       );
@@ -216,8 +224,21 @@ export class BackupOracle {
     );
   }
 
+  /** Returns a folder's document, and those that later clusters keep about it. A neighbor's count only for itself. */
+  #records(folder: string, file: string): unknown[] {
+    const { bucket, world: { kube } } = this.backend;
+    const clusters = [...kube.previousClusters, kube.clusterId];
+    const isOurs = clusters.includes(folder.split("/")[0]!);
+    const folders = isOurs ? clusters.map((cluster) => cluster + withoutCluster(folder)) : [folder];
+    return folders.flatMap((each) => bucket.objects.get(`${each}/${file}`)?.value ?? []);
+  }
+
+  #isEnded(folder: string): boolean {
+    return this.#records(parentOf(folder), END_MARKER).length > 0;
+  }
+
   #isVerified(folder: string): boolean {
-    const trial = this.backend.bucket.objects.get(`${folder}/${FILES.trial}`)?.value as Trial | undefined;
+    const trial = this.#records(folder, FILES.trial).at(-1) as Trial | undefined;
     return trial !== undefined && trial.error === undefined;
   }
 

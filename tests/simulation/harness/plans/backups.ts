@@ -59,6 +59,7 @@ export function drawBackups(plan: Plan): Plan {
       emptyMs: rng.pick([20_000, 2 * MINUTE]),
       latencyMs: rng.pick([0, 50, 2_000]),
     },
+    hasNeighbor: rng.chance(0.25),
     actions: [...others, ...actions].sort((a, b) => a.at - b.at),
   };
 }

@@ -51,6 +51,7 @@ export function drawLosses(plan: Plan): Plan {
       latencyMs: rng.pick([0, 50, 2_000]),
       emptyMs: rng.pick([0, 20_000]),
     },
+    hasNeighbor: rng.chance(0.5),
     actions: actions.sort((a, b) => a.at - b.at),
   };
 }

@@ -240,6 +240,8 @@ export interface Plan {
     /** How long the bucket takes to respond. */
     readonly latencyMs: number;
   };
+  /** Whether a second cluster uses the same bucket. It needs `backups`. */
+  readonly hasNeighbor?: boolean;
   readonly missingGraceMs?: number;
   readonly pollMs: number;
   readonly hibernateAfterMs: number;

@@ -14,6 +14,7 @@ import { END_OF_RUN, World, type WorldParts } from "../../../support/world.ts";
 import { ACCOUNT } from "../oracles/observed.ts";
 import type { Action, Plan, TimedAction } from "../plans/plan.ts";
 import { Rng } from "../random.ts";
+import { runNeighbor } from "./neighbor.ts";
 import type { ProcessDeps, ProcessObserver, SimulatedProcess } from "./process.ts";
 
 export interface WorldObserver extends ProcessObserver, Pick<WorldParts, "fail" | "coverage"> {
@@ -85,6 +86,7 @@ export class PlannedWorld extends World {
       ];
     }
     if (plan.backups !== undefined) this.#setUpBucket(plan.backups);
+    if (plan.backups && plan.hasNeighbor) void runNeighbor(this, this.transfers!, plan, fail!);
     for (const action of plan.actions) {
       clock.setTimeout(() => perform(this, action), action.at);
     }

@@ -1,0 +1,161 @@
+/**
+ * Clusters that share a bucket, its prefix and its key: a rehearsal, staging, and a cluster that replaces another.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { guardedBucket } from "../../../src/account/backups/guarded_bucket.ts";
+import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
+import { MINUTE } from "../../support/fleet.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+import { FakeBucket } from "../../support/transfers/bucket.ts";
+import { NEIGHBOR, type NeighborOptions, startNeighbor } from "../../support/transfers/neighbor.ts";
+import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
+import { type LossRig, lossTest } from "../recovery/loss_rig.ts";
+import { DAY, LIST, SWEEP } from "./backup_rig.ts";
+
+const FIRST = "cluster-1";
+
+const folder = ({ bucket }: LossRig, cluster: string) =>
+  [...bucket.objects].filter(([key]) => key.startsWith(`${cluster}/`));
+const report = ({ classes }: LossRig) => classes.get("gold")!.status!.backups!;
+const message = ({ classes }: LossRig) =>
+  classes.get("gold")!.status!.conditions!.find(({ type }) => type === "BackupsReady")!.message;
+
+/** Starts a second cluster with one resource, and gives that a minute. */
+async function neighborWith(
+  { transfers, world }: LossRig,
+  name: string,
+  options: Partial<NeighborOptions> = {},
+) {
+  const neighbor = startNeighbor(transfers, world.clock, {
+    className: "gold",
+    ageIdentity: "first",
+    fail: world.fail,
+    ...options,
+  });
+  neighbor.world.cluster.create("default", name, { connectionSecretRef: {}, recoveryWindow: "0s" });
+  await world.run(MINUTE);
+  return neighbor;
+}
+
+/** Recovers `orders` in a second cluster, which then backs it up. */
+async function rehearse(rig: LossRig) {
+  const rehearsal = await neighborWith(rig, "orders", { previousClusters: [FIRST], backups: { keep: "1d" } });
+  requestTransfer(rehearsal.transfers, "orders", recoveryOf(rehearsal.transfers, "orders")!);
+  await rehearsal.world.reaches("orders", "BackedUp", "True/BackedUp", SWEEP);
+  return rehearsal;
+}
+
+lossTest("a rehearsal that erases its resource leaves production's data", async (rig, backup) => {
+  const before = folder(rig, FIRST);
+  using rehearsal = await rehearse(rig);
+  await rehearsal.world.delete("orders");
+  await rig.lose();
+  await rig.skip(2 * DAY);
+  assertEquals(folder(rig, FIRST), before);
+  assertEquals(folder(rig, NEIGHBOR).map(([key]) => key.split("/").at(-1)), [END_MARKER]);
+  rig.loseAll();
+  await rig.waits();
+  assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
+  await rig.recover();
+});
+
+lossTest(
+  "a rehearsal's later backups do not keep a new cluster from its surviving database",
+  async (rig, backup) => {
+    const { providerId } = rig.status();
+    using _ = await rehearse(rig);
+    rig.world.replaceCluster();
+    rig.configure({}, { recovery: { previousClusters: [FIRST] } });
+    rig.start();
+    await rig.world.available("orders");
+    assertEquals([rig.status().providerId, rig.listed()], [providerId, [backup]]);
+  },
+);
+
+lossTest("a new resource finds another cluster's backups that the last list lacks", async (rig) => {
+  using _ = await neighborWith(rig, "sales");
+  rig.create("sales");
+  await rig.waits("sales");
+  await rig.world.run(LIST);
+  const [other] = report(rig).otherClusters;
+  assertEquals([other!.id, other!.databases, other!.server?.startsWith("x.")], [NEIGHBOR, 1, true]);
+});
+
+lossTest("a database that another cluster has purged causes no wait", async (rig) => {
+  using staging = await neighborWith(rig, "sales");
+  await staging.world.delete("sales");
+  await rig.backedUp("sales");
+});
+
+lossTest(
+  "another cluster's unreadable, numerous or denied objects do not change BackupsReady",
+  async (rig) => {
+    const before = message(rig);
+    using _ = await neighborWith(rig, "sales", { ageIdentity: "another" });
+    await rig.world.run(LIST);
+    assertEquals([message(rig), report(rig).unrecoveredCount], [before, 0]);
+    rig.bucket.maxListed = 20;
+    for (let n = 0; n < 30; n++) rig.bucket.tamper(`${NEIGHBOR}/${n}`);
+    await rig.world.run(LIST);
+    await rig.backedUp("third");
+    rig.bucket.fails = (request) => request.includes(NEIGHBOR);
+    await rig.world.run(LIST);
+    assertEquals([message(rig), await rig.ask({ kind: "Backup" })], [before, "Complete"]);
+  },
+);
+
+lossTest(
+  "a previous cluster's backups stay, and this one keeps their trial and end marker",
+  async (rig, backup) => {
+    const { world, bucket } = rig;
+    rig.edit({ recoveryWindow: "0s" });
+    world.replaceCluster();
+    bucket.objects.delete(rig.fileOf(backup, "trial"));
+    const before = folder(rig, FIRST);
+    rig.configure({}, { recovery: { previousClusters: [FIRST] } });
+    rig.start();
+    assertEquals(await rig.verified(), backup);
+    const started = rig.jobs.started;
+    await world.run(LIST);
+    assertEquals([bucket.having(FILES.trial).length, rig.jobs.started], [1, started]);
+    await world.delete("orders");
+    await rig.skip(15 * DAY);
+    assertEquals([folder(rig, FIRST), report(rig).unrecoveredCount], [before, 0]);
+
+    rig.loseAll();
+    await rig.backedUp();
+  },
+);
+
+lossTest(
+  "a class that gets its bucket late lists the lost database, and does not offer to remove it",
+  async (rig) => {
+    const { providerId } = rig.status();
+    const recovery = { previousClusters: [FIRST] };
+    rig.world.waive("await-recovery", "the class has no bucket");
+    rig.loseAll();
+    rig.configure({}, { recovery, backups: undefined });
+    await rig.world.available("orders");
+    rig.configure({}, { recovery });
+    await rig.world.run(SWEEP);
+    assertEquals([report(rig).complete, report(rig).unrecovered.map(({ id }) => id)], [true, [providerId]]);
+    assert(!message(rig).includes(FIRST), message(rig));
+  },
+);
+
+Deno.test("no change leaves the cluster's folder", async () => {
+  const [clock, { signal }] = [new ManualClock(), new AbortController()];
+  const fake = new FakeBucket(clock);
+  const open = await fake.open("", { ageIdentity: "key" });
+  const bucket = guardedBucket(open, "prod", clock, () => {});
+  for (const folder of ["x", "prod-2/x", "prod/../x"]) {
+    await assertRejects(() => bucket.write(folder, {}, signal));
+    await assertRejects(() => bucket.delete(folder, signal));
+    await assertRejects(() => bucket.abortUploads(folder, signal));
+    assertThrows(() => bucket.streamerEnv({ direction: "upload", folder, sourceBytes: 0 }));
+  }
+  for (const id of ["", "..", "a/b"]) assertThrows(() => guardedBucket(open, id, clock, () => {}));
+  assertEquals(fake.requests, []);
+});

@@ -1,0 +1,162 @@
+/**
+ * What the operator lists and reads of a large or failing bucket, and what has to wait for that.
+ *
+ * @module
+ */
+import { assert, assertEquals } from "@std/assert";
+import { FILES } from "../../../src/backups/layout.ts";
+import { OWN_NAMESPACE } from "../../support/accounts.ts";
+import { assertQuiet, MINUTE } from "../../support/fleet.ts";
+import { lossTest } from "../recovery/loss_rig.ts";
+import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
+
+const manifestReads = ({ bucket }: BackupRig) =>
+  bucket.requests.filter((each) => each.startsWith("read") && each.endsWith(FILES.manifest));
+
+/** Copies the objects of `orders` to the names `db-0` and so on, and returns those. */
+function multiply({ bucket }: BackupRig, count: number): string[] {
+  const originals = [...bucket.objects];
+  return Array.from({ length: count }, (_, n) => {
+    for (const [key, object] of originals) {
+      const path = key.replace(/orders\/\w+/, `db-${n}/${`${n}`.padStart(20, "0")}`);
+      bucket.tamper(path, { ...object, path });
+    }
+    return `db-${n}`;
+  });
+}
+
+lossTest("a recovery does not wait for the manifests of other databases", async (rig) => {
+  const { world, classes } = rig;
+  await rig.ask({ kind: "Backup" });
+  multiply(rig, 200);
+  rig.bucket.requests.length = 0;
+  rig.loseAll();
+  await world.waitFor(() => rig.status().recoveryPoint !== undefined);
+  await rig.begin();
+  assert(manifestReads(rig).length < 50, `${manifestReads(rig).length}`);
+  await world.run(SWEEP);
+  const { complete, unrecoveredCount, unrecovered } = classes.get("gold")!.status!.backups!;
+  assertEquals([complete, unrecoveredCount, unrecovered.length], [true, 200, 50]);
+  assertEquals(manifestReads(rig).filter((each) => each.includes("/db-")).length, 200);
+});
+
+lossTest("a create does not wait behind the resources of a rebuilt cluster", async (rig) => {
+  const names = multiply(rig, 30);
+  rig.bucket.latencyMs = 1_000;
+  rig.loseAll();
+  for (const name of [...names, "new"]) rig.create(name);
+  await rig.world.available("new");
+  assert(names.filter((name) => rig.listed(name).length === 0).length > 15);
+  await rig.world.reaches(names, "Ready", "False/AwaitingRecovery", SWEEP, 1_000);
+});
+
+lossTest(
+  "one failed read after a restart is repeated alone, and changes no condition",
+  async (rig, backup) => {
+    const { world, bucket, classes, jobs } = rig;
+    await rig.ask({ kind: "Backup" });
+    await rig.backedUp("sales");
+    await world.run(SWEEP);
+    const before = [classes.writes.length, jobs.started];
+    let failures = 0;
+    bucket.fails = (request) => request === `read ${rig.fileOf(backup, "manifest")}` && failures++ === 0;
+    bucket.requests.length = 0;
+    bucket.latencyMs = 2_000;
+    rig.process.restart();
+    await assertQuiet(world, SWEEP);
+    assertEquals([manifestReads(rig).length, classes.writes.length, jobs.started], [4, ...before]);
+  },
+);
+
+lossTest("a series that cannot be read loses no backup, and holds up no other", async (rig, backup) => {
+  await rig.backedUp("sales");
+  for (let n = 0; n < 2; n++) await rig.ask({ kind: "Backup" });
+  const before = rig.listed();
+  rig.bucket.fails = (request) => request === `read ${rig.fileOf(backup, "manifest")}`;
+  rig.process.restart();
+  await rig.skip(15 * DAY);
+  assertEquals(before.filter((id) => rig.stored().includes(id)), before);
+  assertEquals(["orders", "sales"].map((name) => rig.world.condition(name, "BackedUp")), [
+    "False/BucketUnavailable",
+    "True/BackedUp",
+  ]);
+});
+
+lossTest("a restart does not hide unreadable backups", async (rig, backup) => {
+  rig.bucket.tamper(rig.fileOf(backup, "manifest"));
+  await rig.world.run(LIST);
+  const writes = rig.classes.writes.length;
+  rig.bucket.latencyMs = 5_000;
+  rig.process.restart();
+  await rig.world.run(SWEEP);
+  assertEquals([rig.backupsReady(), rig.classes.writes.length], ["False/UnreadableBackups", writes]);
+});
+
+backupTest("a backup does not expire in favor of one that has vanished since the last list", {
+  verifyInterval: "0s",
+}, async (rig) => {
+  rig.create();
+  await rig.world.run(SWEEP);
+  await rig.skip(DAY);
+  const [older, newer] = rig.stored();
+  rig.edit({ paused: true });
+  rig.bucket.objects.delete(rig.fileOf(newer!, "manifest"));
+  await rig.skip(15 * DAY);
+  assertEquals(rig.stored(), [older]);
+});
+
+lossTest("a class whose Secret lacks a key is not Ready, and its databases keep working", async (rig) => {
+  const { world, classes } = rig;
+  classes.writeSecret(OWN_NAMESPACE, "bucket", {});
+  await world.run(MINUTE);
+  rig.create("sales");
+  rig.edit({ sizeGb: 30 });
+  await world.run(SWEEP);
+  await world.available("orders");
+  assertEquals(world.database(rig.status().providerId)?.sizeGb, 30);
+  assertEquals([classes.condition("gold", "Ready"), rig.status("sales").providerId], [
+    "False/BucketUnavailable",
+    undefined,
+  ]);
+  rig.setKeys("first");
+  await world.available("sales");
+  rig.bucket.fault = "down";
+  await world.run(SWEEP);
+  assertEquals([classes.condition("gold", "Ready"), rig.backupsReady()], [
+    "True/Available",
+    "False/BucketUnavailable",
+  ]);
+});
+
+lossTest("a folder that is too full to be listed stops only new backups", async (rig, backup) => {
+  const { world, bucket } = rig;
+  bucket.maxListed = 20;
+  for (let n = 0; n < 30; n++) bucket.tamper(`cluster-1/${n}`);
+  rig.process.restart();
+  await world.reaches("orders", "BackedUp", "False/BucketUnavailable");
+  rig.create("sales");
+  await world.available("sales");
+  assertEquals([await rig.ask({ kind: "Restore", backup }), await rig.ask({ kind: "Backup" })], [
+    "Complete",
+    "Refused",
+  ]);
+  await world.run(SWEEP);
+  assertEquals([rig.stored(), rig.classes.condition("gold", "Ready")], [[backup], "True/Available"]);
+  rig.loseAll();
+  await rig.waits();
+  await rig.recover();
+});
+
+backupTest(
+  "a class warns once its databases would fill the folder",
+  { interval: "20m", keep: "365d" },
+  async (rig) => {
+    const warns = () => rig.classes.condition("gold", "Configured") === "False/Warning";
+    await rig.backedUp();
+    assertEquals(warns(), false);
+    rig.create("sales");
+    await rig.world.waitFor(warns, 10_000);
+    rig.configure({ interval: "1h" });
+    await rig.world.waitFor(() => !warns(), 10_000);
+  },
+);
