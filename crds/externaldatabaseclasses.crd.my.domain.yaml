@@ -711,6 +711,7 @@ spec:
                             maxLength: 253
                             description: ID of the database, or its key in the bucket if its last backup cannot be read.
                           paths:
+                            maxItems: 16
                             type: array
                             items:
                               type: string

@@ -67,6 +67,8 @@ export function backupSettingsOf(spec: z.infer<typeof classBackupsSchema>): Back
 
 /** How many databases a class's `status.backups` lists. */
 export const MAX_UNRECOVERED = 50;
+/** How many folders it lists for each. */
+export const MAX_PATHS = 16;
 /** How many clusters it lists. */
 export const MAX_OTHER_CLUSTERS = 20;
 
@@ -84,7 +86,7 @@ export const classBackupsStatusSchema = z.object({
     id: z.string().max(253).describe(
       "ID of the database, or its key in the bucket if its last backup cannot be read.",
     ),
-    paths: z.array(z.string().max(1024)).describe("URLs of the folders with its backups."),
+    paths: z.array(z.string().max(1024)).max(MAX_PATHS).describe("URLs of the folders with its backups."),
     lastBackupAt: time.describe("When its last backup began."),
   })).max(MAX_UNRECOVERED).describe(
     "The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into another database or replaced.",

@@ -8,7 +8,7 @@
 import type { ObjectKey } from "../api/schema.ts";
 import { type Bucket, BucketError, type ListedObject, MAX_OBJECTS } from "./bucket.ts";
 import { FILES, isClusterFolder, placeOf, type Series } from "./layout.ts";
-import { type Entry, Listing } from "./listing.ts";
+import { type Entry, Listing, type Tick } from "./listing.ts";
 import { schemaOf } from "./manifest.ts";
 import { contentsOf, isTrusted, type Origin, type SeriesContents, summaryOf } from "./series.ts";
 
@@ -23,14 +23,14 @@ export type Depth = "summary" | "all";
 
 /** The result of the last list of a folder. */
 interface FolderList {
-  readonly startedAt: number;
+  readonly startTick: Tick;
   readonly isComplete: boolean;
   /** The number of objects that the catalog does not hold. */
   readonly ignored: number;
 }
 
 /**
- * The objects of one bucket. A parameter `since` is a result of {@linkcode Catalog.now}: a folder whose last list began
+ * The objects of one bucket. A parameter `since` is a result of {@linkcode Catalog.tick}: a folder whose last list began
  * after that is not listed again. Requests reject with a {@linkcode BucketError}, and keep what they have learned.
  */
 export class Catalog {
@@ -39,20 +39,20 @@ export class Catalog {
   /** Whether every cluster's folder has been listed to its end. */
   isFullyListed = false;
   readonly #trusted: readonly string[];
-  #others = { clusters: [] as readonly string[], startedAt: ANY_LIST };
+  #others = { clusters: [] as readonly string[], startTick: ANY_LIST };
   /** By database key. */
   readonly #contents = new Map<string, SeriesContents[]>();
   readonly #listing = new Listing((databaseKey) => this.#contents.delete(databaseKey));
   /** By folder, which is a cluster's or a name's. */
   readonly #lists = new Map<string, FolderList>();
-  /** The folders of names that may differ from their last list. */
-  readonly #stale = new Set<string>();
+  /** The folders of names that may differ from their last list, and whose they are. */
+  readonly #stale = new Map<string, Origin>();
 
   constructor(readonly bucket: Bucket, readonly cluster: string, previousClusters: readonly string[]) {
     this.#trusted = [...new Set([cluster, ...previousClusters.filter(isClusterFolder)])];
   }
 
-  now(): number {
+  tick(): Tick {
     return this.#listing.tick();
   }
 
@@ -104,14 +104,14 @@ export class Catalog {
   }
 
   /** Lists the folders of this cluster and the previous ones, and those that were marked as stale. */
-  async listTrusted(since: number, signal: AbortSignal): Promise<void> {
+  async listTrusted(since: Tick, signal: AbortSignal): Promise<void> {
     for (const cluster of this.#trusted) await this.#listCluster(cluster, since, signal);
     this.isListed = true;
-    for (const folder of [...this.#stale]) await this.#list(folder, signal);
+    for (const [folder, origin] of [...this.#stale]) if (origin !== "other") await this.#list(folder, signal);
   }
 
   /** Lists the folders of all other clusters, as far as they fit in memory. */
-  async listOthers(since: number, signal: AbortSignal): Promise<void> {
+  async listOthers(since: Tick, signal: AbortSignal): Promise<void> {
     const found = await this.#otherClusters(since, signal);
     const held = this.#listing.below("").map(({ place }) => place.cluster);
     for (const cluster of new Set([...held, ...found])) {
@@ -119,6 +119,7 @@ export class Catalog {
         await this.#listCluster(cluster, since, signal);
       }
     }
+    for (const [folder, origin] of [...this.#stale]) if (origin === "other") await this.#list(folder, signal);
     this.isFullyListed = [...this.#trusted, ...found].every((each) =>
       this.#lists.get(`${each}/`)?.isComplete
     );
@@ -128,21 +129,18 @@ export class Catalog {
   async listName(
     key: ObjectKey,
     clusters: "trusted" | "all",
-    since: number,
+    since: Tick,
     signal: AbortSignal,
   ): Promise<void> {
-    for (const cluster of this.#trusted) {
+    const others = clusters === "all" ? await this.#otherClusters(since, signal) : [];
+    for (const cluster of [...this.#trusted, ...others]) {
       await this.#orStale({ ...key, cluster }, () => this.#listNameIn(cluster, key, since, signal));
-    }
-    if (clusters === "trusted") return;
-    for (const cluster of await this.#otherClusters(since, signal)) {
-      await this.#listNameIn(cluster, key, since, signal);
     }
   }
 
-  /** Has the next {@linkcode listTrusted} list a name's folder again. */
+  /** Has the next {@linkcode listTrusted} or {@linkcode listOthers} list a name's folder again. */
   markStale(place: ObjectKey & Pick<Series, "cluster">): void {
-    this.#stale.add(nameFolder(place.cluster, place));
+    this.#stale.set(nameFolder(place.cluster, place), this.#originOf(place.cluster));
   }
 
   isRead(series: readonly Series[], depth: Depth): boolean {
@@ -204,31 +202,33 @@ export class Catalog {
     }
   }
 
-  async #otherClusters(since: number, signal: AbortSignal): Promise<readonly string[]> {
-    if (this.#others.startedAt > since) return this.#others.clusters;
-    const startedAt = this.now();
+  async #otherClusters(since: Tick, signal: AbortSignal): Promise<readonly string[]> {
+    if (this.#others.startTick > since) return this.#others.clusters;
+    const startTick = this.tick();
+    // If this request fails, the next call repeats it, whatever its `since`.
+    this.#others = { clusters: [], startTick: ANY_LIST };
     const folders = await this.bucket.folders(signal);
     const clusters = folders.filter((each) => isClusterFolder(each) && this.#originOf(each) === "other");
-    this.#others = { clusters, startedAt };
+    this.#others = { clusters, startTick };
     return clusters;
   }
 
-  async #listCluster(cluster: string, since: number, signal: AbortSignal): Promise<void> {
+  async #listCluster(cluster: string, since: Tick, signal: AbortSignal): Promise<void> {
     const folder = `${cluster}/`;
-    if ((this.#lists.get(folder)?.startedAt ?? ANY_LIST) > since) return;
-    const { startedAt, isComplete } = await this.#list(folder, signal);
+    if ((this.#lists.get(folder)?.startTick ?? ANY_LIST) > since) return;
+    const { startTick, isComplete } = await this.#list(folder, signal);
     if (!isComplete) return;
     for (const [each, list] of this.#lists) {
-      if (each.startsWith(folder) && list.startedAt < startedAt) this.#lists.delete(each);
+      if (each.startsWith(folder) && list.startTick < startTick) this.#lists.delete(each);
     }
   }
 
-  #isNameListedIn(cluster: string, key: ObjectKey, since: number): boolean {
+  #isNameListedIn(cluster: string, key: ObjectKey, since: Tick): boolean {
     return [`${cluster}/`, nameFolder(cluster, key)].map((folder) => this.#lists.get(folder))
-      .some((list) => list?.isComplete && list.startedAt > since);
+      .some((list) => list?.isComplete && list.startTick > since);
   }
 
-  async #listNameIn(cluster: string, key: ObjectKey, since: number, signal: AbortSignal): Promise<void> {
+  async #listNameIn(cluster: string, key: ObjectKey, since: Tick, signal: AbortSignal): Promise<void> {
     if (this.#isNameListedIn(cluster, key, since)) return;
     const folder = nameFolder(cluster, key);
     if ((await this.#list(folder, signal)).isComplete) return;
@@ -243,7 +243,7 @@ export class Catalog {
     const { objects, isComplete } = await this.bucket.list(folder, signal);
     signal.throwIfAborted();
     const groups = Map.groupBy(objects, ({ key }) => placeOf(key)?.series);
-    const result = { startedAt: list.startedAt, isComplete, ignored: groups.get(undefined)?.length ?? 0 };
+    const result = { startTick: list.startTick, isComplete, ignored: groups.get(undefined)?.length ?? 0 };
     groups.delete(undefined);
     // The list may have ended in the middle of its last series.
     if (!isComplete) groups.delete([...groups.keys()].at(-1));

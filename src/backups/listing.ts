@@ -8,6 +8,9 @@ import type { ListedObject } from "./bucket.ts";
 import { placeOf, type Series } from "./layout.ts";
 import { schemaOf } from "./manifest.ts";
 
+/** A place in the order of one listing's events. It is positive and, unlike a time, never occurs twice. */
+export type Tick = number;
+
 /** An object, and what is known of its content. */
 export interface Entry extends ListedObject {
   /** Whether it is a document, and this version has not been read. */
@@ -20,15 +23,15 @@ export interface Entry extends ListedObject {
 export interface ListedSeries {
   readonly place: Series;
   objects: Map<string, Entry>;
-  /** The {@linkcode Listing.tick} at which its last list began. */
-  listedAt: number;
+  /** When its last list began. */
+  listTick: Tick;
   /** Whether all of its documents had been read at some time. */
   wasRead: boolean;
 }
 
 /** A list that is under way. It may lack the `changes`, in which `undefined` stands for a deletion. */
 export interface OpenList extends Disposable {
-  readonly startedAt: number;
+  readonly startTick: Tick;
   readonly changes: Map<string, Entry | undefined>;
 }
 
@@ -42,8 +45,7 @@ export class Listing {
 
   constructor(private readonly onChange: (databaseKey: string) => void) {}
 
-  /** Returns a positive number that is higher than all earlier ones. Unlike times, no two are equal. */
-  tick(): number {
+  tick(): Tick {
     return ++this.#ticks;
   }
 
@@ -67,7 +69,7 @@ export class Listing {
   /** Call this before a list's first request. */
   beginList(): OpenList {
     const list: OpenList = {
-      startedAt: this.tick(),
+      startTick: this.tick(),
       changes: new Map(),
       [Symbol.dispose]: () => void this.#openLists.delete(list),
     };
@@ -76,10 +78,10 @@ export class Listing {
   }
 
   /** Sets a series' objects to those in a list, unless a later list has done so. */
-  replace(place: Series, listed: readonly ListedObject[], { startedAt, changes }: OpenList): void {
+  replace(place: Series, listed: readonly ListedObject[], { startTick, changes }: OpenList): void {
     const series = this.#open(place);
-    if (series.listedAt > startedAt) return;
-    series.listedAt = startedAt;
+    if (series.listTick > startTick) return;
+    series.listTick = startTick;
     series.objects = new Map(listed.map((each) => [each.key, entryOf(each, series.objects.get(each.key))]));
     for (const [key, entry] of changes) if (key.startsWith(`${place.series}/`)) put(series, key, entry);
     this.#changed(series);
@@ -104,7 +106,7 @@ export class Listing {
     const known = this.#series.get(path);
     if (known !== undefined) return known;
     const place = { series: path, cluster, namespace, name, databaseKey };
-    const series: ListedSeries = { place, objects: new Map(), listedAt: 0, wasRead: false };
+    const series: ListedSeries = { place, objects: new Map(), listTick: 0, wasRead: false };
     this.#series.set(path, series);
     for (const key of [keyText(place), databaseKey]) {
       this.#index.set(key, [...this.#index.get(key) ?? [], series]);

@@ -7,12 +7,13 @@ import { type BackupSettings, PATHS_SHOWN } from "../../api/backups.ts";
 import { type Bucket, BucketError } from "../../backups/bucket.ts";
 import { ANY_LIST, Catalog, type Depth } from "../../backups/catalog.ts";
 import type { Folder } from "../../backups/layout.ts";
+import type { Tick } from "../../backups/listing.ts";
 import { isTrusted, type SeriesContents } from "../../backups/series.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import type { Random } from "../../util/random.ts";
 import { messageOf, sentence } from "../../util/text.ts";
-import { sleep } from "../../util/wait.ts";
+import { pause } from "../../util/wait.ts";
 import { PollTrigger } from "../poll_trigger.ts";
 import { guardedBucket } from "./guarded_bucket.ts";
 import { type Lane, type ReadQueue, readQueues } from "./read_queue.ts";
@@ -70,11 +71,12 @@ export class BucketConnection {
   readonly #queues: Record<Lane, ReadQueue>;
   /** The lanes whose reads the last round lacked. */
   readonly #awaited = new Set<Lane>();
-  /** When the whole bucket last became due for a list, in monotonic milliseconds and as `Catalog.now`. */
+  /** When the whole bucket last became due for a list, in monotonic milliseconds and as a tick. */
   #due = { at: LONG_AGO, since: ANY_LIST };
   #isTested = false;
   #mayDelete = false;
-  #failures = 0;
+  /** Whether the last round ended with a `problem`. */
+  #isBackingOff = false;
 
   constructor(
     private readonly options: ConnectionOptions,
@@ -97,9 +99,9 @@ export class BucketConnection {
     });
   }
 
-  /** Whether documents that the class may report on are still to be read. */
+  /** Whether trusted documents that the class may report on are still to be read. */
   get isReading(): boolean {
-    return this.checkedAt === LONG_AGO || this.#awaited.size > 0;
+    return this.checkedAt === LONG_AGO || this.#awaited.has("survey") || this.#awaited.has("routine");
   }
 
   /** The trusted folders that have a manifest, but no usable backup. */
@@ -110,7 +112,7 @@ export class BucketConnection {
 
   /** Begins the next round soon, unless that is a retry. */
   requestRound(): void {
-    if (this.#failures === 0) this.#trigger.request();
+    if (!this.#isBackingOff) this.#trigger.request();
   }
 
   /** Begins a round soon that lists the whole bucket. */
@@ -121,31 +123,40 @@ export class BucketConnection {
 
   /** Runs one round per poll interval, until the signal aborts. */
   async run(open: () => Promise<Bucket>): Promise<void> {
-    const { clock, random, account, onChecked } = this.options;
+    const { random, account } = this.options;
+    let failures = 0;
     while (!this.signal.aborted) {
       this.#trigger.reset();
-      if (clock.monotonic() - this.#due.at >= LIST_INTERVAL_MS) {
-        this.#due = { at: clock.monotonic(), since: this.opened?.catalog.now() ?? ANY_LIST };
-      }
-      const { at, since } = this.#due;
-      const catalog = await this.owner.announcing(() => this.#check(open, since));
-      if (catalog !== undefined) await this.owner.announcing(() => this.#listOthers(catalog, since));
-      const isInformed = catalog !== undefined && await this.#becomesInformed();
-      this.#awaited.clear();
-      this.survey = this.#survey(isInformed ? catalog : undefined);
-      this.checkedAt = at;
-      onChecked();
-      if (catalog !== undefined && this.#isTested) {
-        await this.owner.announcing(() => this.#sweep(catalog, isInformed));
-      }
-
-      const hasFailed = (this.problem ?? this.othersProblem) !== undefined;
+      const isComplete = await this.#round(open);
+      this.#isBackingOff = this.problem !== undefined;
+      if (isComplete) failures = 0;
       const retry = { baseMs: RETRY_BASE_MS, capMs: account.periodMs };
-      const delayMs = hasFailed ? backoffMs(retry, this.#failures, random) : account.periodMs;
-      this.#failures = hasFailed ? this.#failures + 1 : 0;
-      await this.#trigger.wait(delayMs, this.signal);
+      await this.#trigger.wait(
+        isComplete ? account.periodMs : backoffMs(retry, failures++, random),
+        this.signal,
+      );
     }
     this.opened?.catalog.bucket.close();
+  }
+
+  /** Returns false if the bucket has failed, or the servers and resources were not known. */
+  async #round(open: () => Promise<Bucket>): Promise<boolean> {
+    const { clock, onChecked } = this.options;
+    if (clock.monotonic() - this.#due.at >= LIST_INTERVAL_MS) {
+      this.#due = { at: clock.monotonic(), since: this.opened?.catalog.tick() ?? ANY_LIST };
+    }
+    const { at, since } = this.#due;
+    const catalog = await this.owner.announcing(() => this.#check(open, since));
+    if (catalog !== undefined) await this.owner.announcing(() => this.#listOthers(catalog, since));
+    const isInformed = catalog !== undefined && await this.#becomesInformed();
+    this.#awaited.clear();
+    this.survey = this.#survey(isInformed ? catalog : undefined);
+    this.checkedAt = at;
+    onChecked();
+    if (catalog !== undefined && this.#isTested) {
+      await this.owner.announcing(() => this.#sweep(catalog, isInformed));
+    }
+    return isInformed && this.problem === undefined && this.othersProblem === undefined;
   }
 
   /** Reports that the bucket does not work, until a round has tested it. */
@@ -160,7 +171,7 @@ export class BucketConnection {
   }
 
   /** Returns the catalog if the bucket can be read. That is enough to restore backups. */
-  async #check(open: () => Promise<Bucket>, since: number): Promise<Catalog | undefined> {
+  async #check(open: () => Promise<Bucket>, since: Tick): Promise<Catalog | undefined> {
     try {
       const { catalog, reader } = this.opened ??= this.#wrap(await open());
       reader.prune();
@@ -208,7 +219,7 @@ export class BucketConnection {
     });
   }
 
-  async #listOthers(catalog: Catalog, since: number): Promise<void> {
+  async #listOthers(catalog: Catalog, since: Tick): Promise<void> {
     try {
       await catalog.listOthers(since, this.signal);
       this.othersProblem = undefined;
@@ -228,7 +239,7 @@ export class BucketConnection {
       this.options,
       catalog,
       settings.url,
-      (series) => this.#require(catalog, series, "summary", "survey"),
+      (series) => this.#require(catalog, series, "summary", series.some(isTrusted) ? "survey" : "others"),
     );
   }
 
@@ -266,7 +277,7 @@ export class BucketConnection {
       waitedMs += INFORMED_MS.step
     ) {
       if (resources.isSynced() && account.listed && account.blockedReason === undefined) return true;
-      await sleep(clock, INFORMED_MS.step, this.signal).catch(() => {}); // the loop checks the signal
+      await pause(clock, INFORMED_MS.step, this.signal);
     }
     return false;
   }

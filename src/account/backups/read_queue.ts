@@ -6,7 +6,7 @@
 import { backoffMs } from "../../util/backoff.ts";
 import type { Clock } from "../../util/clock.ts";
 import type { Random } from "../../util/random.ts";
-import { sleep } from "../../util/wait.ts";
+import { pause } from "../../util/wait.ts";
 
 /**
  * Each lane runs this many tasks at once, and pauses for this many milliseconds after each. The pauses leave the bucket
@@ -19,6 +19,8 @@ const LANES = {
   waiting: { concurrency: 2, pauseMs: 0 },
   /** The class's list of the databases that have only backups. */
   survey: { concurrency: 1, pauseMs: 50 },
+  /** The class's list of other clusters. */
+  others: { concurrency: 1, pauseMs: 50 },
   /** The schedule and the expiry. */
   routine: { concurrency: 1, pauseMs: 50 },
 } as const;
@@ -95,7 +97,7 @@ export class ReadQueue {
 
   async #resumeAfter(ms: number, change: () => void): Promise<void> {
     const { clock, signal } = this.options;
-    if (ms > 0) await sleep(clock, ms, signal).catch(() => {}); // `resume` checks the signal
+    if (ms > 0) await pause(clock, ms, signal);
     change();
     this.resume();
   }
@@ -108,6 +110,7 @@ export function readQueues(options: ReadQueueOptions): Record<Lane, ReadQueue> {
     urgent: queue("urgent"),
     waiting: queue("waiting"),
     survey: queue("survey"),
+    others: queue("others"),
     routine: queue("routine"),
   };
 }

@@ -8,6 +8,7 @@ import { recordedFirstId } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { ANY_LIST, type Catalog } from "../../backups/catalog.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
+import type { Tick } from "../../backups/listing.ts";
 import { isTrusted, isUnended, type SeriesContents } from "../../backups/series.ts";
 import { storedCondition } from "../../resource/conditions/condition.ts";
 import { isTerminating } from "../../resource/model/resource.ts";
@@ -21,14 +22,16 @@ import type { Lane, ReadQueue } from "./read_queue.ts";
 /** A resource reports a read that has failed this many times in a row. */
 const REPORTED_FAILURES = 3;
 
-/** What one resource needs. `since` and `loadedSince` are results of {@linkcode Catalog.now}. */
+/** What one resource needs. */
 interface Need {
   /** Whether it has no database and can get one. Another cluster may have written backups since the hourly list. */
   readonly isNew: boolean;
   /** Changes with each request to reconcile or for a transfer, which has the resource's name listed again. */
   request: string;
-  since: number;
-  loadedSince: number;
+  /** The list of its name must be newer than this. */
+  since: Tick;
+  /** The last `since` for which its series were listed and read. */
+  loadedSince: Tick;
   failures: number;
   problem?: string | undefined;
 }
@@ -92,13 +95,13 @@ export class ResourceReader {
       need = {
         isNew,
         request,
-        since: isNew ? this.catalog.now() : ANY_LIST,
+        since: isNew ? this.catalog.tick() : ANY_LIST,
         loadedSince: ANY_LIST,
         failures: 0,
       };
       this.#needs.set(uid, need);
     }
-    if (need.request !== request) Object.assign(need, { request, since: this.catalog.now() });
+    if (need.request !== request) Object.assign(need, { request, since: this.catalog.tick() });
     return need;
   }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ClassBackupsStatus } from "../../api/backup_schema.ts";
+import { type ClassBackupsStatus, MAX_PATHS } from "../../api/backup_schema.ts";
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf, recordedFirstId, serverOf } from "../../api/provider_id.ts";
 import { keyText } from "../../api/schema.ts";
@@ -58,7 +58,7 @@ export function survey(
       namespace: newest.namespace,
       name: newest.name,
       id: database === undefined ? newest.databaseKey : firstIdOf(database),
-      paths: withBackups.map((each) => `${url}/${each.series}/`),
+      paths: withBackups.slice(0, MAX_PATHS).map((each) => `${url}/${each.series}/`),
       lastBackupAt: rfc3339(lastBackupTime(newest)),
     });
   }

@@ -65,7 +65,7 @@ export async function sweep(
     const { backups, leftovers } = expiryNow(databaseKey);
     if ([...backups, ...leftovers].some(isFree)) {
       // Since the last list, a manifest may have arrived late, or the backups that are to stay may have been damaged.
-      const since = catalog.now();
+      const since = catalog.tick();
       for (const series of ownSeries(databaseKey)) await catalog.listName(series, "trusted", since, signal);
       await catalog.readSeries(ownSeries(databaseKey), "all", signal);
     }

@@ -41,7 +41,7 @@ export async function findBackup(
   const series = view.backups === undefined ? [] : await env.backups.use(object, signal, async (catalog) => {
     const find = () => catalog.withBackup(of.namespace, id);
     if (find().length === 0 && of.namespace === namespace) {
-      await catalog.listName(of, "trusted", catalog.now(), signal);
+      await catalog.listName(of, "trusted", catalog.tick(), signal);
     }
     await catalog.readSeries(find(), "all", signal);
     return find();

@@ -145,6 +145,23 @@ lossTest(
   },
 );
 
+lossTest(
+  "a class is not Ready while another cluster's folder cannot be listed for a new resource",
+  async (rig) => {
+    using _ = await neighborWith(rig, "sales");
+    rig.bucket.fails = (request) => request.includes(NEIGHBOR);
+    rig.create("sales");
+    await rig.world.run(MINUTE);
+    assertEquals([rig.classes.condition("gold", "Ready"), rig.backupsReady()], [
+      "False/BucketUnavailable",
+      "True/Available",
+    ]);
+    rig.bucket.fails = () => false;
+    await rig.waits("sales");
+    assertEquals(rig.classes.condition("gold", "Ready"), "True/Available");
+  },
+);
+
 Deno.test("no change leaves the cluster's folder", async () => {
   const [clock, { signal }] = [new ManualClock(), new AbortController()];
   const fake = new FakeBucket(clock);

@@ -18,7 +18,10 @@ function multiply({ bucket }: BackupRig, count: number): string[] {
   const originals = [...bucket.objects];
   return Array.from({ length: count }, (_, n) => {
     for (const [key, object] of originals) {
-      const path = key.replace(/orders\/\w+/, `db-${n}/${`${n}`.padStart(20, "0")}`);
+      const path = key.replace(/orders\/\w+/, `db-${n}/${`${n}`.padStart(20, "0")}`).replace(
+        /Z-\w+/,
+        "Z-000000",
+      );
       bucket.tamper(path, { ...object, path });
     }
     return `db-${n}`;
@@ -28,16 +31,16 @@ function multiply({ bucket }: BackupRig, count: number): string[] {
 lossTest("a recovery does not wait for the manifests of other databases", async (rig) => {
   const { world, classes } = rig;
   await rig.ask({ kind: "Backup" });
-  multiply(rig, 200);
+  multiply(rig, 100);
   rig.bucket.requests.length = 0;
   rig.loseAll();
   await world.waitFor(() => rig.status().recoveryPoint !== undefined);
   await rig.begin();
-  assert(manifestReads(rig).length < 50, `${manifestReads(rig).length}`);
+  assert(manifestReads(rig).length < 40, `${manifestReads(rig).length}`);
   await world.run(SWEEP);
   const { complete, unrecoveredCount, unrecovered } = classes.get("gold")!.status!.backups!;
-  assertEquals([complete, unrecoveredCount, unrecovered.length], [true, 200, 50]);
-  assertEquals(manifestReads(rig).filter((each) => each.includes("/db-")).length, 200);
+  assertEquals([complete, unrecoveredCount, unrecovered.length], [true, 100, 50]);
+  assertEquals(manifestReads(rig).filter((each) => each.includes("/db-")).length, 100);
 });
 
 lossTest("a create does not wait behind the resources of a rebuilt cluster", async (rig) => {

@@ -66,8 +66,12 @@ for (const [what, damage] of Object.entries(DAMAGE)) {
       const [backup, other] = [await rig.backedUp(), await rig.backedUp("other/theirs")];
       await ask({ kind: "Backup" });
       const intact = rig.listed()[1]!;
-      damage(rig, fileOf(backup, file), fileOf(other, file));
-      assertEquals(await ask({ kind: "Restore", backup }), file === "dump" ? "Failed" : "Refused");
+      const key = fileOf(backup, file);
+      const { bytes } = rig.bucket.objects.get(key)!;
+      damage(rig, key, fileOf(other, file));
+      // Only the Job can tell that a dump of the right size is wrong.
+      const needsJob = file === "dump" && rig.bucket.objects.get(key)?.bytes === bytes;
+      assertEquals(await ask({ kind: "Restore", backup }), needsJob ? "Failed" : "Refused");
       await rig.world.run(SWEEP);
       assertEquals([rig.transfers.oracle.commits, rig.transfers.leftovers()], [[], []]);
       assertEquals(await ask({ kind: "Restore", backup: intact }), "Complete");

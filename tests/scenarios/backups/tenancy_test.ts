@@ -8,7 +8,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
 import { provisionSkipping } from "../../support/skips.ts";
-import { type BackupRig, backupTest, DAY, LIST } from "./backup_rig.ts";
+import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 /** Asserts that a resource and its namespace can neither see, restore nor copy a backup of `default/orders`. */
 async function assertHidden(

@@ -41,6 +41,9 @@ export function startNeighbor(first: SimulatedTransfers, clock: World["clock"], 
   });
   const bucket = first.bucket.sharedWith(NEIGHBOR);
   const transfers = new SimulatedTransfers(world, { random: seededRandom(2), fail, servers: ["x"], bucket });
+  // A simulated recovery takes the settings of the lost database from its record.
+  const lastKnown = transfers.storage.lastKnown.bind(transfers.storage);
+  transfers.storage.lastKnown = (id) => id.startsWith("x/") ? lastKnown(id) : first.storage.lastKnown(id);
   transfers.jobs.fate = () => ["succeeds", 2_000];
   const classes = new FakeClasses(clock);
   classes.writeSecret(OWN_NAMESPACE, "bucket", { ageIdentity });

@@ -158,7 +158,7 @@ export async function commitTrial(
   };
   await env.backups.use(run.ctx.object, signal, async (catalog) => {
     const { metadata } = run.ctx.object;
-    await catalog.listName(metadata, "trusted", catalog.now(), signal);
+    await catalog.listName(metadata, "trusted", catalog.tick(), signal);
     await catalog.readSeries(catalog.named(metadata).filter(isTrusted), "all", signal);
     const backup = backupsOf(stores.context())?.find(({ id }) => id === source.backup);
     if (backup === undefined) {
