@@ -136,7 +136,8 @@ class App {
       text,
     );
     await this.ns.reaches(this.name, "Ready", "False/DatabaseExists");
-    assert(messageOf(resource, "Synced").length < 400, messageOf(resource, "Synced"));
+    const prose = messageOf(resource, "Synced").replace(/"kubectl [^"]+"/, "");
+    assert(prose.length < 400, prose);
   }
 }
 

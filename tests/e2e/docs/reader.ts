@@ -135,7 +135,10 @@ export async function erase(reader: Reader): Promise<void> {
 
 /** Checks that the new database is empty, and then gives it the row. */
 export async function startEmpty(reader: Reader): Promise<void> {
+  await reader.run(`OLD=$(kubectl get edb orders -o jsonpath='{.status.providerId}') &&
+    kubectl annotate --local -f manifests/orders.yaml db.my.domain/skip-database="$OLD" -o yaml > annotated.yaml`);
   await reader.follow(GET_BACK, "Start empty on purpose");
+  await reader.run("mv annotated.yaml manifests/orders.yaml");
   await reader.ready();
   await reader.assertIsEmpty();
   await reader.query("CREATE TABLE orders AS SELECT 1 AS id");
