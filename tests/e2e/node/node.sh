@@ -115,6 +115,7 @@ cmd_test() {
   read -ra flags <<< "-A --no-check --lock=tests/e2e/deno.lock $(deno task -q import-map)"
   # The node has no network, so everything is downloaded first.
   deno cache "${flags[@]:1}" -q "$here"/*.ts tools/release.ts
+  deno cache --no-config -q src/plugin/libraries.ts
   deno run "${flags[@]}" "$here/download.ts"
   if ! is_up; then
     trap cmd_down EXIT
