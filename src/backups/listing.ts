@@ -4,9 +4,10 @@
  * @module
  */
 import { keyText, type ObjectKey } from "../api/schema.ts";
+import { equal } from "../util/equal.ts";
 import type { ListedObject } from "./bucket.ts";
 import { placeOf, type Series } from "./layout.ts";
-import { schemaOf } from "./manifest.ts";
+import { type Manifest, schemaOf } from "./manifest.ts";
 
 /** A place in the order of one listing's events. It is positive and, unlike a time, never occurs twice. */
 export type Tick = number;
@@ -98,6 +99,7 @@ export class Listing {
     const place = placeOf(key);
     if (place === undefined) return;
     const series = this.#open(place);
+    if (entry !== undefined) shareTags(entry, series);
     put(series, key, entry);
     this.#changed(series);
   }
@@ -131,6 +133,15 @@ export class Listing {
 function entryOf(listed: ListedObject, known: Entry | undefined): Entry {
   if (schemaOf(listed.key) === undefined) return listed;
   return known?.version === listed.version ? known : { ...listed, isUnread: true, value: known?.value };
+}
+
+/** The tags are a large part of a manifest and rarely change, so a series keeps them in memory once. */
+function shareTags(entry: Entry, { objects }: ListedSeries): void {
+  const databaseIn = ({ value }: Entry) => (value as Partial<Manifest> | undefined)?.database;
+  const database = databaseIn(entry);
+  if (database === undefined) return;
+  const same = objects.values().map(databaseIn).find((each) => equal(each?.tags, database.tags));
+  if (same !== undefined) database.tags = same.tags;
 }
 
 function put({ objects }: ListedSeries, key: string, entry: Entry | undefined): void {

@@ -25,6 +25,8 @@ const BACKUP_PLANS = "tests/simulation/backups_test.ts";
 const BACKUP_TENANCY = "tests/scenarios/backups/tenancy_test.ts";
 const EMPTY_BACKUPS = "tests/scenarios/backups/empty_test.ts";
 const TRIALS = "tests/scenarios/backups/trials_test.ts";
+const CLUSTERS = "tests/scenarios/backups/clusters_test.ts";
+const READING = "tests/scenarios/backups/reading_test.ts";
 const EXPIRY = "tests/scenarios/backups/expiry_test.ts";
 const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
 const RECOVER = "tests/scenarios/recovery/recover_command_test.ts";
@@ -961,6 +963,36 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/account/backups/sweep.ts",
     edit: ["current = expiryNow(databaseKey)", "current = { backups, leftovers }"],
     test: [EXPIRY, "under way"],
+  },
+  "a cluster can change another's folder": {
+    file: "src/account/backups/guarded_bucket.ts",
+    edit: ["first !== cluster || ", ""],
+    test: [CLUSTERS, "no change leaves"],
+  },
+  "a rehearsal's end marker ends production's backups": {
+    file: "src/backups/series.ts",
+    edit: ["recorders = trusted.filter", "recorders = all.filter"],
+    test: [CLUSTERS, "rehearsal that erases"],
+  },
+  "an end marker goes while a previous cluster has backups": {
+    file: "src/account/backups/expiry.ts",
+    edit: ["!hasBackupsElsewhere && ", ""],
+    test: [CLUSTERS, "previous cluster"],
+  },
+  "a new resource goes by an old list": {
+    file: "src/account/backups/resource_reader.ts",
+    edit: ['isNew ? "all" : "trusted"', '"trusted"'],
+    test: [CLUSTERS, "last list lacks"],
+  },
+  "a sweep goes by an old list": {
+    file: "src/account/backups/sweep.ts",
+    edit: ["since = catalog.tick()", "since = 0"],
+    test: [READING, "vanished since"],
+  },
+  "a resource acts on backups that were not read": {
+    file: "src/account/backups/resource_reader.ts",
+    edit: ['reading === "unread"', "false"],
+    test: [READING, "one failed read"],
   },
   "a trial whose Job has vanished passes": {
     file: "src/actor/operations/transfer/commit.ts",

@@ -173,7 +173,8 @@ export class BucketConnection {
   /** Returns the catalog if the bucket can be read. That is enough to restore backups. */
   async #check(open: () => Promise<Bucket>, since: Tick): Promise<Catalog | undefined> {
     try {
-      const { catalog, reader } = this.opened ??= this.#wrap(await open());
+      this.opened ??= this.#wrap(await open());
+      const { catalog, reader } = this.opened;
       reader.prune();
       // The class advises removing these folders, so it must notice that soon.
       for (const places of [this.unreadable, this.survey?.unclaimed ?? []]) {
