@@ -9,15 +9,12 @@ import type { PollDemand } from "../account/poll_demand.ts";
 import { PINNED_CLASS } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { KubeError } from "../kube/port.ts";
-import type { Database } from "../providers/provider.ts";
-import { usageToReport } from "../resource/model/quota.ts";
-import { leftBehindStatus } from "../resource/queries/restore_points.ts";
 import { type Context, forSecret, type Host } from "../resource/context.ts";
+import { BACKGROUND_CHORE, choreDueAt, URGENT_CHORE } from "../statechart/chores.ts";
 import { classifyDatabase, classifyResource } from "../statechart/events.ts";
 import { type DatabaseMachine, databaseMachine } from "../statechart/machine.ts";
 import { hasFinalizer, isEdited, isTerminating, isUserChange } from "../resource/model/resource.ts";
 import { nextIdleReadAt, unreadAt } from "../resource/queries/deadlines.ts";
-import { secretOutdatedAt } from "../statechart/secret_machine.ts";
 import type { StateMeta } from "../statechart/setup.ts";
 import {
   activeOf,
@@ -31,7 +28,6 @@ import { OperationError } from "../resource/stores/backoff.ts";
 import type { SecretStore } from "../resource/stores/secret_store.ts";
 import type { PollNeed, View } from "../resource/view.ts";
 import { type Operation, READS, type TopState } from "../resource/vocabulary.ts";
-import { scheduledStepAt } from "../statechart/transfer/machine.ts";
 import { backoffMs } from "../util/backoff.ts";
 import { type Clock, MAX_TIMER_MS, NEVER, type TimerId } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
@@ -126,9 +122,7 @@ export class ActorRunner implements Host {
   #statusWrite: AbortController | undefined;
   #stateSince: number;
   #idleSince = NEVER;
-  /**
-   * When a connection Secret or a backup next needs work. A hibernating actor wakes at this time.
-   */
+  /** When the next chore is due. A hibernating actor wakes at this time. */
   #choreAt = NEVER;
   #startedAt = 0;
   /**
@@ -282,30 +276,6 @@ export class ActorRunner implements Host {
     if (cache.observation?.kind === "present" && waiting) this.env.onCacheHit();
   }
 
-  /**
-   * Caches the database that a poll returned. An actor that was stopped while idle is restarted only if
-   * something changed.
-   */
-  listed(database: Database, sentAt: number, clones: readonly string[]): void {
-    const { cache } = this.stores;
-    const known = cache.observation?.kind === "present" ? cache.observation.database : undefined;
-    // If the database is unchanged, keep the cached object to save memory. The history refers to that object
-    // too.
-    if (equal(known, database)) database = known!;
-    // Usage changes at every poll of a busy database, but matters only if the status must follow it.
-    const used = this.object.status?.observed?.used;
-    const same = database === known ||
-      (usageToReport(database, used) === used && equal(known, { ...database, usedBytes: known?.usedBytes }));
-    // What a move has left behind is listed in the status, and changes without the database doing so.
-    const unchanged = this.hibernating && same && equal(cache.clones, clones) &&
-      (database.transfers === undefined && this.object.status?.leftBehind === undefined ||
-        equal(this.object.status?.leftBehind, leftBehindStatus(this.stores.context())));
-    this.stores.putObservation({ kind: "present", database, sentAt });
-    cache.putClones(clones);
-    cache.pollSucceeded();
-    if (!unchanged) this.resync();
-  }
-
   /** Stops the actor if it has been idle for `ms`. Returns whether it did. */
   hibernate(ms: number): boolean {
     const now = this.env.clock.monotonic();
@@ -370,14 +340,13 @@ export class ActorRunner implements Host {
     } else if (waiting) this.#whileWaiting(snapshot, meta, report);
   }
 
-  /** Updates the Secret, the status and the backups in that order, and then sleeps until the next deadline. */
+  /** Starts the chores that are due, updates the status, and then sleeps until the next deadline. */
   #whileWaiting(snapshot: DatabaseSnapshot, meta: StateMeta, report: StateReport): void {
     const ctx = activeOf(snapshot).context;
     const { now } = ctx.view;
     this.operation = undefined;
-    let secretAt = secretOutdatedAt(ctx);
-    if (secretAt < NEVER && !snapshot.can(SECRET_OUTDATED)) secretAt = NEVER;
-    if (secretAt <= now) return this.#actor?.send(SECRET_OUTDATED);
+    const urgentAt = choreDueAt(URGENT_CHORE, snapshot);
+    if (urgentAt <= now) return this.#actor?.send(URGENT_CHORE.event);
 
     const statusAt = StatusWriter.isOutdated(ctx, report)
       ? ctx.backoff.retryAt("writeStatus", ctx.view)
@@ -388,10 +357,9 @@ export class ActorRunner implements Host {
     }
     this.#statusWrite = undefined;
 
-    let backupAt = scheduledStepAt(ctx);
-    if (backupAt < NEVER && !snapshot.can(BACKUP_DUE)) backupAt = NEVER;
-    if (backupAt <= now) return this.#actor?.send(BACKUP_DUE);
-    this.#choreAt = Math.min(secretAt, backupAt);
+    const backgroundAt = choreDueAt(BACKGROUND_CHORE, snapshot);
+    if (backgroundAt <= now) return this.#actor?.send(BACKGROUND_CHORE.event);
+    this.#choreAt = Math.min(urgentAt, backgroundAt);
 
     const idle = Math.min(statusAt, nextIdleReadAt(ctx)) === NEVER &&
       report.ready.status === "True" && report.synced.status === "True" &&
@@ -400,7 +368,7 @@ export class ActorRunner implements Host {
     const { operationAt, resyncAt } = deadlinesOf(activeOf(snapshot), meta);
     this.#unreadAt = resyncAt;
     const wakeAt = Math.min(operationAt, resyncAt, this.#choreAt, statusAt);
-    // Jitter keeps many resources from waking together. The Secret's deadline gets no jitter, so that the
+    // Jitter keeps many resources from waking together. A chore's deadline gets no jitter, so that the
     // previous password is disabled on time after a rotation.
     this.#setTimer(
       Math.min((wakeAt - now) * (1 + this.env.random.next() / 10), this.#choreAt - now),
@@ -472,9 +440,6 @@ export class ActorRunner implements Host {
     this.env.onCrash(this, error, this.#crashes);
   }
 }
-
-const SECRET_OUTDATED = { type: "secret.outdated" } as const;
-const BACKUP_DUE = { type: "backup.due" } as const;
 
 /**
  * Returns whether a change needs a reconcile. Labels, unrelated annotations and the actor's own writes do

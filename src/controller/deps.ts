@@ -42,7 +42,7 @@ export interface OperatorSettings {
 export interface OperatorDeps extends OperatorSettings, Services {
   readonly cluster: Cluster;
   readonly secrets: Secrets;
-  /** Runs the Jobs that copy PostgreSQL databases. Without it, resources that request a copy report an error. */
+  /** Runs the Jobs that transfer PostgreSQL data. Without it, resources that request a copy report an error. */
   readonly jobs?: Jobs | undefined;
   /** Source of random bytes for passwords. @default the platform's cryptographic source */
   readonly entropy?: Entropy | undefined;

@@ -7,10 +7,13 @@ import type { ProviderAccount } from "../account/account.ts";
 import { type CircuitBreaker, isExpected } from "../account/circuit_breaker.ts";
 import type { ActorRunner } from "../actor/runner.ts";
 import { type ListResult, parseErrorFor } from "../account/poller.ts";
-import { isLeftBehind } from "../providers/provider.ts";
+import { type Database, isLeftBehind } from "../providers/provider.ts";
 import { clonesOf, isSuccessor } from "../resource/model/ownership.ts";
 import { isObserveOnly } from "../resource/model/spec.ts";
+import { usageToReport } from "../resource/model/quota.ts";
+import { leftBehindStatus } from "../resource/queries/restore_points.ts";
 import type { Clock } from "../util/clock.ts";
+import { equal } from "../util/equal.ts";
 import { sleep } from "../util/wait.ts";
 
 /** Number of actors to notify before yielding to the event loop. */
@@ -50,7 +53,7 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
     else cache.pollFailed({ errorClass: "retryable", message });
     return runner.resync();
   }
-  if (listed) runner.listed(listed.database, listed.sentAt, clonesOf(listed.database.id, found));
+  if (listed) cacheListed(runner, listed.database, listed.sentAt, clonesOf(listed.database.id, found));
   // Cache the databases tagged with this resource's UID, which saves the actor a search by tag. Never cache
   // an empty result, because the actor would conclude that it can create a database. The list cannot prove
   // that: it omits a database whose cluster or managed-by tag was changed.
@@ -58,6 +61,35 @@ function deliver(list: ListResult, runner: ActorRunner, now: number): void {
     cache.putLookup({ found, sentAt: list.sentAt }, now);
     runner.resync();
   }
+}
+
+/**
+ * Caches the database that a poll returned. An actor that was stopped while idle is restarted only if
+ * something changed.
+ */
+function cacheListed(
+  runner: ActorRunner,
+  database: Database,
+  sentAt: number,
+  clones: readonly string[],
+): void {
+  const { cache } = runner.stores;
+  const known = cache.observation?.kind === "present" ? cache.observation.database : undefined;
+  // If the database is unchanged, keep the cached object to save memory. The history refers to that object
+  // too.
+  if (equal(known, database)) database = known!;
+  // Usage changes at every poll of a busy database, but matters only if the status must follow it.
+  const used = runner.object.status?.observed?.used;
+  const same = database === known ||
+    (usageToReport(database, used) === used && equal(known, { ...database, usedBytes: known?.usedBytes }));
+  // What a move has left behind is listed in the status, and changes without the database doing so.
+  const unchanged = runner.hibernating && same && equal(cache.clones, clones) &&
+    (database.transfers === undefined && runner.object.status?.leftBehind === undefined ||
+      equal(runner.object.status?.leftBehind, leftBehindStatus(runner.stores.context())));
+  runner.stores.putObservation({ kind: "present", database, sentAt });
+  cache.putClones(clones);
+  cache.pollSucceeded();
+  if (!unchanged) runner.resync();
 }
 
 /** Reports present and missing databases to the circuit breaker. */

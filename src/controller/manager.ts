@@ -26,6 +26,7 @@ import type { OperatorDeps } from "./deps.ts";
 import { fencedCluster } from "./fenced_cluster.ts";
 import { SecretInformer } from "./secret_informer.ts";
 import { Supervisor } from "./supervisor.ts";
+import { WaitingResources } from "./waiting/waiting_resources.ts";
 import { AccountLink } from "./wiring/account_link.ts";
 import { OperationEnvs } from "./wiring/operation_envs.ts";
 import { isSynced, type OperatorParts } from "./wiring/parts.ts";
@@ -45,6 +46,7 @@ export class Operator implements OperatorParts {
   readonly cluster: Cluster;
   readonly shorthand: ProviderAccount | undefined;
   readonly classes: ClassRegistry;
+  readonly waiting: WaitingResources;
   readonly supervisor: Supervisor;
   readonly secretInformer: SecretInformer;
   readonly reflector: Reflector;
@@ -63,6 +65,7 @@ export class Operator implements OperatorParts {
     this.cluster = fencedCluster(deps.cluster, () => this.term.checkWrite());
     this.shorthand = provider && this.#createAccount(provider.name, provider);
     this.classes = this.#createClassRegistry();
+    this.waiting = new WaitingResources(clock);
     this.supervisor = this.#createSupervisor();
     this.secretInformer = this.#createSecretInformer();
     this.reflector = this.#createReflector();
@@ -208,6 +211,7 @@ export class Operator implements OperatorParts {
       ...this.#services,
       cluster: this.cluster,
       classes: this.classes,
+      observer: this.waiting,
       view: (object) => this.view(object),
       operationEnv: (object) => envs.of(object),
       inspect: (history || inspect) && ((inspection) => {

@@ -7,7 +7,6 @@
 import { LRUCache } from "lru-cache";
 import type { Cluster } from "../kube/port.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
-import { hasUnsettledData } from "../resource/queries/skips.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
@@ -36,10 +35,7 @@ import { isObserveOnly } from "../resource/model/spec.ts";
 import { isDeleteRequested, presentDatabase } from "../resource/queries/observation.ts";
 import type { SecretEvent } from "../resource/stores/secret_store.ts";
 import type { SecretOwner } from "./secret_informer.ts";
-import { isBlockedByOthers } from "../resource/queries/deadlines.ts";
-import { awaitedTurns } from "../resource/queries/transfer.ts";
-import { BlockedResources } from "./waiting/blocked_resources.ts";
-import { TurnQueue } from "./waiting/turn_queue.ts";
+import type { RunnerObserver } from "./runner_observer.ts";
 
 /** Options for a {@linkcode Supervisor}. */
 export interface SupervisorOptions extends
@@ -58,6 +54,7 @@ export interface SupervisorOptions extends
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly classes: Pick<ClassRegistry, "accountOf" | "accounts" | "forget" | "requestSync">;
+  readonly observer: RunnerObserver;
   readonly onTransition?: ((transition: Transition) => void) | undefined;
   /** Links transition logs to reconcile spans. */
   readonly tracer: Pick<ReconcileTracer, "within" | "end">;
@@ -75,8 +72,6 @@ const MAX_TOMBSTONES = 10_000;
 
 /** Holds one {@linkcode ActorRunner} per resource, keyed by UID. */
 export class Supervisor {
-  readonly turns: TurnQueue;
-  readonly blocked: BlockedResources;
   readonly #o: SupervisorOptions;
   readonly #runners = new Map<string, ActorRunner>();
   readonly #queue: WorkQueue;
@@ -96,8 +91,6 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#o = options;
-    this.turns = new TurnQueue(options.clock);
-    this.blocked = new BlockedResources(options.clock);
     this.#verifier = new TombstoneVerifier({ ...options, onExists: (object) => this.#deliver(object) });
     this.#drifts = new DriftMetrics(options.metrics);
     this.#queue = new WorkQueue(
@@ -116,7 +109,7 @@ export class Supervisor {
       slots: new ReconcileQueue(options.clock, (object) => options.classes.accountOf(object)),
       onTransition: (t) => options.tracer.within(t.object.metadata.uid, () => this.#transition(t)),
       onCrash: (runner, error, crashes) => {
-        this.turns.wait(runner, []);
+        options.observer.onCrash(runner);
         options.metrics.crash();
         options.history?.crashed(runner.object.metadata.uid, error);
         reportCrash(options.operationEnv(runner.object), runner.object, error, crashes, this.#stopped.signal);
@@ -128,10 +121,9 @@ export class Supervisor {
       },
       pollDemand: (object) => options.classes.accountOf(object).poller.demand,
       onFinal: (runner, ctx) => this.#final(runner, ctx),
-      onOperation: (runner) => this.turns.update(runner),
+      onOperation: (runner) => options.observer.onProgress(runner),
       onWaiting: (runner, ctx) => {
-        this.turns.wait(runner, runner.finished ? [] : awaitedTurns(ctx));
-        this.blocked.set(runner, isBlockedByOthers(ctx));
+        options.observer.onWaiting(runner, ctx);
         options.tracer.end(runner.object.metadata.uid, runner.report);
       },
     };
@@ -188,15 +180,7 @@ export class Supervisor {
     const runners = [...this.#runnersOf(account)];
     await fanOut(list, runners, account, this.#o.clock);
     this.onAccountChanged(account);
-    // The list may show the earlier database of a resource in any class.
-    for (const runner of this.#runners.values()) {
-      const { object, report } = runner;
-      const hasEarlier = account.inventory.namesakes(object.metadata).length > 0 ||
-        (object.status?.className === account.name && account.backups.view(object)?.unended?.length);
-      if (hasEarlier && report?.synced.status === "True" && hasUnsettledData(runner.context())) {
-        runner.resync();
-      }
-    }
+    this.#o.observer.onList(account, this.runners);
     this.#logins.start(account, runners);
   }
 
@@ -219,7 +203,7 @@ export class Supervisor {
    * reconciles every resource in the account.
    */
   onAccountChanged(account: ProviderAccount, all = false): void {
-    this.blocked.wakeAll();
+    this.#o.observer.onAccountChanged();
     for (const runner of this.#runnersOf(account)) {
       if (all || runner.report?.synced.status !== "True") runner.resync();
     }
@@ -257,7 +241,7 @@ export class Supervisor {
     while (!signal.aborted) {
       await sleep(clock, SWEEP_MS, signal).catch(() => {});
       if (signal.aborted) return;
-      this.turns.expire();
+      this.#o.observer.onSweep();
       const now = clock.monotonic();
       for (const runner of this.#runners.values()) {
         if (runner.hibernating) runner.wakeIfUnread(now);
@@ -284,8 +268,7 @@ export class Supervisor {
     const runners = [...this.#runners.values()];
     for (const runner of runners) runner.stop();
     this.#runners.clear();
-    this.turns.close();
-    this.blocked.close();
+    this.#o.observer.onStopped();
     return runners;
   }
 
@@ -311,14 +294,14 @@ export class Supervisor {
     this.#announce(object);
     if (known !== undefined) {
       known.upsert(object);
-      this.turns.update(known);
+      this.#o.observer.onProgress(known);
       this.#o.history?.received(known.object);
       return;
     }
     const runner = new ActorRunner(this.#env, object);
     if (this.#tombstones.delete(uid)) runner.stores.resource.reappear();
     this.#runners.set(uid, runner);
-    this.turns.update(runner);
+    this.#o.observer.onProgress(runner);
     runner.start();
     // If the resource already has a database, its new actor waits for the next poll to read that database.
     // Request the poll now to shorten the wait.
@@ -328,8 +311,8 @@ export class Supervisor {
   }
 
   /** Tells those who depend on a resource that it has changed. They look at it in a later tick. */
-  #announce({ metadata }: ExternalDatabase): void {
-    this.blocked.wakeIn(metadata.namespace);
+  #announce(object: ExternalDatabase): void {
+    this.#o.observer.onResourceChanged(object);
     this.#o.classes.requestSync();
   }
 
@@ -354,8 +337,7 @@ export class Supervisor {
     this.#tombstones.set(uid, true);
     this.#o.history?.retire(uid);
     this.#o.classes.forget(uid);
-    this.turns.remove(runner);
-    this.blocked.set(runner, false);
+    this.#o.observer.onRemoved(runner);
     this.#announce(runner.object);
   }
 

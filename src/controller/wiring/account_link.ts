@@ -65,7 +65,7 @@ export class AccountLink implements AccountHost, AccountResources {
   }
 
   wakeBlocked(namespace: string): void {
-    this.parts.supervisor.blocked.wakeIn(namespace);
+    this.parts.waiting.blocked.wakeIn(namespace);
   }
 
   isKnown(uid: string): boolean {

@@ -10,6 +10,7 @@ import type { ClassRegistry } from "../classes/registry.ts";
 import type { OperatorDeps } from "../deps.ts";
 import type { SecretInformer } from "../secret_informer.ts";
 import type { Supervisor } from "../supervisor.ts";
+import type { WaitingResources } from "../waiting/waiting_resources.ts";
 import type { Term } from "./term.ts";
 
 /** The parts are created one after another, so a constructor must not use those that come later. */
@@ -25,6 +26,7 @@ export interface OperatorParts {
   /** The provider account of the shorthand class, if `--provider` defines one. */
   readonly shorthand: ProviderAccount | undefined;
   readonly classes: ClassRegistry;
+  readonly waiting: WaitingResources;
   readonly supervisor: Supervisor;
   readonly secretInformer: SecretInformer;
   readonly reflector: Reflector;

@@ -53,7 +53,7 @@ export class Views {
       secretsListed: secretInformer.listed,
       class: object === undefined ? { name: account.name } : classes.view(object),
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
-      takenTurns: () => this.parts.supervisor.turns.taken(uid),
+      takenTurns: () => this.parts.waiting.turns.taken(uid),
       // An inventory keeps the databases of an unlisted server until a poll has reached all the others.
       isHeld: (databaseKey) =>
         [account, ...others].some((each) =>
