@@ -6,21 +6,7 @@
 import { join } from "node:path";
 import type { ProgramExit } from "../job_outcome.ts";
 import type { JobRequest } from "../jobs_port.ts";
-
-/**
- * Creates the folder `TMPDIR`, runs its arguments and exits with their status. When its input ends, it kills the
- * program's process group and removes the folder. The kernel ends that input even if the operator is killed.
- *
- * `set -m` gives each background command its own process group, also on macOS, which has no `setsid`.
- */
-const SUPERVISOR = `mkdir -m 700 "$TMPDIR" || exit
-exec 2> /dev/null
-set -m
-"$@" < /dev/null &
-program=$!
-{ trap '' HUP INT TERM; read -r; kill -KILL -- -$program; rm -rf "$TMPDIR"; } <&0 &
-set +m
-wait $program`;
+import SUPERVISOR from "./supervisor.sh" with { type: "text" };
 
 /** The size of a pod's termination message, in characters. */
 const RESULT_LIMIT = 4_096;

@@ -5,13 +5,10 @@
  */
 import { fileURLToPath } from "node:url";
 import { streamerFlags } from "../streamer_flags.ts";
+import KEEPER from "./folder_keeper.sh" with { type: "text" };
 
 /** The variables with which Deno finds the packages that it has cached for the operator. */
 const INHERITED = ["HOME", "XDG_CACHE_HOME", "DENO_DIR", "NPM_CONFIG_REGISTRY"];
-
-/** Creates a folder, and removes it when its input ends. A program that is being killed can still add a file. */
-const KEEPER = `mkdir -m 700 "$1" || exit
-{ trap '' HUP INT TERM; read -r; rm -rf "$1" || { sleep 1; rm -rf "$1"; }; } <&0 &> /dev/null &`;
 
 /** Creates the folder that a Job's programs share. It is removed when `signal` aborts or the operator ends. */
 export async function createSharedFolder(path: string, signal: AbortSignal): Promise<void> {

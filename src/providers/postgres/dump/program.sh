@@ -1,0 +1,125 @@
+# shellcheck shell=bash
+# The Job's program. MODE is copy, backup or load. program.ts sets the variables, and puts stream.sh before this file.
+# Local Jobs also run this on macOS, which has Bash 3.2 and the BSD utilities.
+set -u -o pipefail
+export LC_ALL=C PGCONNECT_TIMEOUT=20 PGGSSENCMODE=disable
+HOME=$(mktemp -d "${TMPDIR:-/tmp}/copy.XXXXXX") && cd "$HOME" || exit
+trap '[ "$MODE" = copy ] || [ -e succeeded ] || : > "$STREAM_DIR/failed"; rm -rf "$HOME"' EXIT
+
+use() {
+  for name in HOST PORT DATABASE USER PASSWORD SSLMODE OPTIONS; do
+    from=$1_$name; export "PG$name=${!from}"
+  done
+  export PGSSLROOTCERT=$HOME/$1.crt
+}
+for part in ${!SOURCE_CA_@} ${!TARGET_CA_@}; do printf %s "${!part}" >> "${part%%_*}.crt"; unset "$part"; done
+
+# A program that is killed cannot report that itself. SIGPIPE (141) only follows from another failure.
+ended() {
+  [ "$2" -le 128 ] || [ "$2" = 141 ] || echo "ERROR: $1 was ended by SIG$(kill -l "$2") with exit code $2." >> signal.log
+  return "$2"
+}
+sql() { use "$1"; shift; psql --dbname="$LINK_OPTIONS" --no-password -XqAt "$@"; ended psql $?; }
+
+await_start() {
+  printf '%s\n' "$AWAIT_START" | sql SOURCE -v ON_ERROR_STOP=1 -v may_start="${MAY_START:-true}" 2> dump.log
+}
+
+# The list is taken on both sides of the dump's snapshot, so that it covers what a migration adds or drops meanwhile.
+inspect() { sql SOURCE -v ON_ERROR_STOP=1 -c "$CHECK_SOURCE" -c "$LIST_KEYS" >> keys 2> dump.log; }
+
+gave_way() { grep -qs gave_way watchdog.out; }
+
+# pg_dump checks its options before it connects. Each version takes a bare number as the level of gzip.
+compression() {
+  [ "$MODE" = backup ] || { echo 0; return; }
+  case $([ "$MAY_USE_ZSTD" = true ] && pg_dump --format=custom --compress=zstd:1 --host=/no-server 2>&1) in
+    */no-server*) echo zstd:1;;
+    *) echo 1;;
+  esac
+}
+# pg_restore only warns of this until it needs the rows.
+lacks_compression() { grep -aqE '^pg_restore: (warning: archive is compressed|error: cannot restore from compressed)' restore.log; }
+
+dump() {
+  use SOURCE
+  inspect || return
+  # pg_dump takes its snapshot as soon as it has connected, before it waits for any lock.
+  echo "${EPOCHREALTIME:-$(date +%s)}" > outcome
+  pg_dump --dbname="$LINK_OPTIONS" --no-password --format=custom --compress="$(compression)" --encoding="$ENCODING" --lock-wait-timeout=30s \
+    --no-acl --no-subscriptions --no-security-labels 2> dump.log &
+  pid=$!
+  while kill -0 $pid 2> /dev/null; do
+    if ! sql SOURCE -v VERBOSITY=terse -c "$WATCHDOG" > watchdog.out 2> watchdog.log || gave_way; then
+      kill $pid 2> /dev/null
+      return 1
+    fi
+    sleep 0.1
+  done
+  wait $pid
+  ended pg_dump $? && inspect
+}
+
+restore() {
+  use TARGET
+  # Read the table of contents from the start of the stream. tee saves each block before it passes it on.
+  tee /dev/fd/3 3>&1 > start 2> /dev/null | pg_restore --list > contents
+  ended pg_restore "${PIPESTATUS[1]}" && ! lacks_compression && grep -avE "$SKIP" contents > wanted || return
+  # A single transaction would lock every table and index, and could fill the lock table that all tenants share.
+  pg_restore --dbname="$LINK_OPTIONS" --no-password --role="$OWNER" --use-list=wanted --no-owner --no-acl --no-tablespaces \
+    ${SCHEMA_ONLY:+--schema-only} --exit-on-error < <(cat start - 2> /dev/null)
+  ended pg_restore $?
+}
+
+# The source's code can let someone in by changing the login's password or the database's privileges. It can undo
+# neither unnoticed: it does not know the password, and each change gives the database's row a new xmin.
+seal() { sql TARGET -c 'SELECT xmin FROM pg_database WHERE datname = current_database()'; }
+is_sealed() { [ "$(seal 2> seal.log)" = "$before" ]; }
+finish() {
+  # shellcheck disable=SC2016 # The backquotes are for psql.
+  printf '%s\n' '\set keys `cat keys`' "$FINISH_TARGET" |
+    sql TARGET -v ON_ERROR_STOP=1 -v owner="$OWNER" -v grantees="$GRANTEES"
+}
+complete_target() {
+  finish 2> restore.log || return
+  # Autovacuum makes up for a failed ANALYZE. After a lost connection, the source's code could still be running.
+  [ -z "$ANALYZE" ] || sql TARGET -c 'SET statement_timeout = 60000' -c "$ANALYZE"
+  analyzed=$?
+  [ $analyzed = 0 ] || printf '\n%s\n' "$UNANALYZED" >> outcome
+  [ $analyzed -le 1 ] && is_sealed && return
+  echo "ERROR: The access to the new database changed or was lost during the restore." \
+    "Remove any code from the source that alters roles or the database." | cat - seal.log > restore.log
+  return 1
+}
+
+: > restore.log
+: > outcome
+case $MODE in
+  copy) before=$(seal 2> restore.log) && await_start && dump | restore 2> restore.log && complete_target;;
+  backup) open_stream && await_start && back_up;;
+  load) open_stream && before=$(seal 2> restore.log) && touch "$READY_FILE" && download && complete_target;;
+esac && { cat outcome > "$RESULT_FILE"; : > succeeded; exit 0; }
+
+# A failed dump also fails the restore, so its error comes first. DETAIL and CONTEXT can quote rows.
+cause=$(grep -ahE '^(ERROR|FATAL|psql|pg_dump: (error|detail: Error)|pg_restore: error)' \
+  signal.log watchdog.log dump.log restore.log 2> /dev/null | grep -av 'output file: Broken pipe' | head -n 2 | cut -c 1-400)
+if grep -aq '^pg_restore: error.* does not exist' restore.log && grep -aq '^CONTEXT: .* function ' restore.log; then
+  cause="$cause. A function that uses a name without its schema needs its own search_path when a dump is loaded."
+  cause="$cause In the source, run this with that function's name: ALTER FUNCTION name SET search_path FROM CURRENT;"
+fi
+code=1
+if gave_way; then
+  code=69 # EX_UNAVAILABLE
+elif lacks_compression; then
+  cause="This pg_restore was built without the backup's compression. Ask an administrator for client programs with zstd"
+  cause="$cause and gzip, such as those of the official image."
+elif streamer_failed; then
+  code=75 cause="The program that reaches the bucket ended early or did not start." # EX_TEMPFAIL
+elif filled_disk; then
+  code=74 # EX_IOERR
+elif is_bad_backup; then
+  code=65 # EX_DATAERR
+fi
+echo "${cause:=pg_dump or pg_restore was ended without an error message.}" >&2
+echo "$cause" > "$RESULT_FILE"
+exit $code

@@ -1,0 +1,68 @@
+# shellcheck shell=bash
+# The functions with which program.sh exchanges a dump with the Job's streamer, in the folder STREAM_DIR.
+#
+# The dump goes through the FIFO "dump". The end of a pipe proves nothing, so the writer creates "complete" before it
+# closes the FIFO. Whichever program fails creates "failed".
+
+# How long the program waits for the streamer, whose image may still have to be pulled.
+open_seconds=600
+
+# Matches the errors that come from the server's condition, and say nothing about a dump. pg_restore prints no
+# SQLSTATE. In another language than English, no error counts against the dump.
+server_trouble='FATAL|PANIC|canceling statement|terminating |deadlock detected|concurrently|read-only|parallel worker'
+server_trouble+='|could not .* (file|directory|segment|blocks?) |No space left|quota|temp_file_limit'
+server_trouble+='|out of (shared )?memory|invalid page|is not accepting commands'
+
+# Matches what libpq reports when a server's process ends without a message.
+connection_cut='server closed the connection|SSL (SYSCALL )?error|no connection to the server'
+
+# Opens the FIFO as descriptor 4, which stays open until the script exits.
+open_stream() {
+  (umask 0; mkfifo "$STREAM_DIR/dump") || return
+  # Opening a FIFO blocks until its other end is open. This loop opens that if the streamer never will.
+  while [ ! -e opened ] && kill -0 $$; do
+    if [ -e "$STREAM_DIR/failed" ] || [ $SECONDS -ge $open_seconds ]; then : > abandoned; : <> "$STREAM_DIR/dump"; fi
+    sleep 0.05
+  done &
+  if [ "$MODE" = backup ]; then exec 4> "$STREAM_DIR/dump"; else exec 4< "$STREAM_DIR/dump"; fi
+  : > opened && wait $! && [ ! -e abandoned ]
+}
+
+upload() {
+  dump >&4 && cat keys > "$STREAM_DIR/privileges" && : > "$STREAM_DIR/complete" && return
+  if [ $? = 141 ] || grep -aq 'file: Broken pipe' dump.log; then : > abandoned; fi
+  return 1
+}
+
+# A migration can run meanwhile, so the database must be empty on both sides of the dump's snapshot.
+is_empty() { [ "$(sql SOURCE -c "$HAS_DATA")" = f ]; }
+back_up() {
+  is_empty || { upload; return; }
+  upload || return
+  if is_empty; then echo "$WAS_EMPTY" >> outcome; fi
+}
+
+is_cut() { grep -aqE '^pg_restore: error: (could not read from input file|input file is too short)' restore.log; }
+download() {
+  # pg_restore can stop reading before the end, which the streamer has yet to authenticate.
+  if restore <&4 2> restore.log; then cat <&4 > /dev/null; else is_cut || return; fi
+  [ -e "$STREAM_DIR/complete" ] || { : > abandoned; return 1; }
+  ! is_cut && cat "$STREAM_DIR/privileges" > keys
+}
+
+streamer_failed() { [ "$MODE" != copy ] && [ ! -e signal.log ] && [[ -e abandoned || -e $STREAM_DIR/failed ]]; }
+
+filled_disk() {
+  [ "$MODE" = load ] || return
+  grep -aqE '^(pg_restore: error|ERROR|FATAL|PANIC).*(could not extend file|No space left on device|Disk quota exceeded)' restore.log && return
+  # A server that cannot write its WAL crashes, and tells at most one session why.
+  [ -z "$SCHEMA_ONLY" ] && grep -aqE "$connection_cut" restore.log && ! grep -aq 'administrator command' restore.log &&
+    ! is_sealed && grep -aqE "$connection_cut|Connection refused|system is (in recovery|not yet|starting|shutting)" seal.log
+}
+
+# A lock of the database also causes SQL errors, but it breaks the seal.
+is_bad_backup() {
+  [ "$MODE" = load ] && [ ! -e signal.log ] || return
+  grep -a '^pg_restore: error' restore.log > errors
+  grep -aq ' ERROR: ' errors && ! grep -aqE "$server_trouble" errors && is_sealed
+}
