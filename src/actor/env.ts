@@ -83,7 +83,7 @@ export interface OperationEnv extends AccountEnv {
   /** The cached state of the CRD. Databases are never deleted while the CRD is terminating. */
   readonly crd: CrdStateCache;
   readonly secrets: Secrets;
-  /** The Job client, if the operator has a namespace for copies. */
+  /** The Job client, if the operator has a namespace for Jobs. */
   readonly jobs?: Jobs | undefined;
   /**
    * Returns the account of a class, or `undefined` if the class does not exist. Rejects until the

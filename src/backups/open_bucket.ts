@@ -10,15 +10,15 @@ import type { OpenBucket } from "./bucket.ts";
 /** The flags that say how the operator runs Jobs. */
 export interface JobFlags {
   readonly localJobs?: boolean | undefined;
-  readonly copyNamespace?: string | undefined;
-  readonly copyPod?: PodSettings | undefined;
+  readonly jobNamespace?: string | undefined;
+  readonly jobPod?: PodSettings | undefined;
 }
 
 /** The {@linkcode OpenBucket} of an operator that runs no Jobs. */
 export const noBuckets: OpenBucket = () =>
   refuse(
     "Backups need Jobs, which this operator does not run. " +
-      "Set the Helm value copies.enabled, or start the operator with --copy-namespace or --local-jobs.",
+      "Set the Helm value jobs.enabled, or start the operator with --job-namespace or --local-jobs.",
   );
 
 /** The variables with which Deno chooses a proxy. They can hold a password. */
@@ -31,7 +31,7 @@ const PROXY_VARIABLES = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"]
  * @param env Reads the operator's environment, whose proxy settings each streamer gets.
  */
 export function bucketOpener(
-  { localJobs, copyNamespace, copyPod }: JobFlags,
+  { localJobs, jobNamespace, jobPod }: JobFlags,
   clock: Clock,
   env: (name: string) => string | undefined = () => undefined,
 ): OpenBucket {
@@ -42,13 +42,13 @@ export function bucketOpener(
     return { ...bucket, streamerEnv: (task) => ({ ...proxy, ...bucket.streamerEnv(task) }) };
   };
   if (localJobs) return open;
-  if (copyNamespace === undefined) return noBuckets;
+  if (jobNamespace === undefined) return noBuckets;
   return (url, secret) => {
     if (!url.startsWith("s3:")) {
       return refuse("A file:// URL works only with --local-jobs. Set spec.backups.url to an s3:// URL.");
     }
-    if (copyPod?.streamerImage === undefined) {
-      return refuse("The Jobs of backups need the operator's image. Set streamerImage in --copy-pod.");
+    if (jobPod?.streamerImage === undefined) {
+      return refuse("The Jobs of backups need the operator's image. Set streamerImage in --job-pod.");
     }
     return open(url, secret);
   };

@@ -9,8 +9,15 @@ import {
   EXIT_DISK_FULL,
   EXIT_GAVE_WAY,
   EXIT_PEER_FAILED,
+  type JobFailure,
   type JobState,
 } from "./jobs_port.ts";
+
+const FAILURES = new Map<number, JobFailure>([
+  [EXIT_GAVE_WAY, "gaveWay"],
+  [EXIT_BAD_DATA, "badData"],
+  [EXIT_DISK_FULL, "diskFull"],
+]);
 
 /** How a program ended. */
 export interface ProgramExit {
@@ -42,11 +49,6 @@ export function outcomeOf<Exit extends ProgramExit>(
   if (rootCause === undefined && exits.includes(undefined)) return undefined;
   const cause = rootCause ?? failures.at(-1);
   if (cause === undefined) return successOf(exits);
-  return {
-    phase: "Failed",
-    message: describe(cause),
-    ...(cause.exitCode === EXIT_GAVE_WAY && { gaveWay: true }),
-    ...(cause.exitCode === EXIT_BAD_DATA && { isBadData: true }),
-    ...(cause.exitCode === EXIT_DISK_FULL && { isDiskFull: true }),
-  };
+  const failure = FAILURES.get(cause.exitCode);
+  return { phase: "Failed", message: describe(cause), ...(failure && { failure }) };
 }

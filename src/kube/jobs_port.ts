@@ -1,5 +1,5 @@
 /**
- * The interface to the Jobs that copy databases. They run in one dedicated namespace, or as local processes.
+ * The interface to the Jobs that transfer data. They run in one dedicated namespace, or as local processes.
  *
  * @module
  */
@@ -77,6 +77,9 @@ export interface JobRequest {
   readonly deadlineSeconds: number;
 }
 
+/** See {@linkcode EXIT_GAVE_WAY}, {@linkcode EXIT_BAD_DATA} and {@linkcode EXIT_DISK_FULL}. */
+export type JobFailure = "gaveWay" | "badData" | "diskFull";
+
 /** The progress of a Job. */
 export interface JobState {
   /**
@@ -88,14 +91,10 @@ export interface JobState {
   readonly message?: string | undefined;
   /** Set if something keeps a pending Job from starting, such as a quota, a lack of nodes or a missing image. */
   readonly isBlocked?: boolean | undefined;
-  /** Set if the Job failed with {@linkcode EXIT_GAVE_WAY}. */
-  readonly gaveWay?: boolean | undefined;
+  /** Set if the exit code of a failed Job names the cause. */
+  readonly failure?: JobFailure | undefined;
   /** The `RESULT_FILE` of the streamer of a Job that succeeded. */
   readonly streamerResult?: string | undefined;
-  /** Set if the Job failed because of its input, so that another attempt would fail too. See {@linkcode EXIT_BAD_DATA}. */
-  readonly isBadData?: boolean | undefined;
-  /** See {@linkcode EXIT_DISK_FULL}. */
-  readonly isDiskFull?: boolean | undefined;
 }
 
 /** Requests reject like those of a `Cluster`. */

@@ -47,13 +47,13 @@ connectionSecrets:
   scope: all
   namespaces: []
 
-# The Jobs that copy and back up PostgreSQL databases run in a dedicated namespace, which the chart creates.
-copies:
+# The Jobs that transfer PostgreSQL data run in a dedicated namespace, which the chart creates.
+jobs:
   enabled: true
-  # Defaults to externaldatabase-operator-copies or, if namespaces is set, to the Deployment's name with -copies.
+  # Defaults to externaldatabase-operator-jobs or, if namespaces is set, to the Deployment's name with -jobs.
   namespace: ""
   # Needs bash, psql, pg_dump and pg_restore. {major} stands for the major version of the new database.
-  # Defaults to docker.io/library/postgres:{major}. A class's parameter copyImage takes precedence.
+  # Defaults to docker.io/library/postgres:{major}. A class's parameter jobImage takes precedence.
   image: ""
   # Names of Secrets that hold registry credentials, besides image.pullSecrets. Jobs use those that exist in their namespace.
   # The Jobs of backups also pull the operator's image.
@@ -102,7 +102,7 @@ extraVolumeMounts: []
 # Containers that start before the operator and stop after it, such as a database proxy. They can see its processes and files.
 sidecars: []
 
-# The user and group ID of the operator and the copy Jobs. On OpenShift, set it to null, so that the cluster assigns them.
+# The user and group ID of the operator and the Jobs. On OpenShift, set it to null, so that the cluster assigns them.
 runAsUser: 65532
 
 # helm upgrade also upgrades the CRDs. With keep, helm uninstall leaves the CRDs and their resources in place.
@@ -117,7 +117,7 @@ access:
   classReaders: []
 
 admissionPolicies:
-  # Limits the operator's Secret writes to connection Secrets and the Secrets of copy Jobs.
+  # Limits the operator's Secret writes to connection Secrets and the Secrets of Jobs.
   secrets: true
   # Limits the operator's changes to classes to its own finalizers.
   classes: true

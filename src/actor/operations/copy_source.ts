@@ -164,7 +164,7 @@ export function jobsOf({ env }: OperationRun): Jobs {
   if (env.jobs !== undefined) return env.jobs;
   throw notAllowed(
     "Copies need a namespace for their Jobs, and the operator has none. " +
-      "Ask an administrator to set the Helm value copies.enabled or the flag --copy-namespace.",
+      "Ask an administrator to set the Helm value jobs.enabled or the flag --job-namespace.",
   );
 }
 

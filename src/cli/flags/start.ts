@@ -40,8 +40,8 @@ export interface StartOptions extends LogOptions, HttpOptions {
   /** The namespaces to watch. An empty list means all namespaces. */
   readonly namespaces: readonly string[];
   readonly operatorNamespace?: string | undefined;
-  readonly copyNamespace?: string | undefined;
-  readonly copyPod?: PodSettings | undefined;
+  readonly jobNamespace?: string | undefined;
+  readonly jobPod?: PodSettings | undefined;
   readonly localJobs?: boolean | undefined;
   readonly pollIntervalMs: number;
   readonly cacheTtlMs: number;
@@ -112,17 +112,17 @@ export const START_FLAGS: readonly Flag[] = [
       "default namespace for the credentials Secrets of classes (default: the pod's namespace, or default outside a cluster)",
   },
   {
-    name: "copy-namespace",
+    name: "job-namespace",
     value: "name",
     parse: dnsLabel,
-    description: "dedicated namespace for the Jobs that copy PostgreSQL databases (default: none)",
+    description: "dedicated namespace for the Jobs that transfer PostgreSQL data (default: none)",
   },
   {
-    name: "copy-pod",
+    name: "job-pod",
     value: "json",
     parse: podSettings,
     description:
-      "image, placement, resources and other settings of those Jobs' pods, as in the Helm value copies",
+      "image, placement, resources and other settings of those Jobs' pods, as in the Helm value jobs",
   },
   {
     name: "local-jobs",
@@ -262,9 +262,9 @@ export function toStartOptions(flags: StartFlags, { inPod, onTerminal }: Surroun
   if (!leaderElect && flags.leaseNamespace !== undefined) {
     throw new Error("--lease-namespace requires --leader-elect");
   }
-  if (flags.localJobs && inPod) throw new Error("--local-jobs cannot be used in a pod. Use --copy-namespace");
-  if (flags.localJobs && flags.copyNamespace !== undefined) {
-    throw new Error("--local-jobs cannot be used with --copy-namespace");
+  if (flags.localJobs && inPod) throw new Error("--local-jobs cannot be used in a pod. Use --job-namespace");
+  if (flags.localJobs && flags.jobNamespace !== undefined) {
+    throw new Error("--local-jobs cannot be used with --job-namespace");
   }
   const tls = toKeyPairFiles(tlsCertFile, tlsKeyFile);
   const logFormat = flags.logFormat ?? (onTerminal ? "text" : "json");

@@ -79,7 +79,7 @@ export function dnsName(text: string): string {
   throw new Error("Use at most 253 lowercase letters, digits, dashes or dots, as in a DNS name");
 }
 
-/** Parses the JSON of `--copy-pod`. */
+/** Parses the JSON of `--job-pod`. */
 export function podSettings(text: string): PodSettings {
   const advice = `Use a JSON object with any of ${Object.keys(podSettingsSchema.shape).join(", ")}`;
   try {

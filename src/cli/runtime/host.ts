@@ -51,11 +51,11 @@ export interface HostOptions extends Omit<OperatorSettings, "ratePerSecond">, Pa
   /** Maximum provider calls per second. @default no limit */
   readonly rate?: number;
   readonly callTimeoutMs: number;
-  /** Runs the Jobs that copy databases, unless `copyNamespace` is set. Without either, no Job is run. */
+  /** Runs the Jobs that transfer data, unless `jobNamespace` is set. Without either, no Job is run. */
   readonly jobs?: Jobs | undefined;
   /** The namespace of those Jobs. */
-  readonly copyNamespace?: string | undefined;
-  readonly copyPod?: PodSettings | undefined;
+  readonly jobNamespace?: string | undefined;
+  readonly jobPod?: PodSettings | undefined;
   /** The Lease for leader election. Without it, leader election is disabled. */
   readonly lease?: { readonly namespace: string; readonly name: string } | undefined;
   /** Observes every actor through XState's inspection API. */
@@ -97,7 +97,7 @@ function onceConnected(
 /** Runs until the signal aborts. Rejects if the address is in use, leadership is lost or etcd is restored. */
 export async function hostOperator(options: HostOptions, environment: HostEnvironment): Promise<void> {
   const { clock, random, log, signal, onListen, tracing } = environment;
-  const { config, provider, identity, lease, copyNamespace, copyPod } = options;
+  const { config, provider, identity, lease, jobNamespace, jobPod } = options;
   const loop = startLoopMonitor(clock);
   const metrics = createMetrics({ loop, lostLogLines: log.lost, version: project.version });
   const transport = new Transport({ config, clock, metrics, tracing });
@@ -115,7 +115,7 @@ export async function hostOperator(options: HostOptions, environment: HostEnviro
         ...options,
         cluster: createCluster(transport),
         secrets: createSecrets(transport),
-        jobs: copyNamespace === undefined ? options.jobs : createJobs(transport, copyNamespace, copyPod),
+        jobs: jobNamespace === undefined ? options.jobs : createJobs(transport, jobNamespace, jobPod),
         classes: { ...options.classes, port: createClasses(transport) },
         recorder,
         ...services,

@@ -300,7 +300,7 @@ function failureOf(
 function describeTermination({ reason = "Error", exitCode, message }: V1ContainerStateTerminated): string {
   const exit = describeExit(exitCode, message);
   if (reason === "OOMKilled") {
-    return `OOMKilled: ${exit}. Ask an administrator to raise the memory limit in the Helm value copies.resources.`;
+    return `OOMKilled: ${exit}. Ask an administrator to raise the memory limit in the Helm value jobs.resources.`;
   }
   return reason === "Error" ? exit : `${reason}: ${exit}`;
 }

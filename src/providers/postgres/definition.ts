@@ -32,7 +32,7 @@ const parameters = z.strictObject({
     "must be externaldatabase_ followed by up to 46 lowercase letters, digits and _",
   ).optional(),
   template: z.string().regex(/^[ -~]{1,63}$/, "must have 1 to 63 printable ASCII characters").optional(),
-  copyImage: z.string().regex(/^[a-z0-9]([\w.:/@-]|\{major\}){0,254}$/, "must be an image reference")
+  jobImage: z.string().regex(/^[a-z0-9]([\w.:/@-]|\{major\}){0,254}$/, "must be an image reference")
     .optional(),
 });
 

@@ -192,8 +192,8 @@ Deno.test("a bucket in S3", async (t) => {
 
   await t.step("a refused download is not bad data", async () => {
     using _ = storage.deny("GET");
-    const { phase, isBadData } = await download(digests);
-    assertEquals([phase, isBadData], ["Failed", undefined]);
+    const { phase, failure } = await download(digests);
+    assertEquals([phase, failure], ["Failed", undefined]);
   });
 });
 
@@ -211,8 +211,8 @@ Deno.test("a bucket in a folder", async (t) => {
   const { bucket, stranger, forger, digests, sent, upload, download } = await contract(t, storage, work);
 
   await t.step("a wrong key is not bad data", async () => {
-    const { phase, isBadData, message } = await download(digests, stranger);
-    assertEquals([phase, isBadData], ["Failed", undefined]);
+    const { phase, failure, message } = await download(digests, stranger);
+    assertEquals([phase, failure], ["Failed", undefined]);
     assertStringIncludes(message!, "ageIdentity");
   });
 
@@ -223,13 +223,13 @@ Deno.test("a bucket in a folder", async (t) => {
       const block = 65_536 + 16;
       for (const data of [await forger.encrypt(sent), original.slice(0, -block)]) {
         await storage.put("b/dump.age", data);
-        const { isBadData, received } = await download(digests);
-        assertEquals([isBadData, received.length], [true, 0]);
+        const { failure, received } = await download(digests);
+        assertEquals([failure, received.length], ["badData", 0]);
       }
       await storage.put("b/dump.age", original.with(3 * block, original[3 * block]! ^ 1));
-      assertEquals((await download(digests)).isBadData, true);
+      assertEquals((await download(digests)).failure, "badData");
       await bucket.delete("b/dump.age", signal);
-      assertEquals((await download(digests)).isBadData, true);
+      assertEquals((await download(digests)).failure, "badData");
     },
   );
 
@@ -347,8 +347,8 @@ Deno.test("opening a bucket names what is invalid, but never quotes it", async (
     );
     assert(!error.message.includes(value.slice(-20)));
   }
-  const inPods = bucketOpener({ copyNamespace: "copies" }, systemClock);
+  const inPods = bucketOpener({ jobNamespace: "copies" }, systemClock);
   await assertRejects(() => inPods("s3://bucket", SECRET), Error, "streamerImage");
   await assertRejects(() => inPods("file:///tmp", SECRET), Error, "--local-jobs");
-  await assertRejects(() => bucketOpener({}, systemClock)("s3://bucket", SECRET), Error, "copies.enabled");
+  await assertRejects(() => bucketOpener({}, systemClock)("s3://bucket", SECRET), Error, "jobs.enabled");
 });

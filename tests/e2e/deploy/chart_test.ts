@@ -54,7 +54,7 @@ Deno.test("optional values appear in the rendered objects", () => {
   ) assertStringIncludes(text, word);
   const [{ env, args, volumeMounts }] = podOf(everything).containers;
   const variables = Object.fromEntries(env.map(({ name, value }: Manifest) => [name, value]));
-  delete variables.EDB_COPY_POD; // jobs.ts creates a Job with it.
+  delete variables.EDB_JOB_POD; // jobs.ts creates a Job with it.
   assertEquals(
     Object.fromEntries(Object.entries(variables).filter(([name]) => /^(EDB|AWS)_/.test(name))),
     {
@@ -65,7 +65,7 @@ Deno.test("optional values appear in the rendered objects", () => {
       EDB_CLOUD_URL: "https://cloud.example",
       EDB_CLUSTER_ID: "production",
       EDB_CONCURRENCY: "16",
-      EDB_COPY_NAMESPACE: `${NAME}-copies`,
+      EDB_JOB_NAMESPACE: `${NAME}-jobs`,
       EDB_DASHBOARD: "false",
       EDB_HTTP_AUTH: "kubernetes",
       EDB_LOG_FORMAT: "text",
@@ -130,8 +130,8 @@ Deno.test("the chart installs the alerts and the Grafana dashboard unchanged", (
 });
 
 Deno.test("disabled objects are not rendered", async () => {
-  const objects = await renderChart("--set=podDisruptionBudget.enabled=false,copies.enabled=false");
-  assertNotMatch(JSON.stringify(objects), /EDB_COPY_NAMESPACE|db\.my\.domain\/copy'|"jobs"/);
+  const objects = await renderChart("--set=podDisruptionBudget.enabled=false,jobs.enabled=false");
+  assertNotMatch(JSON.stringify(objects), /EDB_JOB_NAMESPACE|db\.my\.domain\/copy'|"jobs"/);
   const kinds = objects.map(({ kind }) => kind);
   assertNotMatch(
     kinds.join(),
@@ -177,8 +177,8 @@ const INVALID_VALUES = {
   "provider=postgres": "provider",
   "provider=simulated": "replicas",
   "runAsUser=0": "runAsUser",
-  "copies.namespace=kube-system": "copies.namespace",
-  "copies.namespace=team-a,namespaces={team-a}": "copies.namespace",
+  "jobs.namespace=kube-system": "jobs.namespace",
+  "jobs.namespace=team-a,namespaces={team-a}": "jobs.namespace",
   "connectionSecrets.scope=named": "connectionSecrets.namespaces",
   "connectionSecrets.namespaces={team-a}": "connectionSecrets.scope",
   "namespaces={team-a},connectionSecrets.scope=named,connectionSecrets.namespaces={team-b}": "team-b",

@@ -176,7 +176,7 @@ Deno.test("installing with Helm", async (t) => {
       "-n=elsewhere",
       "--set=crds.install=false,access.create=false",
     ];
-    const { code, stderr } = await helm([...install, "--set=copies.namespace=second-copies"], kube);
+    const { code, stderr } = await helm([...install, "--set=jobs.namespace=second-jobs"], kube);
     assert(code !== 0);
     assertMatch(stderr, /ClusterRole.*externaldatabase-operator.*ownership/s);
     await succeeds(helm([...install, "--set=namespaces={team-a}"], kube));

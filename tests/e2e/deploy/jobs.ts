@@ -1,5 +1,5 @@
 /**
- * Runs the client for copy Jobs as the installed operator's ServiceAccount. This cluster has no Job controller
+ * Runs the client for Jobs as the installed operator's ServiceAccount. This cluster has no Job controller
  * and no kubelet, so the steps create each pod from its Job's template and write its status.
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
@@ -12,12 +12,12 @@ import { eventually } from "../../support/eventually.ts";
 import { assertFails, connect, never } from "../kube/support.ts";
 import { accountKubeconfig } from "../support/account.ts";
 import { CHART, exampleValues, findKind, type Manifest, renderChart } from "../support/helm.ts";
-import { COPIES, NAME, SYSTEM } from "../support/installed.ts";
+import { JOB_NAMESPACE, NAME, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { post } from "./support.ts";
 
-const CORE = `/api/v1/namespaces/${COPIES}`;
-const JOBS = `/apis/batch/v1/namespaces/${COPIES}/jobs`;
+const CORE = `/api/v1/namespaces/${JOB_NAMESPACE}`;
+const JOBS = `/apis/batch/v1/namespaces/${JOB_NAMESPACE}/jobs`;
 const options = { signal: never };
 const request = (name: string) => ({
   name,
@@ -83,16 +83,16 @@ const PAIRS: [program: Manifest, streamer: Manifest, expected: JobState][] = [
   [exited(0, "1.5"), exited(1, "denied"), { phase: "Failed", message: "denied" }],
   [exited(75, "peer"), RUNNING, { phase: "Running" }],
   [RUNNING, exited(137, ""), { phase: "Failed", message: "SIGKILL" }],
-  [exited(74, "full"), exited(75, "peer"), { phase: "Failed", message: "full", isDiskFull: true }],
-  [exited(65, "syntax"), exited(75, "peer"), { phase: "Failed", message: "syntax", isBadData: true }],
+  [exited(74, "full"), exited(75, "peer"), { phase: "Failed", message: "full", failure: "diskFull" }],
+  [exited(65, "syntax"), exited(75, "peer"), { phase: "Failed", message: "syntax", failure: "badData" }],
   [exited(65, "cut"), exited(1, "outage"), { phase: "Failed", message: "outage" }],
-  [exited(69, "ended"), exited(75, "peer"), { phase: "Failed", gaveWay: true }],
+  [exited(69, "ended"), exited(75, "peer"), { phase: "Failed", failure: "gaveWay" }],
 ];
 
 /** Adds the steps to a test in whose cluster the chart is installed and its admission policies are active. */
 export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<void> {
   using operator = await connect(await accountKubeconfig(kube, SYSTEM, NAME));
-  const jobs = createJobs(operator.transport, COPIES);
+  const jobs = createJobs(operator.transport, JOB_NAMESPACE);
   const send = async (path: string, init?: RequestInit): Promise<Manifest> =>
     await (await kube.fetch(path, init)).json();
   const setStatus = async (path: string, status: Manifest) => {
@@ -117,8 +117,8 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
   const jobsOfChart = async (...flags: string[]) => {
     const chart = await renderChart(exampleValues("everything"), ...flags);
     const [{ env }] = findKind(chart, "Deployment").spec.template.spec.containers;
-    const pod = podSettings(env.find(({ name }: Manifest) => name === "EDB_COPY_POD").value);
-    return createJobs(operator.transport, COPIES, pod);
+    const pod = podSettings(env.find(({ name }: Manifest) => name === "EDB_JOB_POD").value);
+    return createJobs(operator.transport, JOB_NAMESPACE, pod);
   };
   const assertState = async (name: string, phase: Phase, cause = "") => {
     const state = await jobs.get(name, options);
@@ -143,7 +143,10 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     const { data } = await send(`${CORE}/secrets/${spec.containers[0].envFrom[0].secretRef.name}`);
     assertEquals(data, { PASSWORD: new TextEncoder().encode(request("").env.PASSWORD).toBase64() });
     assert(!JSON.stringify(await send(`${JOBS}/first`)).includes("ssword-"));
-    assertEquals((await createSecrets(operator.transport).list({ namespace: COPIES, ...options })).items, []);
+    assertEquals(
+      (await createSecrets(operator.transport).list({ namespace: JOB_NAMESPACE, ...options })).items,
+      [],
+    );
 
     const body = JSON.stringify({ metadata: { name: "host" }, spec: { ...spec, hostPID: true } });
     const headers = { "content-type": "application/json" };
@@ -156,12 +159,12 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
   await t.step(
     "a copy's pod gets the image, placement, resources, metadata and user ID in the Helm values",
     async () => {
-      const { copies } = parse(await Deno.readTextFile(`${CHART}/ci/everything-values.yaml`));
-      await post(kube, `${CORE}/secrets`, { metadata: { name: copies.pullSecrets[0] } });
+      const { jobs: values } = parse(await Deno.readTextFile(`${CHART}/ci/everything-values.yaml`));
+      await post(kube, `${CORE}/secrets`, { metadata: { name: values.pullSecrets[0] } });
       for (const [name, id] of [["chosen", 1000680000], ["assigned", undefined]] as const) {
         await (await jobsOfChart(`--set=runAsUser=${id ?? null}`)).start(request(name), options);
         const { metadata: { labels: { team }, annotations }, spec } = await podFor(name);
-        const [annotation] = Object.keys(copies.podAnnotations) as [string];
+        const [annotation] = Object.keys(values.podAnnotations) as [string];
         const actual = {
           ...spec,
           image: spec.containers[0].image.replace(/:17$/, ":{major}"),
@@ -170,7 +173,7 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
           podAnnotations: { [annotation]: annotations[annotation] },
           resources: spec.containers[0].resources,
         };
-        for (const [key, value] of Object.entries(copies)) assertEquals(actual[key], value);
+        for (const [key, value] of Object.entries(values)) assertEquals(actual[key], value);
         assertEquals([spec.securityContext.runAsUser, spec.securityContext.runAsNonRoot], [id, true]);
       }
     },
@@ -179,11 +182,11 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
   await t.step("a pod gets those of the operator's pull Secrets that exist in its namespace", async () => {
     const flag = "--set=image.pullSecrets={present,absent}";
     const role = (await renderChart(flag)).find(({ kind, metadata }) =>
-      kind === "Role" && metadata.namespace === COPIES
+      kind === "Role" && metadata.namespace === JOB_NAMESPACE
     )!;
     assertEquals(role.rules.flatMap(({ resourceNames = [] }) => resourceNames), ["present", "absent"]);
     await post(kube, `${CORE}/secrets`, { metadata: { name: "present" } });
-    await (await jobsOfChart(flag, "--set-json=copies.pullSecrets=[]")).start(request("private"), options);
+    await (await jobsOfChart(flag, "--set-json=jobs.pullSecrets=[]")).start(request("private"), options);
     assertEquals((await podFor("private")).spec.imagePullSecrets, [{ name: "present" }]);
   });
 
@@ -221,7 +224,7 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
       );
     }
     const annotations = { "kubernetes.io/service-account.name": "default" };
-    const metadata = { namespace: COPIES, name: "token", annotations };
+    const metadata = { namespace: JOB_NAMESPACE, name: "token", annotations };
     const token = { metadata, type: "kubernetes.io/service-account-token", data: {} };
     await assertFails(createSecrets(operator.transport).create(token, options), "forbidden");
   });
@@ -234,7 +237,7 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     }
   });
 
-  const streaming = createJobs(operator.transport, COPIES, { streamerImage: "operator" });
+  const streaming = createJobs(operator.transport, JOB_NAMESPACE, { streamerImage: "operator" });
   const streamerEnv = { KEY: "bucket" };
 
   await t.step(
@@ -277,7 +280,7 @@ export async function copyJobSteps(t: Deno.TestContext, kube: Kube): Promise<voi
     const { metadata: { uid } } = await send(`${JOBS}/refused`);
     await post(kube, `${CORE}/events`, {
       metadata: { name: "refused" },
-      involvedObject: { kind: "Job", namespace: COPIES, name: "refused", uid },
+      involvedObject: { kind: "Job", namespace: JOB_NAMESPACE, name: "refused", uid },
       reason: "FailedCreate",
       message: "exceeded quota",
     });

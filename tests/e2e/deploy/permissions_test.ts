@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { retry } from "@std/async";
 import { applyAll, exampleValues, renderRbac } from "../support/helm.ts";
-import { COPIES, NAME, NAMESPACES, startTenantKube, SYSTEM } from "../support/installed.ts";
+import { JOB_NAMESPACE, NAME, NAMESPACES, startTenantKube, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { client, post } from "./support.ts";
 
@@ -91,10 +91,10 @@ Deno.test("the chart grants exactly the expected permissions", async (t) => {
     await t.step(name, async () => {
       const objects = await renderRbac(...flags);
       await applyAll(kube, objects, "--server-side");
-      for (const namespace of [SYSTEM, COPIES, "kube-system", ...NAMESPACES]) {
+      for (const namespace of [SYSTEM, JOB_NAMESPACE, "kube-system", ...NAMESPACES]) {
         const expected = [...baseline, ...CLUSTER, ...granted["*"] ?? [], ...granted[namespace] ?? []];
         if (namespace === SYSTEM) expected.push(...LEASE);
-        if (namespace === COPIES) expected.push(...JOBS);
+        if (namespace === JOB_NAMESPACE) expected.push(...JOBS);
         // The authorizer's cache can lag behind the write.
         await retry(async () =>
           assertEquals(await permissionsOf(kube, NAME, namespace), new Set(expected), namespace)

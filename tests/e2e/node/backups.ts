@@ -4,7 +4,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { shellEnv } from "../../docs/run.ts";
 import { client } from "../deploy/support.ts";
 import { succeeds } from "../support/helm.ts";
-import { COPIES, SYSTEM } from "../support/installed.ts";
+import { JOB_NAMESPACE, SYSTEM } from "../support/installed.ts";
 import type { Kube } from "../support/kube.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { classReaches, Namespace, until } from "../support/namespace.ts";
@@ -29,25 +29,25 @@ export async function backups(kube: Kube, bin: string): Promise<void> {
 
   const secretRef = { namespace: SYSTEM, name: "bucket" };
   await admin.ok("apply -f -", { apiVersion: "v1", kind: "Secret", metadata: secretRef, stringData: secret });
-  await admin.ok(`create quota cpu -n ${COPIES} --hard=limits.cpu=4`);
-  await admin.ok(`wait quota/cpu -n ${COPIES} --for=jsonpath={.status.hard}`);
-  await admin.ok(`delete events --all -n ${COPIES}`);
+  await admin.ok(`create quota cpu -n ${JOB_NAMESPACE} --hard=limits.cpu=4`);
+  await admin.ok(`wait quota/cpu -n ${JOB_NAMESPACE} --for=jsonpath={.status.hard}`);
+  await admin.ok(`delete events --all -n ${JOB_NAMESPACE}`);
   await setBackups({ url, secretRef, verifyMaxSizeGb: 1 });
   await classReaches(kube, "postgres", "BackupsReady", "True/Available", POD_TIMEOUT_MS);
   const blocked = await namespace.reaches("saved", "BackedUp", "False/BackupFailed");
   assertStringIncludes(messageOf(blocked, "BackedUp"), "limits.cpu");
   assertEquals(blocked.status!.scheduledTransfer?.phase, "Starting");
-  await admin.ok(`delete quota cpu -n ${COPIES}`);
+  await admin.ok(`delete quota cpu -n ${JOB_NAMESPACE}`);
   const wait = (path: string) =>
     namespace.kubectl(`wait edb/saved --for=jsonpath=${path} --timeout=${POD_TIMEOUT_MS}ms`);
   await wait("{.status.scheduledTransfer.kind}=Trial");
   await wait("{.status.scheduledTransfer.phase}=Filling");
 
   // The gate holds the trial. A short-lived process can end before its environment is read.
-  const pods = async () => (await admin.ok(`get pods -n ${COPIES} -o name`)).trim().split("\n");
+  const pods = async () => (await admin.ok(`get pods -n ${JOB_NAMESPACE} -o name`)).trim().split("\n");
   await until("only the trial's pod is left", async () => (await pods()).length === 1, POD_TIMEOUT_MS);
   const look = "cat /proc/[0-9]*/{environ,cmdline} $(find /tmp /stream -type f) || true";
-  const exec = ["exec", "-n", COPIES, ...await pods(), "-c", "copy", "--", "bash", "-c", look];
+  const exec = ["exec", "-n", JOB_NAMESPACE, ...await pods(), "-c", "copy", "--", "bash", "-c", look];
   const visible = await succeeds(kube.kubectlWith({}, ...exec));
   assertStringIncludes(visible, "STREAM_DIR=");
   for (const [key, value] of Object.entries(secret)) assert(!visible.includes(value), key);
@@ -61,10 +61,10 @@ export async function backups(kube: Kube, bin: string): Promise<void> {
   assertEquals(await psql(kube, uri, "TABLE gated"), "1");
 
   await namespace.deleteAll();
-  const isClean = async () => await admin.ok(`get jobs,pods,secrets -n ${COPIES} -o name`) === "";
+  const isClean = async () => await admin.ok(`get jobs,pods,secrets -n ${JOB_NAMESPACE} -o name`) === "";
   await until("no Job, pod or Secret is left", isClean, POD_TIMEOUT_MS);
   assertEquals(
-    await admin.ok(`get events -n ${COPIES} --field-selector=type=Warning,reason!=FailedCreate`),
+    await admin.ok(`get events -n ${JOB_NAMESPACE} --field-selector=type=Warning,reason!=FailedCreate`),
     "",
   );
   await setBackups(null);

@@ -18,7 +18,7 @@ import { restores } from "./restores.ts";
 import { adminUri, installTwoServers, psql } from "./two_servers.ts";
 import { LONG } from "../../support/long.ts";
 
-const JOBS = `${NAME}-copies`;
+const JOBS = `${NAME}-jobs`;
 
 const SCHEMA = `CREATE EXTENSION pg_trgm; CREATE SCHEMA shop;
 CREATE TABLE shop.items (id serial PRIMARY KEY, name text); CREATE INDEX ON shop.items USING gin (name gin_trgm_ops);

@@ -75,7 +75,7 @@ export async function moves(t: Deno.TestContext, kube: Kube, bin: string): Promi
   await query("CREATE TABLE orders (id serial PRIMARY KEY)");
 
   await step("an image that cannot be pulled causes no downtime, and is named", async () => {
-    await editClass({ copyImage: MISSING_IMAGE });
+    await editClass({ jobImage: MISSING_IMAGE });
     try {
       const errors = await whileWriting(async () => {
         const moving = edb(MOVE);

@@ -57,7 +57,7 @@ export async function startDeployed(
   const [subcommand, ...flags] = args;
   assertEquals(subcommand, "start");
   if (jobs === undefined) return startOperator(kubeconfig, flags, { permissions, env });
-  delete env.EDB_COPY_NAMESPACE;
+  delete env.EDB_JOB_NAMESPACE;
   return startOperator(kubeconfig, [...flags, jobs.flag], {
     ...jobs.launch,
     env: { ...env, ...jobs.launch.env },

@@ -70,10 +70,10 @@ export async function renderRbac(...flags: string[]): Promise<Manifest[]> {
   return objects.filter(({ kind }) => /^(Namespace|ServiceAccount|(Cluster)?Role(Binding)?)$/.test(kind));
 }
 
-/** Returns the first object of a kind, apart from the namespace for copies and its contents. */
+/** Returns the first object of a kind, apart from the namespace for Jobs and its contents. */
 export function findKind(objects: readonly Manifest[], kind: string): Manifest {
   const object = objects.find((object) =>
-    object.kind === kind && object.metadata.labels?.["app.kubernetes.io/component"] !== "copies"
+    object.kind === kind && object.metadata.labels?.["app.kubernetes.io/component"] !== "jobs"
   );
   if (!object) throw new Error(`The manifest has no ${kind}.`);
   return object;

@@ -10,8 +10,8 @@ import { Namespace } from "./namespace.ts";
 export const SYSTEM = "externaldatabase-system";
 /** The name of the release, its Deployment and its ServiceAccount. */
 export const NAME = "externaldatabase-operator";
-/** The namespace of the Jobs that copy databases. */
-export const COPIES = `${NAME}-copies`;
+/** The namespace of the Jobs that transfer data. */
+export const JOB_NAMESPACE = `${NAME}-jobs`;
 /** Tenant namespaces. */
 export const NAMESPACES = ["team-a", "team-b", "elsewhere"];
 /** Matches the errors with which Kubernetes and Deno deny access. */

@@ -62,7 +62,7 @@ withSource("a copy under write load is consistent and complete", async (server, 
   await sql(server, "REVOKE CONNECT ON DATABASE seeded FROM PUBLIC");
   await using other = providerOn(server.urlOf(OPERATOR), {
     template: "seeded",
-    copyImage: "mirror/pg:{major}-x",
+    jobImage: "mirror/pg:{major}-x",
   });
   await using copy = await newCopy(server, other, source, { from: provider });
 

@@ -44,9 +44,9 @@ interface Program {
 /** The kinds that fill a staging database. */
 const STAGED = ["Restore", "Trial"];
 
-const BAD_DATA: JobState = { phase: "Failed", message: "The dump cannot be loaded", isBadData: true };
+const BAD_DATA: JobState = { phase: "Failed", message: "The dump cannot be loaded", failure: "badData" };
 
-const DISK_FULL: JobState = { phase: "Failed", message: "No space left on device", isDiskFull: true };
+const DISK_FULL: JobState = { phase: "Failed", message: "No space left on device", failure: "diskFull" };
 
 const CONNECTION_LOST: JobState = {
   phase: "Failed",
@@ -119,7 +119,9 @@ export class SimulatedJobs implements Jobs {
     const program = { kind, fate, ms, stream, ...JSON.parse(env["ENDS"]!) };
     const result = await this.#execute(program, () => report({ phase: "Running" }));
     if (result.phase === "Failed") return report(result);
-    if (fate === "blocks" && env["GIVES_WAY"] === "true") return report({ phase: "Failed", gaveWay: true });
+    if (fate === "blocks" && env["GIVES_WAY"] === "true") {
+      return report({ phase: "Failed", failure: "gaveWay" });
+    }
     if (fate === "vanishes") return void this.existing.delete(name);
     if (fate === "lost") return report({ phase: "Failed" });
     if (stream) backupOracle.streamed.add(`${stream.direction} ${stream.folder}`);

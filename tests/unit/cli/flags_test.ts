@@ -32,8 +32,8 @@ Deno.test("start has the documented defaults", async () => {
   assertEquals(await start(""), {
     shorthand: { provider: "none" },
     operatorNamespace: undefined,
-    copyNamespace: undefined,
-    copyPod: undefined,
+    jobNamespace: undefined,
+    jobPod: undefined,
     localJobs: undefined,
     kubeconfig: undefined,
     context: undefined,
@@ -104,9 +104,9 @@ const BAD: readonly [string, string][] = [
   ["lease-name", "-x"],
   ["cluster-id", "x y"],
   ["call-timeout", "1h"],
-  ["copy-pod", "pool=batch"],
-  ["copy-pod", '{"hostNetwork":true}'],
-  ["copy-pod", '{"runAsUser":0}'],
+  ["job-pod", "pool=batch"],
+  ["job-pod", '{"hostNetwork":true}'],
+  ["job-pod", '{"runAsUser":0}'],
   ["log-format", "xml"],
   ["log-level", "trace"],
   ["leader-elect", "perhaps"],
@@ -139,10 +139,10 @@ Deno.test("Conflicting or incomplete flags are rejected", async () => {
   assertEquals((await start("--lease-namespace x --leader-elect")).leaseNamespace, "x");
 });
 
-Deno.test("--local-jobs is refused in a pod, and with --copy-namespace", async () => {
+Deno.test("--local-jobs is refused in a pod, and with --job-namespace", async () => {
   assertEquals((await start("--local-jobs")).localJobs, true);
   assertStringIncludes(await usage("start --local-jobs", {}, true), "--local-jobs");
-  assertStringIncludes(await usage("start --local-jobs --copy-namespace x"), "--copy-namespace");
+  assertStringIncludes(await usage("start --local-jobs --job-namespace x"), "--job-namespace");
 });
 
 Deno.test("A provider that needs a class is rejected with the advice to create one", async () => {

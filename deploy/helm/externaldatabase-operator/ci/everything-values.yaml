@@ -36,7 +36,7 @@ sidecars:
     image: registry.example:5000/team/proxy:1
     securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
 runAsUser: 1000680000
-copies:
+jobs:
   image: "registry.example.com/postgres:{major}"
   pullSecrets: [registry]
   priorityClassName: system-cluster-critical

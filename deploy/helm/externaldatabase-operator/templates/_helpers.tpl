@@ -14,18 +14,18 @@
 {{- if .Values.namespaces }}{{ include "edb.fullname" . }}{{ else }}{{ .Chart.Name }}{{ end -}}
 {{- end -}}
 
-{{- define "edb.copyNamespace" -}}
-{{- .Values.copies.namespace | default (printf "%s-copies" (include "edb.clusterName" . | replace "." "-" | trunc 56)) -}}
+{{- define "edb.jobNamespace" -}}
+{{- .Values.jobs.namespace | default (printf "%s-jobs" (include "edb.clusterName" . | replace "." "-" | trunc 56)) -}}
 {{- end -}}
 
-{{/* The JSON for --copy-pod. Empty values are omitted, so that the operator's defaults apply. */}}
-{{- define "edb.copyPod" -}}
+{{/* The JSON for --job-pod. Empty values are omitted, so that the operator's defaults apply. */}}
+{{- define "edb.jobPod" -}}
 {{- $pod := dict "runAsUser" .Values.runAsUser "streamerImage" (include "edb.image" .) -}}
 {{- with .Values.image.pullPolicy }}{{ $_ := set $pod "streamerPullPolicy" . }}{{ end -}}
-{{- range $key, $value := omit .Values.copies "enabled" "namespace" -}}
+{{- range $key, $value := omit .Values.jobs "enabled" "namespace" -}}
 {{- if $value }}{{ $_ := set $pod $key $value }}{{ end -}}
 {{- end -}}
-{{- with concat .Values.copies.pullSecrets .Values.image.pullSecrets | uniq }}{{ $_ := set $pod "pullSecrets" . }}{{ end -}}
+{{- with concat .Values.jobs.pullSecrets .Values.image.pullSecrets | uniq }}{{ $_ := set $pod "pullSecrets" . }}{{ end -}}
 {{- toJson $pod -}}
 {{- end -}}
 
@@ -107,10 +107,10 @@ matchConditions:
 {{- end -}}
 {{- end -}}
 {{- end -}}
-{{- $copies := include "edb.copyNamespace" . -}}
+{{- $jobs := include "edb.jobNamespace" . -}}
 {{- $shared := concat (list .Release.Namespace "default") .Values.namespaces .Values.connectionSecrets.namespaces -}}
-{{- if and .Values.copies.enabled (or (has $copies $shared) (hasPrefix "kube-" .Values.copies.namespace)) -}}
-{{- fail (printf "Copy Jobs could read the Secrets in %q. Set copies.namespace to a namespace that nothing else uses." $copies) -}}
+{{- if and .Values.jobs.enabled (or (has $jobs $shared) (hasPrefix "kube-" .Values.jobs.namespace)) -}}
+{{- fail (printf "Jobs could read the Secrets in %q. Set jobs.namespace to a namespace that nothing else uses." $jobs) -}}
 {{- end -}}
 {{- if and .Values.awsRds.roleArn (not .Values.serviceAccount.create) -}}
 {{- fail "awsRds.roleArn requires serviceAccount.create. To use your own ServiceAccount, annotate it with the role instead." -}}

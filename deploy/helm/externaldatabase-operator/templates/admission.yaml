@@ -19,8 +19,8 @@ spec:
   {{- include "edb.matchOperator" . | nindent 2 }}
   validations:
     - expression: >-
-        {{- if .Values.copies.enabled }}
-        request.namespace == '{{ include "edb.copyNamespace" . }}' && request.operation == 'CREATE' &&
+        {{- if .Values.jobs.enabled }}
+        request.namespace == '{{ include "edb.jobNamespace" . }}' && request.operation == 'CREATE' &&
         object.type == 'db.my.domain/copy' ||
         {{- end }}
         object == null || object.type.startsWith('servicebinding.io/') &&

@@ -122,11 +122,11 @@ spec:
               value: "443"
             - name: EDB_PROVIDER
               value: {{ .Values.provider }}
-            {{- if .Values.copies.enabled }}
-            - name: EDB_COPY_NAMESPACE
-              value: {{ include "edb.copyNamespace" . }}
-            - name: EDB_COPY_POD
-              value: {{ include "edb.copyPod" . | quote }}
+            {{- if .Values.jobs.enabled }}
+            - name: EDB_JOB_NAMESPACE
+              value: {{ include "edb.jobNamespace" . }}
+            - name: EDB_JOB_POD
+              value: {{ include "edb.jobPod" . | quote }}
             {{- end }}
             {{- if eq .Values.provider "http" }}
             - name: EDB_CLOUD_URL

@@ -149,7 +149,7 @@ export async function commitTrial(
   job: JobState | undefined,
 ): Promise<void> {
   const { env, stores, signal } = run;
-  if (job?.phase !== "Succeeded" && !job?.isBadData) throw lostResult();
+  if (job?.phase !== "Succeeded" && job?.failure !== "badData") throw lostResult();
   const trial: Trial = {
     time: new Date(env.clock.now()).toISOString(),
     kind,

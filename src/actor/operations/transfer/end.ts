@@ -91,7 +91,7 @@ async function diskFullStatus(
   const { trial } = transfer;
   if (trial === undefined) return {};
   const job = await env.jobs?.get(jobName(transfer), { signal });
-  return job?.isDiskFull ? { internal: { diskFull: { trial, time: timestamp(env.clock) } } } : {};
+  return job?.failure === "diskFull" ? { internal: { diskFull: { trial, time: timestamp(env.clock) } } } : {};
 }
 
 /** Records the decision first, so that it stands if the cause goes away while the server is unreachable. */
@@ -267,7 +267,7 @@ function warn(
   const note = `Cannot clean up the transfer's ${what}: ${
     messageOf(error)
   }. Ask an administrator to check it.`;
-  emit(env, ctx.object, { type: "Warning", reason: "CopyCleanupFailed", action, note });
+  emit(env, ctx.object, { type: "Warning", reason: "TransferCleanupFailed", action, note });
 }
 
 function isAbsent(error: unknown): boolean {

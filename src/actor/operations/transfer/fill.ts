@@ -36,9 +36,9 @@ export async function watchJob(run: OperationRun): Promise<void> {
         "The Job was deleted, or was lost in a restart",
       );
     case "Failed":
-      if (job.gaveWay) return await giveWay(run, transfer);
+      if (job.failure === "gaveWay") return await giveWay(run, transfer);
       // A dump that cannot be loaded is the very result that a trial looks for.
-      if (transfer.kind === "Trial" && job.isBadData) {
+      if (transfer.kind === "Trial" && job.failure === "badData") {
         return void await advance(run, transfer, { phase: "Committing" });
       }
       return void await failAttempt(

@@ -39,7 +39,7 @@ export function backupTarget(
         const { contents: { encoding }, forcing, notices, loadNotices } = description;
         const warnings = obstacle ? [`The operator cannot load this backup. ${obstacle.message}`] : [];
         return Promise.resolve({
-          program: backupProgram({ source, encoding, forcing, givesWay }, server.parameters.copyImage),
+          program: backupProgram({ source, encoding, forcing, givesWay }, server.parameters.jobImage),
           description,
           obstacle,
           prerequisites: templateChecksum(description.contents, server.parameters.template),
@@ -88,7 +88,7 @@ async function prepareTrial(
   const target = await admit(step, { ...found, name }, FILLER, login, connect);
   const program = copyProgram(
     { ...plan, source: source.connection, target, trial },
-    server.parameters.copyImage,
+    server.parameters.jobImage,
   );
   return { program, notices };
 }

@@ -118,7 +118,7 @@ async function prepare(step: Step, transfer: TransferRef, login: TemporaryLogin,
     forcing: source.forcing,
     skip,
     sharing,
-  }, server.parameters.copyImage);
+  }, server.parameters.jobImage);
   const warnings = sameNamespace ? source.restoreWarnings : [];
   const differences = [source.notices, source.loadNotices, notices, unshared, unset, warnings];
   return { program, notices: differences.flat() };

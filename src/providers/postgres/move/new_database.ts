@@ -77,7 +77,7 @@ export async function prepare(
   return {
     program: copyProgram(
       { ...plan, source: connection, target, ...(mayStart && { mayStart }) },
-      step.server.parameters.copyImage,
+      step.server.parameters.jobImage,
     ),
     notices,
   };

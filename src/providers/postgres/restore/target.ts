@@ -199,7 +199,7 @@ export async function prepareStaging(
     grantConnect(found.owner, name, copyLoginName(found.key, FILLER)),
     saveLedger(found, { ...ledger, staging: { name, instance, settings } }),
   );
-  const program = copyProgram({ ...plan, source: source.connection, target }, server.parameters.copyImage);
+  const program = copyProgram({ ...plan, source: source.connection, target }, server.parameters.jobImage);
   return { program, notices };
 }
 

@@ -65,7 +65,7 @@ export interface PostgresParameters extends Locale, StoreOptions, UsernameParame
   /** Maximum number of concurrent connections of each database. */
   readonly connectionLimit?: number | undefined;
   /** The image that copies into this class's databases. `{major}` stands for the target's major version. */
-  readonly copyImage?: string | undefined;
+  readonly jobImage?: string | undefined;
   /** Identifies the class among those that share a store. */
   readonly classId?: (() => string) | undefined;
 }

@@ -92,7 +92,7 @@ export class Oracles implements ProcessObserver {
   }
 
   event(_process: SimulatedProcess, { note, reason }: EventRecord): void {
-    if (reason === "CopyCleanupFailed") this.safety.ledger.cleanupWarnings.push(note);
+    if (reason === "TransferCleanupFailed") this.safety.ledger.cleanupWarnings.push(note);
     this.safety.secrets.checkForPasswords("an Event", () => note);
   }
 

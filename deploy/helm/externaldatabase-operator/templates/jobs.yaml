@@ -1,7 +1,7 @@
-{{- if .Values.copies.enabled }}
-{{- $namespace := include "edb.copyNamespace" . }}
-{{- $labels := printf "%s\napp.kubernetes.io/component: copies" (include "edb.labels" .) | nindent 4 }}
-# The Jobs that copy databases run here. Whoever can create a Job can use every Secret and ServiceAccount
+{{- if .Values.jobs.enabled }}
+{{- $namespace := include "edb.jobNamespace" . }}
+{{- $labels := printf "%s\napp.kubernetes.io/component: jobs" (include "edb.labels" .) | nindent 4 }}
+# The Jobs that transfer data run here. Whoever can create a Job can use every Secret and ServiceAccount
 # of its namespace, so this one holds nothing else.
 apiVersion: v1
 kind: Namespace
@@ -35,7 +35,7 @@ spec:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ include "edb.fullname" . }}-copies
+  name: {{ include "edb.fullname" . }}-jobs
   namespace: {{ $namespace }}
   labels: {{- $labels }}
 rules:
@@ -46,7 +46,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
-  {{- with (include "edb.copyPod" . | fromJson).pullSecrets }}
+  {{- with (include "edb.jobPod" . | fromJson).pullSecrets }}
   # A pod names only the pull Secrets that exist here.
   - apiGroups: [""]
     resources: [secrets]
@@ -64,12 +64,12 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ include "edb.fullname" . }}-copies
+  name: {{ include "edb.fullname" . }}-jobs
   namespace: {{ $namespace }}
   labels: {{- $labels }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: {{ include "edb.fullname" . }}-copies
+  name: {{ include "edb.fullname" . }}-jobs
 {{ include "edb.subjects" . }}
 {{- end }}
