@@ -1,6 +1,5 @@
 /**
- * Finds a transfer's source and its possible targets, and checks that the resource may use them. This is all that the
- * operations know about the kinds of transfer.
+ * Finds a transfer's source and its possible targets, and checks that the resource may use them.
  *
  * @module
  */
