@@ -752,28 +752,20 @@ spec:
                       time:
                         type: string
                         format: date-time
-                        description: When the phase began.
+                        description: When the transfer ended.
                         maxLength: 64
                       source:
-                        description: The database that is read.
+                        description: The database that was read.
                         type: object
                         properties:
                           name:
                             type: string
                             maxLength: 317
                             description: The source's resource, as namespace/name.
-                          uid:
-                            type: string
-                            maxLength: 253
-                            description: UID of that resource.
                           providerId:
                             type: string
                             maxLength: 253
                             description: ID of its database.
-                          className:
-                            type: string
-                            maxLength: 253
-                            description: Class of that resource.
                           replaced:
                             description: Name of the replaced or left-behind data that is read instead of the database in service.
                             type: string
@@ -784,18 +776,11 @@ spec:
                             maxLength: 32
                         required:
                           - name
-                          - uid
                           - providerId
-                          - className
                       target:
                         description: ID of the database that gets the data. For a move or a recovery, its ID on the new server.
                         type: string
                         maxLength: 253
-                      attempt:
-                        description: Number of the last attempt.
-                        type: integer
-                        minimum: 0
-                        format: int32
                       failures:
                         description: Number of attempts that failed. The operator stops at five.
                         type: integer
@@ -805,10 +790,6 @@ spec:
                         description: What the transfer waits for, or its result.
                         type: string
                         maxLength: 4096
-                      sourceBytes:
-                        description: Size of the source.
-                        type: integer
-                        minimum: 0
                       dataTime:
                         description: The moment that the data is from, which is the dump's snapshot.
                         type: string
@@ -951,171 +932,10 @@ spec:
                       - dataTime
                       - bytes
                   x-kubernetes-list-type: atomic
-                scheduledTransfer:
-                  description: The scheduled backup or trial that is running. Its result appears in the BackedUp condition.
-                  type: object
-                  properties:
-                    phase:
-                      type: string
-                      enum:
-                        - Queued
-                        - Preparing
-                        - Starting
-                        - Stopping
-                        - Filling
-                        - Committing
-                        - Finishing
-                        - Aborting
-                        - CleaningUp
-                      description: Progress of the transfer.
-                    kind:
-                      description: What the transfer does. Unset if the request is invalid.
-                      type: string
-                      enum:
-                        - Copy
-                        - Restore
-                        - Undo
-                        - Move
-                        - Recovery
-                        - Backup
-                        - ScheduledBackup
-                        - Trial
-                    request:
-                      type: string
-                      maxLength: 32
-                      description: "ID of the request: a checksum of the annotation that this answers."
-                    time:
-                      type: string
-                      format: date-time
-                      description: When the phase began.
-                      maxLength: 64
-                    source:
-                      description: The database that is read.
-                      type: object
-                      properties:
-                        name:
-                          type: string
-                          maxLength: 317
-                          description: The source's resource, as namespace/name.
-                        uid:
-                          type: string
-                          maxLength: 253
-                          description: UID of that resource.
-                        providerId:
-                          type: string
-                          maxLength: 253
-                          description: ID of its database.
-                        className:
-                          type: string
-                          maxLength: 253
-                          description: Class of that resource.
-                        replaced:
-                          description: Name of the replaced or left-behind data that is read instead of the database in service.
-                          type: string
-                          maxLength: 63
-                        backup:
-                          description: ID of the backup that is read instead of the database.
-                          type: string
-                          maxLength: 32
-                      required:
-                        - name
-                        - uid
-                        - providerId
-                        - className
-                    target:
-                      description: ID of the database that gets the data. For a move or a recovery, its ID on the new server.
-                      type: string
-                      maxLength: 253
-                    attempt:
-                      description: Number of the last attempt.
-                      type: integer
-                      minimum: 0
-                      format: int32
-                    failures:
-                      description: Number of attempts that failed. The operator stops at five.
-                      type: integer
-                      minimum: 0
-                      format: int32
-                    message:
-                      description: What the transfer waits for, or its result.
-                      type: string
-                      maxLength: 4096
-                    sourceBytes:
-                      description: Size of the source.
-                      type: integer
-                      minimum: 0
-                    dataTime:
-                      description: The moment that the data is from, which is the dump's snapshot.
-                      type: string
-                      format: date-time
-                      maxLength: 64
-                    backup:
-                      description: ID of the backup that the last attempt writes.
-                      type: string
-                      maxLength: 32
-                    notices:
-                      description: What is lost or differs afterward, besides the data.
-                      maxItems: 16
-                      type: array
-                      items:
-                        type: string
-                        maxLength: 4096
-                      x-kubernetes-list-type: atomic
-                    trial:
-                      type: string
-                      enum:
-                        - Schema
-                        - Full
-                      description: Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.
-                    next:
-                      description: In the phases Aborting and CleaningUp, the phase that follows the cleanup.
-                      type: string
-                      enum:
-                        - Queued
-                        - Complete
-                        - Failed
-                        - Canceled
-                  required:
-                    - phase
-                    - request
-                    - time
                 copiedFrom:
                   description: The origin of the copy in spec.restoreFrom.database.
                   type: object
                   properties:
-                    source:
-                      description: It is fixed before the database is created, so a retry never copies a different one. Unset if this resource took back a copy that already existed.
-                      type: object
-                      properties:
-                        name:
-                          type: string
-                          maxLength: 317
-                          description: The source's resource, as namespace/name.
-                        uid:
-                          type: string
-                          maxLength: 253
-                          description: UID of that resource.
-                        providerId:
-                          type: string
-                          maxLength: 253
-                          description: ID of its database.
-                        className:
-                          type: string
-                          maxLength: 253
-                          description: Class of that resource.
-                        replaced:
-                          description: Name of the replaced or left-behind data that is read instead of the database in service.
-                          type: string
-                          maxLength: 63
-                        backup:
-                          description: ID of the backup that is read instead of the database.
-                          type: string
-                          maxLength: 32
-                      required:
-                        - name
-                        - uid
-                        - providerId
-                        - className
                     time:
                       description: The moment that the data is from. Set once the copy is complete, except on RDS.
                       type: string
@@ -1402,6 +1222,155 @@ spec:
                       type: integer
                       minimum: 0
                       format: int32
+                    copySource:
+                      description: The source of the copy in spec.restoreFrom.database. It is fixed before the database is created, so a retry never copies a different one. Unset if this resource took back a copy that already existed.
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 317
+                          description: The source's resource, as namespace/name.
+                        uid:
+                          type: string
+                          maxLength: 253
+                          description: UID of that resource.
+                        providerId:
+                          type: string
+                          maxLength: 253
+                          description: ID of its database.
+                        className:
+                          type: string
+                          maxLength: 253
+                          description: Class of that resource.
+                        replaced:
+                          description: Name of the replaced or left-behind data that is read instead of the database in service.
+                          type: string
+                          maxLength: 63
+                        backup:
+                          description: ID of the backup that is read instead of the database.
+                          type: string
+                          maxLength: 32
+                      required:
+                        - name
+                        - uid
+                        - providerId
+                        - className
+                    scheduledTransfer:
+                      description: The scheduled backup or trial that is running. Its result appears in the BackedUp condition.
+                      type: object
+                      properties:
+                        phase:
+                          type: string
+                          enum:
+                            - Queued
+                            - Preparing
+                            - Starting
+                            - Stopping
+                            - Filling
+                            - Committing
+                            - Finishing
+                            - Aborting
+                            - CleaningUp
+                          description: Progress of the transfer.
+                        kind:
+                          description: What the transfer does. Unset if the request is invalid.
+                          type: string
+                          enum:
+                            - Copy
+                            - Restore
+                            - Undo
+                            - Move
+                            - Recovery
+                            - Backup
+                            - ScheduledBackup
+                            - Trial
+                        request:
+                          type: string
+                          maxLength: 32
+                          description: "ID of the request: a checksum of the annotation that this answers."
+                        time:
+                          type: string
+                          format: date-time
+                          description: When the phase began.
+                          maxLength: 64
+                        source:
+                          description: The database that is read.
+                          type: object
+                          properties:
+                            name:
+                              type: string
+                              maxLength: 317
+                              description: The source's resource, as namespace/name.
+                            uid:
+                              type: string
+                              maxLength: 253
+                              description: UID of that resource.
+                            providerId:
+                              type: string
+                              maxLength: 253
+                              description: ID of its database.
+                            className:
+                              type: string
+                              maxLength: 253
+                              description: Class of that resource.
+                            backup:
+                              description: ID of the backup that is read instead of the database.
+                              type: string
+                              maxLength: 32
+                          required:
+                            - name
+                            - uid
+                            - providerId
+                            - className
+                        target:
+                          description: ID of the database that gets the data. For a move or a recovery, its ID on the new server.
+                          type: string
+                          maxLength: 253
+                        attempt:
+                          description: Number of the last attempt.
+                          type: integer
+                          minimum: 0
+                          format: int32
+                        failures:
+                          description: Number of attempts that failed. The operator stops at five.
+                          type: integer
+                          minimum: 0
+                          format: int32
+                        message:
+                          description: What the transfer waits for, or its result.
+                          type: string
+                          maxLength: 4096
+                        sourceBytes:
+                          description: Size of the source.
+                          type: integer
+                          minimum: 0
+                        dataTime:
+                          description: The moment that the data is from, which is the dump's snapshot.
+                          type: string
+                          format: date-time
+                          maxLength: 64
+                        backup:
+                          description: ID of the backup that the last attempt writes.
+                          type: string
+                          maxLength: 32
+                        trial:
+                          type: string
+                          enum:
+                            - Schema
+                            - Full
+                          description: Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.
+                        next:
+                          description: In the phases Aborting and CleaningUp, the phase that follows the cleanup.
+                          type: string
+                          enum:
+                            - Queued
+                            - Complete
+                            - Failed
+                            - Canceled
+                      required:
+                        - phase
+                        - request
+                        - time
                     canceledBackups:
                       description: How often the scheduled backup that is due has given way to other work.
                       type: integer

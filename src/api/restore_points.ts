@@ -92,7 +92,7 @@ export function isCopyOf(copy: ExternalDatabase, { metadata, status }: ExternalD
   const source = copy.spec.restoreFrom?.database;
   if (source === undefined || uid === metadata.uid) return false;
   if (namespace !== metadata.namespace || (source.namespace ?? namespace) !== namespace) return false;
-  const sourceId = copy.status?.copiedFrom?.source?.providerId;
+  const sourceId = copy.status?.internal?.copySource?.providerId;
   return source.name === metadata.name ||
     [status?.providerId, status?.lostProviderId].some((id) => isSameDatabase(id, sourceId));
 }

@@ -18,11 +18,12 @@ import { annotationsSchema, extraKeysSchema, labelsSchema } from "./secret_templ
 import { tagsSchema } from "./tags.ts";
 import {
   copiedFromSchema,
-  endedTransferSchema,
+  historyEntrySchema,
   leftBehindSchema,
   MAX_KEPT_DATA,
   replacedSchema,
   scheduledTransferSchema,
+  sourceSchema,
   TRANSFER_LIMITS,
   transferSchema,
 } from "./transfer_schema.ts";
@@ -252,6 +253,12 @@ const internalStatusSchema = z.object({
   provisioningFailures: z.int32().min(0).optional().describe(
     "Number of consecutive databases that failed before becoming available.",
   ),
+  copySource: sourceSchema.optional().describe(
+    "The source of the copy in spec.restoreFrom.database. It is fixed before the database is created, so a retry never copies a different one. Unset if this resource took back a copy that already existed.",
+  ),
+  scheduledTransfer: scheduledTransferSchema.optional().describe(
+    "The scheduled backup or trial that is running. Its result appears in the BackedUp condition.",
+  ),
   canceledBackups: z.int32().min(1).optional().describe(
     "How often the scheduled backup that is due has given way to other work.",
   ),
@@ -335,7 +342,7 @@ export const statusSchema = z.object({
   transfer: transferSchema.optional().describe(
     "The progress of the current copy, restore or move, or the answer to the last request for one.",
   ),
-  transferHistory: z.array(endedTransferSchema).max(TRANSFER_LIMITS.history).optional().describe(
+  transferHistory: z.array(historyEntrySchema).max(TRANSFER_LIMITS.history).optional().describe(
     "The last five transfers that were accepted, newest first. Checks and refused requests are not listed.",
   ),
   replaced: z.array(replacedSchema).max(MAX_KEPT_DATA).optional().describe(
@@ -346,9 +353,6 @@ export const statusSchema = z.object({
   ),
   backups: z.array(listedBackupSchema).max(MAX_LISTED_BACKUPS).optional().describe(
     "The latest backups in the class's bucket, oldest first.",
-  ),
-  scheduledTransfer: scheduledTransferSchema.optional().describe(
-    "The scheduled backup or trial that is running. Its result appears in the BackedUp condition.",
   ),
   copiedFrom: copiedFromSchema.optional().describe("The origin of the copy in spec.restoreFrom.database."),
   lostProviderId: z.string().max(253).optional().describe(

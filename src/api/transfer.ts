@@ -27,7 +27,7 @@ export const TRANSFER_KINDS = [
 /** One of {@linkcode TRANSFER_KINDS}. */
 export type TransferKind = typeof TRANSFER_KINDS[number];
 
-/** The kinds that the operator starts by itself. They use `status.scheduledTransfer`, and give way to a request. */
+/** The kinds that the operator starts by itself. They use `status.internal.scheduledTransfer`, and give way to a request. */
 export type ScheduledKind = "ScheduledBackup" | "Trial";
 
 /** Returns whether a kind is a {@linkcode ScheduledKind}. */
@@ -143,9 +143,14 @@ export type OpenPhase =
 /** A transfer that was accepted and has not ended. */
 export type OpenTransfer = AcceptedTransfer & OpenPhase;
 
-/** A transfer that has ended. It is also an entry of `status.transferHistory`. */
+/** A transfer that has ended. */
 export interface EndedTransfer extends AcceptedTransfer {
   readonly phase: TransferResult;
+}
+
+/** An entry of `status.transferHistory`. It lacks what only a running transfer needs. */
+export interface HistoryEntry extends Omit<EndedTransfer, "source" | "attempt" | "sourceBytes" | "trial"> {
+  readonly source: Omit<TransferSource, "uid" | "className">;
 }
 
 /** The value of `status.transfer`. */
@@ -157,7 +162,7 @@ export function requestIdOf(annotation: string): string {
 }
 
 /** Returns whether a transfer is open. One that has lost its source or target through an edit is not. */
-export function isOpen(transfer: TransferStatus | undefined): transfer is OpenTransfer {
+export function isOpen(transfer: TransferStatus | HistoryEntry | undefined): transfer is OpenTransfer {
   if (transfer === undefined || !("source" in transfer && "target" in transfer)) return false;
   return OPEN_PHASES.some((phase) => phase === transfer.phase);
 }

@@ -6,7 +6,7 @@
 import * as z from "zod";
 import { trialKindSchema } from "./backup_schema.ts";
 import {
-  type EndedTransfer,
+  type HistoryEntry,
   OPEN_PHASES,
   type OpenTransfer,
   RESULTS,
@@ -20,7 +20,8 @@ export const TRANSFER_LIMITS = { text: 4_096, notices: 16, history: 5 } as const
 const time = z.string().meta({ format: "date-time" });
 const text = z.string().max(TRANSFER_LIMITS.text);
 
-const sourceSchema = z.object({
+/** Schema of the database that a transfer reads. */
+export const sourceSchema = z.object({
   name: z.string().max(317).describe("The source's resource, as namespace/name."),
   uid: z.string().max(253).describe("UID of that resource."),
   providerId: z.string().max(253).describe("ID of its database."),
@@ -74,25 +75,27 @@ export const transferSchema = z.object({
   next,
 }) as z.ZodType as z.ZodType<TransferStatus>;
 
-/** Schema of `status.scheduledTransfer`. */
+/** Schema of `status.internal.scheduledTransfer`. */
 export const scheduledTransferSchema = z.object({
   phase: z.enum(OPEN_PHASES).describe("Progress of the transfer."),
   ...fields,
+  source: sourceSchema.omit({ replaced: true }).optional().describe("The database that is read."),
   trial: trialKindSchema.optional(),
   next,
-}) as z.ZodType as z.ZodType<OpenTransfer>;
+}).omit({ notices: true }) as z.ZodType as z.ZodType<OpenTransfer>;
 
 /** Schema of an entry of `status.transferHistory`. */
-export const endedTransferSchema = z.object({
+export const historyEntrySchema = z.object({
   phase: z.enum(RESULTS).describe("The result."),
   ...fields,
-}) as z.ZodType as z.ZodType<EndedTransfer>;
+  time: time.describe("When the transfer ended."),
+  source: sourceSchema.omit({ uid: true, className: true }).optional().describe(
+    "The database that was read.",
+  ),
+}).omit({ attempt: true, sourceBytes: true }) as z.ZodType as z.ZodType<HistoryEntry>;
 
 /** Schema of `status.copiedFrom`. */
 export const copiedFromSchema = z.object({
-  source: sourceSchema.optional().describe(
-    "It is fixed before the database is created, so a retry never copies a different one. Unset if this resource took back a copy that already existed.",
-  ),
   time: time.optional().describe(
     "The moment that the data is from. Set once the copy is complete, except on RDS.",
   ),

@@ -171,9 +171,7 @@ export function patchStatus(
   const writes = [...setFields("/status", status, fields), ...internalWrites];
   if (writes.length === 0) return undefined;
   const guarded = (["providerId", "incarnation"] as const).filter((field) => guard[field] !== false);
-  const transfers = ["transfer", "scheduledTransfer"].filter((field) =>
-    writes.some(({ path }) => path === `/status/${field}`)
-  );
+  const isWritten = (field: string) => writes.some(({ path }) => path === `/status/${field}`);
   const changesOwnership = guarded.some((field) => field in change && change[field] !== status[field]);
   return [
     testUid(object.metadata.uid),
@@ -182,7 +180,8 @@ export function patchStatus(
       ? testOwnership(object)
       : testFields(object, "status", guarded.filter((field) => status[field] !== undefined))),
     // A delayed write must not reopen an earlier phase of a transfer, or replace one that has begun since.
-    ...testFields(object, "status", transfers),
+    ...(isWritten("transfer") ? testFields(object, "status", ["transfer"]) : []),
+    ...(isWritten("internal/scheduledTransfer") ? testFields(object, "internal", ["scheduledTransfer"]) : []),
     ...writes,
   ];
 }

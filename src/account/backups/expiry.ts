@@ -91,7 +91,7 @@ export function expiryOf(
 /** Returns whether a resource is writing or reading a backup, or is about to read it. */
 export function isInUse({ id, namespace }: Folder, object: ExternalDatabase, now: number): boolean {
   if (object.metadata.namespace !== namespace) return false;
-  const { transfer, scheduledTransfer, endpoint } = object.status ?? {};
+  const { transfer, internal, endpoint } = object.status ?? {};
   const isRecent = (time = "") => now - phaseTime({ time }) < REQUEST_EXPIRY_MS;
   if (
     specOf(object).restoreFrom?.backup === id && endpoint === undefined &&
@@ -99,7 +99,7 @@ export function isInUse({ id, namespace }: Folder, object: ExternalDatabase, now
   ) {
     return true;
   }
-  return [transfer, scheduledTransfer].some((each) => {
+  return [transfer, internal?.scheduledTransfer].some((each) => {
     if (each?.phase === "Checked") return each.source?.backup === id && isRecent(each.time);
     return isOpen(each) && (each.backup === id || each.source.backup === id);
   });

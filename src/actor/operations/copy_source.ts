@@ -143,7 +143,7 @@ function requirePermitted(
 
 /** Throws if an earlier attempt copied from another database. */
 function requireSameSource(object: ExternalDatabase, { name, uid, providerId }: CopySource["record"]): void {
-  const earlier = object.status?.copiedFrom?.source;
+  const earlier = object.status?.internal?.copySource;
   const isRecorded = earlier?.name === name || (earlier && object.status?.providerId !== undefined);
   if (isRecorded && (earlier.uid !== uid || !isSameDatabase(earlier.providerId, providerId))) {
     throw notAllowed(

@@ -151,14 +151,16 @@ export function statusWithId(
   const { object } = ctx;
   const existed = object.status?.providerId === undefined &&
     (wasTakenOver(object, database) || requestedId(object) !== undefined);
+  const copy = existed ? returningCopy(object, database) : {};
   return mergeStatus(mergeStatus(object.status ?? {}, identityOf(ctx, database)), {
     providerId: database.id,
     incarnation: incarnationOf(object),
     account: account ?? object.status?.account,
     adopted: wasAdopted(object, database) || (isSuccessor(object, database) && isAdopted(object)) ||
       undefined,
-    ...(existed && returningCopy(object, database)),
+    ...copy,
     internal: {
+      ...copy.internal,
       resourceUid: object.metadata.uid,
       ...(existed && { ignoresPredecessors: true }),
       ...(existed && wasTakenOver(object, database) && {
@@ -173,7 +175,9 @@ export function statusWithId(
 function returningCopy(object: ExternalDatabase, { tags, copy }: Database): ExternalDatabaseStatus {
   const time = tags[TAG.copiedAt];
   const isComplete = copy === undefined && time !== undefined;
-  return isComplete && specOf(object).restoreFrom ? { copiedFrom: { time } } : {};
+  return isComplete && specOf(object).restoreFrom
+    ? { copiedFrom: { time }, internal: { copySource: undefined } }
+    : {};
 }
 
 function databaseToRecord(ctx: Context): Present {

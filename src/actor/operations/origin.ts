@@ -47,7 +47,7 @@ export async function checkOrigin(
   const { object } = requireUnchanged(run);
   precondition(
     "resourceExists",
-    await new StatusWriter(run).patch(object, { copiedFrom: { source: record } }),
+    await new StatusWriter(run).patch(object, { copiedFrom: undefined, internal: { copySource: record } }),
   );
   const { id, identifier, engine, version, sizeGb, tags } = database;
   const copyFrom = { id, identifier, engine, version, sizeGb, tags, time: restoreFrom.time };

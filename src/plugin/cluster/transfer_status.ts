@@ -5,7 +5,13 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { isOpen, requestIdOf, type TransferKind, type TransferStatus } from "../../api/transfer.ts";
+import {
+  type HistoryEntry,
+  isOpen,
+  requestIdOf,
+  type TransferKind,
+  type TransferStatus,
+} from "../../api/transfer.ts";
 import type { TransferIntent, TransferRequest } from "../../api/transfer_request.ts";
 import { currentCondition } from "./resource.ts";
 
@@ -19,8 +25,11 @@ export function annotationOf({ metadata }: ExternalDatabase): string | undefined
   return metadata.annotations?.[ANNOTATION.transfer];
 }
 
+/** What the status says about a request. */
+export type Answer = TransferStatus | HistoryEntry;
+
 /** Returns the answer to the request with this ID. A later request leaves it only in the history. */
-export function answerTo(request: string, { status = {} }: ExternalDatabase): TransferStatus | undefined {
+export function answerTo(request: string, { status = {} }: ExternalDatabase): Answer | undefined {
   return [status.transfer, ...status.transferHistory ?? []].find((each) => each?.request === request);
 }
 

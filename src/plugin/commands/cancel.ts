@@ -4,20 +4,21 @@
  * @module
  */
 import type { ExternalDatabase } from "../../api/schema.ts";
-import {
-  isCommitted,
-  isOpen,
-  requestIdOf,
-  type TransferKind,
-  type TransferStatus,
-} from "../../api/transfer.ts";
+import { isCommitted, isOpen, requestIdOf, type TransferKind } from "../../api/transfer.ts";
 import type { Invocation } from "../invocation.ts";
 import { howToCancelCopy } from "./copy.ts";
 import { reach } from "../waiting/follow.ts";
 import { unreadiness } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { annotate } from "../transfer/transfer.ts";
-import { annotationOf, answerTo, isClosedByMove, nounOf, outageOf } from "../cluster/transfer_status.ts";
+import {
+  annotationOf,
+  type Answer,
+  answerTo,
+  isClosedByMove,
+  nounOf,
+  outageOf,
+} from "../cluster/transfer_status.ts";
 import { progressOf } from "../transfer/progress.ts";
 
 /** Throws if the transfer has committed, is a copy, or cannot be ended now. */
@@ -85,7 +86,7 @@ async function awaitEnd(invocation: Invocation, withdrawn: ExternalDatabase, req
   else print("Its data is unchanged.");
 }
 
-function requireUncommitted(invocation: Invocation, transfer: TransferStatus): void {
+function requireUncommitted(invocation: Invocation, transfer: Answer): void {
   const isFinishing = isOpen(transfer) && isCommitted(transfer);
   if (!isFinishing && transfer.phase !== "Complete") return;
   const { name } = invocation;

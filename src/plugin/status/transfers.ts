@@ -5,7 +5,7 @@
  */
 import { BACKUP_PREFIX } from "../../api/backups.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { type AcceptedTransfer, type EndedTransfer, isOpen } from "../../api/transfer.ts";
+import { type HistoryEntry, isOpen } from "../../api/transfer.ts";
 import { nounOf } from "../cluster/transfer_status.ts";
 import type { Field } from "./fields.ts";
 import { ageOf, table } from "./format.ts";
@@ -34,7 +34,7 @@ export function transferFields({ status = {} }: ExternalDatabase, now: number, v
 }
 
 /** Returns a table of the ended transfers. Their long texts are on lines of their own. */
-export function historyLines(history: readonly EndedTransfer[]): string[] {
+export function historyLines(history: readonly HistoryEntry[]): string[] {
   if (history.length === 0) return [];
   const [header, ...rows] = table(
     ["TRANSFER", "RESULT", "ENDED AT", "SOURCE OR TARGET"],
@@ -49,7 +49,7 @@ export function historyLines(history: readonly EndedTransfer[]): string[] {
   return [header!, ...entries];
 }
 
-function otherEnd({ kind, source, target }: AcceptedTransfer): string {
+function otherEnd({ kind, source, target }: Omit<HistoryEntry, "phase">): string {
   if (kind === "Backup") return "to the bucket";
   if (source.backup !== undefined) return `from ${BACKUP_PREFIX}${source.backup}`;
   return kind === "Move" ? `to ${target}` : `from ${source.replaced ?? source.name}`;

@@ -50,7 +50,7 @@ function filling({ kind, sourceBytes = 0, copiedBytes = 0 }: OpenTransfer & { ph
 function detailOf(database: ExternalDatabase): string | undefined {
   const synced = currentCondition(database, "Synced");
   if (synced !== undefined && PROGRESS_REASONS.includes(synced.reason)) return synced.message;
-  const isBackingUp = database.status?.scheduledTransfer?.kind === "ScheduledBackup";
+  const isBackingUp = database.status?.internal?.scheduledTransfer?.kind === "ScheduledBackup";
   return obstacleOf(database) ?? (isBackingUp ? "Waiting for a scheduled backup to end." : undefined);
 }
 

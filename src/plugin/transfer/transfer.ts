@@ -8,19 +8,13 @@
  */
 import { ANNOTATION } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import {
-  type CheckedTransfer,
-  type EndedTransfer,
-  isOpen,
-  requestIdOf,
-  type TransferStatus,
-} from "../../api/transfer.ts";
+import { type CheckedTransfer, type HistoryEntry, isOpen, requestIdOf } from "../../api/transfer.ts";
 import type { TransferIntent, TransferRequest } from "../../api/transfer_request.ts";
 import type { Invocation } from "../invocation.ts";
 import { reach } from "../waiting/follow.ts";
 import { isLost, problemOf } from "../cluster/resource.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import { annotationOf, answerTo, isBusy, nounOf, outageOf } from "../cluster/transfer_status.ts";
+import { annotationOf, type Answer, answerTo, isBusy, nounOf, outageOf } from "../cluster/transfer_status.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { progressOf } from "./progress.ts";
 
@@ -28,7 +22,7 @@ import { progressOf } from "./progress.ts";
 const CHECK_TIMEOUT_MS = 360_000;
 
 /** A complete transfer. */
-export interface Finished extends EndedTransfer {
+export interface Finished extends HistoryEntry {
   /** How long the command has waited for it, such as `72s`. */
   readonly elapsed: string;
 }
@@ -148,7 +142,7 @@ async function awaitAnswer(
   invocation: Invocation,
   requested: ExternalDatabase,
   advice: string,
-): Promise<{ answer: TransferStatus; answered: ExternalDatabase }> {
+): Promise<{ answer: Answer; answered: ExternalDatabase }> {
   const annotation = annotationOf(requested)!;
   const { kind, generation }: TransferRequest = JSON.parse(annotation);
   const request = requestIdOf(annotation);
@@ -176,7 +170,7 @@ async function awaitAnswer(
 async function removeRequest(
   { kubectl, databases }: Invocation,
   answered: ExternalDatabase,
-  { request }: TransferStatus,
+  { request }: Answer,
 ): Promise<void> {
   const current = databases.lastKnown(answered);
   if (requestIdOf(annotationOf(current) ?? "") !== request) return;
@@ -184,7 +178,7 @@ async function removeRequest(
   if (removed !== undefined) databases.record(removed);
 }
 
-function failure(invocation: Invocation, database: ExternalDatabase, answer: TransferStatus): Error {
+function failure(invocation: Invocation, database: ExternalDatabase, answer: Answer): Error {
   const { kind, phase, message } = answer;
   const result = phase === "Failed" ? "failed" : `was ${phase.toLowerCase()}`;
   const instead = outageOf(database) === undefined ? "" : withoutServer(invocation);

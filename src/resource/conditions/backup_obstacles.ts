@@ -10,7 +10,7 @@ import { causeThen } from "./provider_failure.ts";
 
 /** Reports a scheduled Job that cannot start. It keeps waiting, because a quota can free up, or a node be added. */
 export function blockedJob({ object }: Context): ConditionValue | undefined {
-  const { kind, phase, message } = object.status?.scheduledTransfer ?? {};
+  const { kind, phase, message } = object.status?.internal?.scheduledTransfer ?? {};
   if (phase !== "Starting" || message === undefined) return undefined;
   const text = causeThen(
     `The Job cannot start: ${message}`,

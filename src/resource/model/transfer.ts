@@ -116,7 +116,7 @@ export function isUnanswered(object: ExternalDatabase): boolean {
 /** Returns the transfer that was accepted and has not ended. A scheduled one ends before a request is accepted. */
 export function openTransfer({ status }: ExternalDatabase): OpenTransfer | undefined {
   if (isOpen(status?.transfer)) return status.transfer;
-  const scheduled = status?.scheduledTransfer;
+  const scheduled = status?.internal?.scheduledTransfer;
   return isOpen(scheduled) && isScheduled(scheduled.kind) ? scheduled : undefined;
 }
 

@@ -22,7 +22,7 @@ export const copyFailed: StateConfig = waiting({
       "CopyFailed",
       causeThen(
         status?.transfer?.message ?? "",
-        `Copying ${status?.copiedFrom?.source?.name ?? "the source"} failed.`,
+        `Copying ${status?.internal?.copySource?.name ?? "the source"} failed.`,
         `Fix the cause, then set the ${ANNOTATION.reconcile} annotation to try again.`,
       ),
     ),

@@ -64,7 +64,7 @@ Deno.test("the guides to backups work", async (t) => {
   const settles = (name: string, holds: (status: ExternalDatabaseStatus) => boolean | undefined) =>
     until(`${name}: ${holds}`, async () => {
       const status = await statusOf(name);
-      return holds(status) === true && status.scheduledTransfer === undefined;
+      return holds(status) === true && status.internal?.scheduledTransfer === undefined;
     });
   const isVerified = ({ backups }: ExternalDatabaseStatus) => backups?.some(({ verifiedAt }) => verifiedAt);
   const keysOf = async (name: string) =>

@@ -100,14 +100,14 @@ export async function startWorld(stack: AsyncDisposableStack) {
       const { status } = await ns.waitFor(
         "db",
         ({ status }) =>
-          status?.scheduledTransfer === undefined &&
+          status?.internal?.scheduledTransfer === undefined &&
           status?.backups?.some(({ id }) => !before.includes(id)) === true,
       );
       return status!.backups!.at(-1)!.id;
     },
     verified: (id: string) =>
       ns.waitFor("db", ({ status }) =>
-        status?.scheduledTransfer === undefined &&
+        status?.internal?.scheduledTransfer === undefined &&
         status?.backups?.find((each) => each.id === id)?.verifiedAt !== undefined),
     /** Makes a request without the plugin and its own checks. Returns the function that expects the final answer. */
     async ask(intent: object) {

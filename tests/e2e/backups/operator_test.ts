@@ -164,7 +164,7 @@ async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
   assertEquals(await w.rows(), 2);
   await w.swept();
   const { status } = await ns.reaches("db", "BackedUp", "True/BackedUp");
-  assertEquals([await w.stored(), await w.stored(FILES.trial), status!.scheduledTransfer], [
+  assertEquals([await w.stored(), await w.stored(FILES.trial), status!.internal?.scheduledTransfer], [
     [next],
     [],
     undefined,

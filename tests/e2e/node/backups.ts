@@ -36,12 +36,12 @@ export async function backups(kube: Kube, bin: string): Promise<void> {
   await classReaches(kube, "postgres", "BackupsReady", "True/Available", POD_TIMEOUT_MS);
   const blocked = await namespace.reaches("saved", "BackedUp", "False/BackupFailed");
   assertStringIncludes(messageOf(blocked, "BackedUp"), "limits.cpu");
-  assertEquals(blocked.status!.scheduledTransfer?.phase, "Starting");
+  assertEquals(blocked.status!.internal?.scheduledTransfer?.phase, "Starting");
   await admin.ok(`delete quota cpu -n ${JOB_NAMESPACE}`);
   const wait = (path: string) =>
     namespace.kubectl(`wait edb/saved --for=jsonpath=${path} --timeout=${POD_TIMEOUT_MS}ms`);
-  await wait("{.status.scheduledTransfer.kind}=Trial");
-  await wait("{.status.scheduledTransfer.phase}=Filling");
+  await wait("{.status.internal.scheduledTransfer.kind}=Trial");
+  await wait("{.status.internal.scheduledTransfer.phase}=Filling");
 
   // The gate holds the trial. A short-lived process can end before its environment is read.
   const pods = async () => (await admin.ok(`get pods -n ${JOB_NAMESPACE} -o name`)).trim().split("\n");

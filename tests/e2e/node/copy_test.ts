@@ -150,7 +150,8 @@ Deno.test("copies on a real node", async (t) => {
     await admin.ok(`delete pods -n ${SYSTEM} -l app=${NAME} --force --grace-period=0`);
     await psql(kube, adminUri(17), "CREATE ROLE proceed");
     await admin.ok(`wait --for=condition=Ready edb/survivor --timeout=${POD_TIMEOUT_MS}ms`);
-    assertEquals((await namespace.ready("survivor")).status!.transferHistory![0]!.attempt, third.attempt);
+    const { transfer } = (await namespace.ready("survivor")).status!;
+    assertEquals(transfer?.phase === "Complete" && transfer.attempt, third.attempt);
     assertEquals(await query("survivor-connection", "TABLE gated"), "1");
     await psql(kube, adminUri(17), "DROP ROLE proceed");
     await assertNothingLeft();

@@ -81,7 +81,7 @@ Deno.test("a lost server", async (t) => {
       ns.patch("db/status", [{
         op: "replace",
         path: "/status",
-        value: { ...status, scheduledTransfer: undefined },
+        value: { ...status, internal: { ...status?.internal, scheduledTransfer: undefined } },
       }])
     );
     assertStringIncludes(await site.refused("recover shared --yes"), "already has this database");

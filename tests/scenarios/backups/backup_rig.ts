@@ -62,7 +62,11 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
   const verified = async (name = "orders") => {
     const newest = () =>
       status(name).backups?.findLast(({ providerId }) => providerId === status(name).providerId);
-    await world.waitFor(() => !!newest()?.verifiedAt && !status(name).scheduledTransfer, 2 * SWEEP, 1_000);
+    await world.waitFor(
+      () => !!newest()?.verifiedAt && !status(name).internal?.scheduledTransfer,
+      2 * SWEEP,
+      1_000,
+    );
     return newest()!.id;
   };
   return {
@@ -112,7 +116,9 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
     /** Waits until scheduled work of this kind is in a phase. */
     reach: (kind: ScheduledKind, phase = "Filling") =>
       world.waitFor(
-        () => status().scheduledTransfer?.kind === kind && status().scheduledTransfer?.phase === phase,
+        () =>
+          status().internal?.scheduledTransfer?.kind === kind &&
+          status().internal?.scheduledTransfer?.phase === phase,
         SWEEP,
         10,
       ),

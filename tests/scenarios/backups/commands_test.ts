@@ -25,7 +25,7 @@ backupTest("the latest backup of a missing database becomes a copy that gets no 
   world.cloud.remove(rig.status().providerId!);
   await world.reaches("orders", "Ready", "False/ExternalMissing", 2 * SWEEP);
   await runPlugin(world, copy, `orders opened ${LATEST}`);
-  assertEquals(rig.status("opened").copiedFrom!.source!.backup, rig.listed()[1]);
+  assertEquals(rig.status("opened").internal!.copySource!.backup, rig.listed()[1]);
   assertEquals(world.condition("opened", "BackedUp"), "False/BackupsDisabled");
 });
 

@@ -17,7 +17,7 @@ type Change = (job: JobState) => JobState | undefined;
 function changeJobAtCommit({ jobs, status }: BackupRig, kind: ScheduledKind, change: Change): void {
   const get = jobs.get.bind(jobs);
   jobs.get = async (name) => {
-    const [job, transfer] = [await get(name), status().scheduledTransfer];
+    const [job, transfer] = [await get(name), status().internal?.scheduledTransfer];
     return job && transfer?.kind === kind && transfer.phase === "Committing" ? change(job) : job;
   };
 }

@@ -61,7 +61,11 @@ backupTest(
     const { world } = rig;
     rig.jobs.fate = () => ["succeeds", 10_000];
     rig.create();
-    await world.waitFor(() => world.get("orders")?.status?.scheduledTransfer !== undefined, SWEEP, 100);
+    await world.waitFor(
+      () => world.get("orders")?.status?.internal?.scheduledTransfer !== undefined,
+      SWEEP,
+      100,
+    );
     rig.jobs.pendingMs = 5_000;
     // The first scheduled backup gives way to this one, and runs again afterward.
     await rig.ask({ kind: "Backup" });

@@ -36,7 +36,7 @@ backupTest("a tenant that restarts its trial before the deadline loses the turn"
   await world.run(MINUTE);
   world.cluster.annotate("default", "orders", { [ANNOTATION.transfer]: "invalid" });
   await world.run(MINUTE);
-  assertEquals(rig.status("other/waiting").scheduledTransfer?.kind, "Trial");
+  assertEquals(rig.status("other/waiting").internal?.scheduledTransfer?.kind, "Trial");
 });
 
 backupTest("a backup that takes longer than the interval does not keep its turn", {

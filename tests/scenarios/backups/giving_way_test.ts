@@ -57,7 +57,7 @@ for (const kind of ["ScheduledBackup", "Trial"] as const) {
     await rig.reach(kind);
     world.cloud.remove(rig.status().providerId!);
     await world.run(30 * MINUTE);
-    assertEquals([rig.status().scheduledTransfer, jobs.existing.size], [undefined, 0]);
+    assertEquals([rig.status().internal?.scheduledTransfer, jobs.existing.size], [undefined, 0]);
   });
 }
 
@@ -82,7 +82,7 @@ backupTest("after a move, the Secret gets its new address before the next backup
   const before = secret();
   let atStart: typeof before;
   world.store.listen(() => {
-    if (status().scheduledTransfer !== undefined) atStart ??= secret();
+    if (status().internal?.scheduledTransfer !== undefined) atStart ??= secret();
   });
   assertEquals(await rig.ask({ kind: "Move" }), "Complete");
   await world.run(MINUTE);
@@ -99,7 +99,7 @@ backupTest("each due backup gives way to lock waits three times, and that is no 
   await rig.reach("ScheduledBackup");
   await world.run(MINUTE / 3);
   assertEquals(
-    [jobs.started, rig.status().scheduledTransfer],
+    [jobs.started, rig.status().internal?.scheduledTransfer],
     [1, undefined],
     "the migration gets some time",
   );

@@ -84,7 +84,9 @@ backupTest("a hundred databases that are due at once take turns, and leave one t
   const running = new Map<string, string | undefined>();
   const most = { all: 0, trials: 0 };
   world.store.listen(({ object }) => {
-    const kinds = [...running.set(object.metadata.name, object.status?.scheduledTransfer?.kind).values()];
+    const kinds = [
+      ...running.set(object.metadata.name, object.status?.internal?.scheduledTransfer?.kind).values(),
+    ];
     most.all = Math.max(most.all, kinds.filter(Boolean).length);
     most.trials = Math.max(most.trials, kinds.filter((kind) => kind === "Trial").length);
   });

@@ -245,7 +245,7 @@ test("another namespace needs a grant, and cannot tell a refused source from a m
     const missing = world.message("preview/probe", "Ready");
     assertEquals(world.message("preview/copy", "Ready"), missing.replace("absent", "source"));
     assertEquals(world.cloud.databases().length, 1);
-    assertEquals(world.cluster.read("preview", "copy")?.status?.copiedFrom, undefined);
+    assertEquals(world.cluster.read("preview", "copy")?.status?.internal?.copySource, undefined);
   }
 
   transfers.oracle.granted.add("preview");
@@ -365,8 +365,8 @@ for (const field of ["uid", "providerId"]) {
     jobs.fate = () => ["fails", 4_000];
     copy();
     await world.reaches("copy", "Ready", "False/CopyFailed");
-    const source = { ...world.get("copy")!.status!.copiedFrom!.source!, [field]: "earlier" };
-    world.editStatus("copy", { copiedFrom: { source } });
+    const source = { ...world.get("copy")!.status!.internal!.copySource!, [field]: "earlier" };
+    world.editStatus("copy", { internal: { ...world.get("copy")!.status!.internal, copySource: source } });
     await world.run(10 * MINUTE);
     assertEquals([jobs.started, world.condition("copy", "Ready")], [1, "False/NotAllowed"]);
   });

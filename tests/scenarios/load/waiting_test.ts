@@ -39,9 +39,9 @@ backupTest("each backup that ends starts the one that has waited longest", NO_TR
   await createInOrder(rig, names);
   for (const [n, next] of names.slice(1).entries()) {
     assertAsleep(world, next);
-    await world.waitFor(() => !status(names[n]).scheduledTransfer, SWEEP);
+    await world.waitFor(() => !status(names[n]).internal?.scheduledTransfer, SWEEP);
     await world.run(100);
-    assertEquals(names.filter((name) => status(name).scheduledTransfer), [next]);
+    assertEquals(names.filter((name) => status(name).internal?.scheduledTransfer), [next]);
   }
 });
 
@@ -68,7 +68,7 @@ backupTest("a turn passes from a resource that vanishes, and skips a paused one"
   await createInOrder(rig, ["first", "orders", "last"]);
   rig.edit({ paused: true });
   world.cluster.vanish("default", "first");
-  await world.waitFor(() => rig.status("last").scheduledTransfer !== undefined, AT_ONCE_MS);
+  await world.waitFor(() => rig.status("last").internal?.scheduledTransfer !== undefined, AT_ONCE_MS);
 });
 
 backupTest("a backup that gets no turn becomes overdue", { ...NO_TRIALS, interval: "5m" }, async (rig) => {

@@ -46,7 +46,6 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "recoveryPoint",
     "recoveryProblem",
     "replaced",
-    "scheduledTransfer",
     "state",
     "transfer",
     "transferHistory",

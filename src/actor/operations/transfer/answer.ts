@@ -186,7 +186,7 @@ async function acceptCopy(run: OperationRun): Promise<void> {
   requireUnchanged(run);
   const transfer: OpenTransfer = { ...first, attempt, phase: "Queued", failures: 0, time };
   // The whole status is written, because that also marks an edit or a reconcile request as handled.
-  await new StatusWriter(run).publish({ transfer, copiedFrom: { source } });
+  await new StatusWriter(run).publish({ transfer, copiedFrom: undefined, internal: { copySource: source } });
   emitStarted(run, transfer);
 }
 

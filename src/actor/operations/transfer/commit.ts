@@ -4,6 +4,8 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
+import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
+import { mergeStatus } from "../../../api/status.ts";
 import { commitsInBucket, type OpenTransfer } from "../../../api/transfer.ts";
 import { isLiveSide } from "../../../providers/database.ts";
 import { deciderOf, ProviderError } from "../../../providers/provider.ts";
@@ -80,13 +82,14 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
     return void await advance(run, transfer, cleaningUp);
   }
   const database = observation.kind === "present" ? observation.database : undefined;
-  await advance(run, transfer, cleaningUp, {
+  const status: ExternalDatabaseStatus = {
     ...(database && await recordRestored(run, source, database)),
     ...(kind === "Recovery" && database && recoveredStatus(stores.context(), database)),
     providerId: target,
     replaced: replacedStatus(object, database?.transfers),
-    ...(kind === "Copy" && { copiedFrom: { source, ...(dataTime && { time: dataTime }) } }),
-  });
+  };
+  const origin = { copiedFrom: dataTime ? { time: dataTime } : undefined, internal: { copySource: source } };
+  await advance(run, transfer, cleaningUp, kind === "Copy" ? mergeStatus(status, origin) : status);
   if (hasMoved) stores.cache.putClones([]);
   if (observation.kind !== "gone") storeRead(run, observation);
   // The poll shows that the old database is out of use, and the next move is placed by the servers' counts.

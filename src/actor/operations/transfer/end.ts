@@ -9,6 +9,7 @@ import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
 import {
   commitsInBucket,
   type EndedTransfer,
+  type HistoryEntry,
   isScheduled,
   type OpenTransfer,
   type ScheduledKind,
@@ -132,7 +133,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   if (isScheduled(ended.kind)) return await endScheduled(run, ended.kind, ended);
   const earlier = object.status?.transferHistory?.filter(({ request }) => request !== ended.request) ?? [];
   await writeTransfer(run, ended, {
-    transferHistory: [ended, ...earlier].slice(0, TRANSFER_LIMITS.history),
+    transferHistory: [historyEntry(ended), ...earlier].slice(0, TRANSFER_LIMITS.history),
     leftBehind: leftBehindStatus(run.stores.context()),
     backups: backupsStatus(run.stores.context()),
     ...(ended.kind === "Backup" && next === "Complete" && { internal: { backupFailure: undefined } }),
@@ -140,10 +141,16 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   emitResult(run, ended);
 }
 
+function historyEntry(ended: EndedTransfer): HistoryEntry {
+  const { attempt: _attempt, sourceBytes: _bytes, ...entry } = ended;
+  const { uid: _uid, className: _class, ...source } = ended.source;
+  return { ...entry, source };
+}
+
 async function endScheduled(run: OperationRun, kind: ScheduledKind, ended: EndedTransfer): Promise<void> {
   const { resource: { object }, backoff } = run.stores;
   if (isUnanswered(object) && !backupGivesWay(object)) backoff.noteHeldRequest(run.env.clock.monotonic());
-  const change = { scheduledTransfer: undefined, internal: scheduleChange(run, kind, ended) };
+  const change = { internal: { scheduledTransfer: undefined, ...scheduleChange(run, kind, ended) } };
   precondition("resourceExists", await new StatusWriter(run).patch(object, change));
   if (ended.phase === "Failed") emitResult(run, ended);
 }

@@ -8,8 +8,10 @@
  * @module
  */
 import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
+import { mergeStatus } from "../../../api/status.ts";
 import {
   type AcceptedTransfer,
+  isOpen,
   isScheduled,
   type OpenPhase,
   type OpenTransfer,
@@ -37,15 +39,17 @@ export function bounded<T extends TransferStatus>(transfer: T): T {
   ) as unknown as T;
 }
 
-/** Replaces `status.transfer` or `status.scheduledTransfer`, in one write with the fields in `also`. */
+/** Replaces `status.transfer` or `status.internal.scheduledTransfer`, in one write with the fields in `also`. */
 export async function writeTransfer(
   run: OperationRun,
   transfer: TransferStatus,
   also: ExternalDatabaseStatus = {},
 ): Promise<void> {
   const { object } = run.stores.resource;
-  const field = isScheduled(transfer.kind) ? "scheduledTransfer" : "transfer";
-  const written = await new StatusWriter(run).patch(object, { ...also, [field]: bounded(transfer) });
+  const change = isOpen(transfer) && isScheduled(transfer.kind)
+    ? { internal: { scheduledTransfer: bounded({ ...transfer, notices: undefined }) } }
+    : { transfer: bounded(transfer) };
+  const written = await new StatusWriter(run).patch(object, mergeStatus(also, change));
   precondition("resourceExists", written);
 }
 

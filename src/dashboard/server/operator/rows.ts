@@ -91,7 +91,7 @@ export function activityOf({ snapshot, hibernating, queued, finished }: RunnerVi
 
 /** Returns the database that the resource's database was copied from. */
 export function sourceOf({ object }: RunnerView): CopySource | undefined {
-  const source = object.status?.copiedFrom?.source;
+  const source = object.status?.internal?.copySource;
   if (!source) return undefined;
   const [namespace = "", name = ""] = text(source.name).split("/");
   return { namespace, name, providerId: text(source.providerId) };

@@ -7,7 +7,7 @@
 import { BACKUP_PREFIX } from "../../../api/backups.ts";
 import { keyText } from "../../../api/schema.ts";
 import {
-  type EndedTransfer,
+  type HistoryEntry,
   isBackup,
   isOpen,
   isScheduled,
@@ -21,7 +21,7 @@ import type { TransferState } from "../../../statechart/transfer/machine.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { TransferEnd, TransferView } from "../api/types.ts";
 
-type Transfer = OpenTransfer | EndedTransfer;
+type Transfer = OpenTransfer | HistoryEntry;
 
 const STATE_OF: Record<Transfer["phase"], TransferState> = {
   Queued: "queued",
@@ -45,10 +45,9 @@ const BUCKET = "The bucket for backups";
 
 /** Returns the open transfer or else the last one, and then the scheduled one. */
 export function transferViews(ctx: Context): TransferView[] {
-  const { transfer, transferHistory, scheduledTransfer } = ctx.object.status ?? {};
-  return [isOpen(transfer) ? transfer : transferHistory?.[0], scheduledTransfer].filter(isIntact).map((
-    each,
-  ) => ({
+  const { transfer, transferHistory, internal } = ctx.object.status ?? {};
+  const requested = isOpen(transfer) ? transfer : transferHistory?.[0];
+  return [requested, internal?.scheduledTransfer].filter(isIntact).map((each) => ({
     kind: each.kind,
     isScheduled: isScheduled(each.kind),
     source: sourceOf(ctx, each),

@@ -32,9 +32,9 @@ const START_MS = 60_000;
 
 /** Returns whether a resource takes a turn for anything but a requested backup, or has a reason to wait. */
 function mayDelaySchedule(
-  { scheduledTransfer, transfer, conditions = [] }: ExternalDatabaseStatus = {},
+  { internal, transfer, conditions = [] }: ExternalDatabaseStatus = {},
 ): boolean {
-  return scheduledTransfer !== undefined ||
+  return internal?.scheduledTransfer !== undefined ||
     (isOpen(transfer) && (transfer.kind !== "Backup" || transfer.failures > 0)) ||
     conditions.some(({ status, reason }) =>
       status !== "True" && !["BackupsDisabled", "BackingUp"].includes(reason)
@@ -67,9 +67,9 @@ export class BackupOracle {
     });
     backend.world.store.listen(({ object: { metadata, spec, status }, before }) => {
       if (spec.backupPolicy === "None") this.#optedOut.add(metadata.uid);
-      const { kind, phase } = status?.scheduledTransfer ?? {};
+      const { kind, phase } = status?.internal?.scheduledTransfer ?? {};
       if ([status, before?.status].some(mayDelaySchedule)) this.#undisturbedRequests.clear();
-      if (phase && phase !== before?.status?.scheduledTransfer?.phase) {
+      if (phase && phase !== before?.status?.internal?.scheduledTransfer?.phase) {
         coverage?.add("transfers", `${kind} ${phase}`);
       }
     });
@@ -103,7 +103,7 @@ export class BackupOracle {
   unfinished(): string[] {
     return this.backend.world.store.all().flatMap(({ metadata: { name }, status = {} }) => {
       const reason = (type: string) => status.conditions?.find((each) => each.type === type)?.reason;
-      if (status.scheduledTransfer) return `${name} has a scheduled transfer`;
+      if (status.internal?.scheduledTransfer) return `${name} has a scheduled transfer`;
       if (
         reason("Ready") !== "Available" || reason("Synced") !== "Available" ||
         reason("BackedUp") === "BackupsDisabled"
@@ -199,7 +199,7 @@ export class BackupOracle {
   #isRead(folder: string): boolean {
     return this.backend.world.store.all().flatMap((
       { status },
-    ) => [status?.transfer, status?.scheduledTransfer])
+    ) => [status?.transfer, status?.internal?.scheduledTransfer])
       .some((each) => each?.phase === "Filling" && folder.endsWith(`/${each.source.backup}`));
   }
 

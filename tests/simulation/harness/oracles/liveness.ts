@@ -103,8 +103,9 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   const sourceId = source?.status?.providerId;
   if (
     source?.metadata.namespace !== metadata.namespace || source.metadata.deletionTimestamp !== undefined ||
-    (status?.copiedFrom?.source?.uid ?? source.metadata.uid) !== source.metadata.uid ||
-    (sourceId !== undefined && !isSameDatabase(status?.copiedFrom?.source?.providerId ?? sourceId, sourceId))
+    (status?.internal?.copySource?.uid ?? source.metadata.uid) !== source.metadata.uid ||
+    (sourceId !== undefined &&
+      !isSameDatabase(status?.internal?.copySource?.providerId ?? sourceId, sourceId))
   ) return synced === "False/NotAllowed";
   const record = world.cloud.get(sourceId ?? "");
   if (

@@ -157,10 +157,15 @@ Deno.test("lists a moved and renamed database's copies, with a command for those
       meta: { name, namespace, uid: name },
       spec: { restoreFrom: { database: { name: "shop", namespace: "default" } } },
       status: {
-        copiedFrom: {
-          source: { name: "default/shop", uid: "u-0", className: "postgres", providerId: `1/${database}` },
-          time: `2026-01-0${day}T00:00:00Z`,
+        internal: {
+          copySource: {
+            name: "default/shop",
+            uid: "u-0",
+            className: "postgres",
+            providerId: `1/${database}`,
+          },
         },
+        copiedFrom: { time: `2026-01-0${day}T00:00:00Z` },
         conditions: [{
           type: "Ready",
           status: isReady ? "True" : "False",

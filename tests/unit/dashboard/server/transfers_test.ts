@@ -25,8 +25,11 @@ Deno.test("each kind of transfer names its source and its target", () => {
     Trial: [{ backup: "old" }, "backup/old", "A temporary database"],
   };
   for (const [kind, [point, ...ends]] of Object.entries(cases)) {
-    const field = isScheduled(kind as TransferKind) ? "scheduledTransfer" : "transfer";
-    const view = viewsOf({ [field]: { ...MOVE, kind, source: { ...source, ...point } } })[0]!;
+    const transfer = { ...MOVE, kind, source: { ...source, ...point } };
+    const status = isScheduled(kind as TransferKind)
+      ? { internal: { scheduledTransfer: transfer } }
+      : { transfer };
+    const view = viewsOf(status)[0]!;
     assertEquals([view.source.name, view.target.name], ends, kind);
     assertEquals(["filling", "stoppingWriters"].map((state) => view.states.includes(state)), [
       kind !== "Undo",
@@ -55,7 +58,7 @@ Deno.test("a check does not hide the last transfer, and a damaged status shows n
   const status = { transfer: { ...MOVE, phase: "Checked" }, transferHistory: [{ ...MOVE, phase: "Failed" }] };
   assertEquals(viewsOf(status).map(({ result }) => result), ["Failed"]);
   assertEquals(
-    viewsOf({ transferHistory: [{ phase: "Failed" }], scheduledTransfer: { phase: "Queued" } }),
+    viewsOf({ transferHistory: [{ phase: "Failed" }], internal: { scheduledTransfer: { phase: "Queued" } } }),
     [],
   );
 });
