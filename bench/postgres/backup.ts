@@ -22,6 +22,7 @@ import type { PostgresServer } from "../../tests/e2e/support/postgres.ts";
 import { runOrThrow } from "../../tests/e2e/support/process.ts";
 import { openBucket, startS3 } from "../../tests/e2e/support/s3.ts";
 import { eventually } from "../../tests/support/eventually.ts";
+import { backupsIn } from "../../tests/support/points.ts";
 import { tempDirectory } from "../../tests/unit/cli/support.ts";
 import { printLine } from "../../tools/output.ts";
 import { buildBundle } from "../../tools/release/bundle.ts";
@@ -221,7 +222,7 @@ async function turnOnBackups({ kube }: PostgresRig, stringData: object, settings
 }
 
 function backupsOf(rig: PostgresRig, name: string) {
-  return rig.resources.get(name)?.status?.backups ?? [];
+  return backupsIn(rig.resources.get(name)?.status) ?? [];
 }
 
 /** Returns the seconds and the runs of kubectl that a command of the plugin takes. */

@@ -20,6 +20,7 @@ import { CLASSES, request } from "../../tests/e2e/support/namespace.ts";
 import { installPlugin } from "../../tests/e2e/support/plugin.ts";
 import { backgroundPid } from "../../tests/e2e/support/process.ts";
 import { eventually } from "../../tests/support/eventually.ts";
+import { backupsIn } from "../../tests/support/points.ts";
 import { printLine } from "../../tools/output.ts";
 import { ROOT } from "../../tools/release/packages.ts";
 import { usageOf } from "../process_usage.ts";
@@ -66,7 +67,7 @@ async function takeBackup(): Promise<void> {
   const { username: user, password, pathname } = new URL(await rig.uri("db"));
   await sql(rig.server, "CREATE TABLE t AS SELECT 1", { user, password, database: pathname.slice(1) });
   await rig.kube.kubectl("patch", "edb/db", "--type=merge", "-p", "spec: {backupPolicy: Scheduled}");
-  await rig.until("db", () => rig.resources.get("db")?.status?.backups?.[0]?.verifiedAt !== undefined);
+  await rig.until("db", () => backupsIn(rig.resources.get("db")?.status)?.[0]?.verifiedAt !== undefined);
 }
 
 /** Replaces that backup with the daily backups and weekly trials of many databases. */

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../api/constants.ts";
+import { pointsByPlace } from "../api/listed_points.ts";
 import { firstIdOf } from "../api/provider_id.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { type Arrival, type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
@@ -36,7 +37,7 @@ export function resourceAsHeir(
     namespace,
     name,
     uid,
-    listed: status?.leftBehind?.map(({ providerId }) => providerId),
+    listed: pointsByPlace(status).leftBehind.flatMap(({ providerId }) => providerId ?? []),
   };
 }
 

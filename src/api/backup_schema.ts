@@ -112,22 +112,6 @@ export const trialKindSchema = z.enum(TRIAL_KINDS).describe(
   "Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.",
 );
 
-/** Schema of an entry of `status.backups`. */
-export const listedBackupSchema = z.object({
-  id: z.string().max(32).describe("ID of the backup. As a restore point, its name is backup/ID."),
-  providerId: z.string().max(253).describe(
-    "ID of the database that was backed up. It can be that of an earlier resource with this name.",
-  ),
-  dataTime: time.describe("The moment that the data is from."),
-  bytes: z.int().min(0).describe("Size of the compressed dump."),
-  requested: z.boolean().optional().describe("True if a user asked for it."),
-  empty: z.boolean().optional().describe("True if the database was empty. Such a backup gets no trial."),
-  purgeAt: time.optional().describe("When it expires. Unset while it is kept however old it is."),
-  trial: trialKindSchema.optional(),
-  verifiedAt: time.optional().describe("When a trial last loaded it."),
-  trialFailedAt: time.optional().describe("When its last trial found that it cannot be loaded."),
-});
-
 /** Schema of the failures in a row of scheduled backups, or of trials. */
 export const scheduledFailureSchema = z.object({
   count: z.int32().min(1).describe("Number of attempts. A higher count delays the next."),

@@ -27,7 +27,7 @@ export type TrialKind = typeof TRIAL_KINDS[number];
 /** How many requested backups of one database are kept. */
 export const MAX_REQUESTED_BACKUPS = 10;
 
-/** How many backups `status.backups` lists. An older one can still be restored by its ID. */
+/** How many backups `status.restorePoints` lists. An older one can still be restored by its ID. */
 export const MAX_LISTED_BACKUPS = 64;
 
 /** How many paths in the bucket a class's condition names. */

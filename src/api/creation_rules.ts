@@ -80,22 +80,11 @@ export const CREATION_RULES: readonly CreationRule[] = [{
   field: "restoreFrom",
   anyOf: [
     "!has(self.spec.restoreFrom)",
-    "!has(self.spec.restoreFrom.backup)",
+    "!has(self.spec.restoreFrom.point)",
     "has(self.spec.restoreFrom.database)",
   ],
-  holds: ({ restoreFrom: from }) => from?.backup === undefined || from.database !== undefined,
-  message: "spec.restoreFrom.backup requires spec.restoreFrom.database",
-}, {
-  field: "restoreFrom",
-  anyOf: [
-    "!has(self.spec.restoreFrom)",
-    "!has(self.spec.restoreFrom.leftBehind)",
-    "(has(self.spec.restoreFrom.database) && !has(self.spec.restoreFrom.backup))",
-  ],
-  holds: ({ restoreFrom: from }) =>
-    from?.leftBehind === undefined || (from.database !== undefined && from.backup === undefined),
-  message:
-    "spec.restoreFrom.leftBehind requires spec.restoreFrom.database, and excludes spec.restoreFrom.backup",
+  holds: ({ restoreFrom: from }) => from?.point === undefined || from.database !== undefined,
+  message: "spec.restoreFrom.point requires spec.restoreFrom.database",
 }, {
   field: "users",
   anyOf: [

@@ -5,6 +5,7 @@
  */
 import { ANNOTATION } from "./constants.ts";
 import { durationMs, parseDuration } from "./duration.ts";
+import { pointsByPlace } from "./listed_points.ts";
 import { erasesReplaced, MIN_REPLACED_WINDOW } from "./replaced_window.ts";
 import type { RestorePoint } from "./restore_points.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
@@ -44,7 +45,8 @@ export function deletionEffect(
 }
 
 function isErasedAtOnce(object: ExternalDatabase): boolean {
-  const { policies, leftBehind = [] } = object.status ?? {};
+  const { policies } = object.status ?? {};
+  const { leftBehind } = pointsByPlace(object.status);
   return erasesReplaced(object) && durationMs(policies?.recoveryWindow) === 0 &&
     leftBehind.every(({ kind }) => kind !== "Replaced");
 }
@@ -61,8 +63,10 @@ function policyEffect(
   const windowMs = durationMs(recoveryWindow) ?? 0;
   // Replaced data goes with the database, so the database waits for the window that the restore promised.
   const promisedUntil = Math.max(
-    ...points.filter(({ kind }) => kind === "Replaced").map(({ dataTime, purgeAt }) =>
-      purgeAt === undefined ? Date.parse(dataTime) + parseDuration(MIN_REPLACED_WINDOW) : Date.parse(purgeAt)
+    ...points.filter(({ kind }) => kind === "Replaced").map(({ dataTime, expiresAt }) =>
+      expiresAt === undefined
+        ? Date.parse(dataTime) + parseDuration(MIN_REPLACED_WINDOW)
+        : Date.parse(expiresAt)
     ),
   );
   if (promisedUntil > now + windowMs) {

@@ -20,8 +20,7 @@ export const PROVIDER_FIELDS = [
   "restoreFrom.snapshot",
   "restoreFrom.database",
   "restoreFrom.time",
-  "restoreFrom.backup",
-  "restoreFrom.leftBehind",
+  "restoreFrom.point",
   "recoveryWindow",
 ] as const;
 

@@ -4,29 +4,22 @@
  *
  * @module
  */
-import { BACKUP_PREFIX } from "./backups.ts";
 import { copyRequestOf } from "./copy_request.ts";
+import { placeOf } from "./listed_points.ts";
+import type { ListedPoint } from "./point_schema.ts";
 import { isSameDatabase, recordedFirstId } from "./provider_id.ts";
-import type { ExternalDatabase, ExternalDatabaseStatus } from "./schema.ts";
+import type { ExternalDatabase } from "./schema.ts";
 import type { IntentOf, TransferIntent } from "./transfer_request.ts";
 
 /** What to do about a backup that the operator cannot load. */
 export const UNLOADABLE_ADVICE =
   "To get its rows, follow docs/tasks/administrator/recover.md#if-a-backup-does-not-load.";
 
-/** One restore point of a resource. Times are in RFC 3339 format. */
-export interface RestorePoint {
-  /** What `kubectl edb restore --from` takes. No two kinds can share a name. */
-  readonly name: string;
-  readonly kind: "Copy" | "Replaced" | "Moved" | "Returned" | "Backup";
-  /** The moment that the data is from. */
-  readonly dataTime: string;
-  /** When it expires. A copy never does: it stays until its resource is deleted. */
-  readonly purgeAt?: string | undefined;
+/** An entry of `status.restorePoints`, or a copy. A copy has its resource's name, and never expires. */
+export interface RestorePoint extends Omit<ListedPoint, "kind"> {
+  readonly kind: ListedPoint["kind"] | "Copy";
   /** The reason why a copy cannot be restored now, such as `Copying`. */
   readonly unready?: string | undefined;
-  /** A backup's entry in the status. */
-  readonly backup?: NonNullable<ExternalDatabaseStatus["backups"]>[number] | undefined;
   /** Whether a backup is from a database that the resource, or one with its name, had before the current one. */
   readonly isOfEarlierDatabase?: boolean | undefined;
   /** The request that restores it. */
@@ -38,38 +31,21 @@ export function restorePointsOf(
   object: ExternalDatabase,
   resources: readonly ExternalDatabase[],
 ): RestorePoint[] {
-  const { replaced = [], leftBehind = [], backups = [] } = object.status ?? {};
   const firstId = recordedFirstId(object);
-  const points: RestorePoint[] = [
-    ...backups.map((backup): RestorePoint => {
-      const { id, dataTime, purgeAt } = backup;
-      const intent = { kind: "Restore", backup: id } as const;
-      const isOfEarlierDatabase = firstId !== undefined && !isSameDatabase(backup.providerId, firstId);
-      return {
-        name: BACKUP_PREFIX + id,
-        kind: "Backup",
-        dataTime,
-        purgeAt,
-        backup,
-        isOfEarlierDatabase,
-        intent,
-      };
-    }),
-    ...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint),
-    ...leftBehind.map(({ name, kind, dataTime, purgeAt }) => (
-      { name, kind, dataTime, purgeAt, intent: { kind: "Restore", leftBehind: name } } as const
-    )),
-    ...replaced.map(({ name, replacedAt: dataTime, purgeAt }) => (
-      { name, kind: "Replaced", dataTime, purgeAt, intent: { kind: "Undo", replaced: name } } as const
-    )),
-  ];
+  const listed = (object.status?.restorePoints ?? []).map((point): RestorePoint => ({
+    ...point,
+    ...(point.kind === "Backup" &&
+      { isOfEarlierDatabase: firstId !== undefined && !isSameDatabase(point.providerId, firstId) }),
+    intent: { kind: placeOf(point) === "replaced" ? "Undo" : "Restore", point: point.name },
+  }));
+  const points = [...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint), ...listed];
   // The status has whole seconds, and lists the oldest first.
   return points.reverse().sort((a, b) => Date.parse(b.dataTime) - Date.parse(a.dataTime));
 }
 
-/** Returns whether the name of a restore point is that of a resource, which has no underscore or slash. */
+/** Returns whether the name of a restore point is that of a resource, which has no slash. */
 export function isCopyName(name: string): boolean {
-  return !/[_/]/.test(name);
+  return !name.includes("/");
 }
 
 /** Returns any resource as a restore point. */
@@ -109,18 +85,20 @@ function momentOf(copy: ExternalDatabase): string {
  * Nobody knows how new a returned database is, and an empty backup never stands in for one with data.
  */
 export function suggestedPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
-  const candidates = points.some(isBackupWithData) ? points.filter(({ backup }) => !backup?.empty) : points;
+  const candidates = points.some(isBackupWithData) ? points.filter(({ empty }) => !empty) : points;
   return candidates.find((point) => point.kind !== "Returned" && isRestorable(point));
 }
 
 /** Returns whether a point is a backup that is not empty. */
-export function isBackupWithData({ backup }: RestorePoint): boolean {
-  return backup !== undefined && !backup.empty;
+export function isBackupWithData({ kind, empty }: RestorePoint): boolean {
+  return kind === "Backup" && !empty;
 }
 
 /** Returns whether nothing is known to keep a point from being restored now. */
-export function isRestorable({ unready, backup }: Pick<RestorePoint, "unready" | "backup">): boolean {
-  return unready === undefined && backup?.trialFailedAt === undefined;
+export function isRestorable(
+  { unready, trialFailedAt }: Pick<RestorePoint, "unready" | "trialFailedAt">,
+): boolean {
+  return unready === undefined && trialFailedAt === undefined;
 }
 
 /** Returns the command that restores a point. */
@@ -130,8 +108,7 @@ export function restoreCommand({ metadata }: ExternalDatabase, point: Pick<Resto
 
 /** Returns the name of the point that a restore or a recovery asks for. */
 export function pointNameOf(intent: IntentOf<"Restore" | "Recovery">): string {
-  if ("backup" in intent) return BACKUP_PREFIX + intent.backup;
-  return "copy" in intent ? intent.copy.name : intent.leftBehind;
+  return "copy" in intent ? intent.copy.name : intent.point;
 }
 
 /** Returns whether the status says which data a recovery takes, or why a person must choose. */

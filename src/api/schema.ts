@@ -8,11 +8,11 @@
  * @module
  */
 import * as z from "zod";
-import { diskFullSchema, listedBackupSchema, scheduledFailureSchema } from "./backup_schema.ts";
-import { MAX_LISTED_BACKUPS } from "./backups.ts";
+import { diskFullSchema, scheduledFailureSchema } from "./backup_schema.ts";
 import { restoreFromSchema } from "./copy.ts";
 import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
 import { DATABASE_NAME, ENGINE, ENGINE_VERSION, OBJECT_NAME, OPTIONAL_NAME } from "./formats.ts";
+import { restorePointsSchema } from "./point_schema.ts";
 import { mapList, text } from "./rules.ts";
 import { annotationsSchema, extraKeysSchema, labelsSchema } from "./secret_template.ts";
 import { tagsSchema } from "./tags.ts";
@@ -345,14 +345,8 @@ export const statusSchema = z.object({
   transferHistory: z.array(historyEntrySchema).max(TRANSFER_LIMITS.history).optional().describe(
     "The last five transfers that were accepted, newest first. Checks and refused requests are not listed.",
   ),
-  replaced: z.array(replacedSchema).max(MAX_KEPT_DATA).optional().describe(
-    "The data that restores have replaced, oldest first. Applications cannot connect to it.",
-  ),
-  leftBehind: z.array(leftBehindSchema).max(MAX_KEPT_DATA).optional().describe(
-    "The data that moves have left on earlier servers, oldest first. Applications cannot connect to it.",
-  ),
-  backups: z.array(listedBackupSchema).max(MAX_LISTED_BACKUPS).optional().describe(
-    "The latest backups in the class's bucket, oldest first.",
+  restorePoints: restorePointsSchema.optional().describe(
+    "The data that can be restored, oldest first: the latest backups, and what restores, moves and recoveries have taken out of service. Copies are separate resources.",
   ),
   copiedFrom: copiedFromSchema.optional().describe("The origin of the copy in spec.restoreFrom.database."),
   lostProviderId: z.string().max(253).optional().describe(

@@ -4,8 +4,8 @@
  *
  * @module
  */
+import { POINT_NAME } from "./point_names.ts";
 import * as z from "zod";
-import { BACKUP_ID } from "./backups.ts";
 
 const common = {
   /** The UID of the resource. An object that Git or a backup creates again has another, and ignores the request. */
@@ -24,10 +24,8 @@ const common = {
 /** The resource whose data is restored, in the same namespace. */
 const copy = z.strictObject({ name: z.string().max(253).regex(/^[a-z0-9][a-z0-9.-]*$/), uid: z.string() });
 
-/** A name in `status.leftBehind`. */
-const leftBehind = z.string().max(63);
-
-const backup = z.string().regex(BACKUP_ID);
+/** A name in `status.restorePoints`, or that of an older backup. */
+const point = z.string().regex(POINT_NAME);
 
 const destination = {
   /** The major version of the new server. Default: the one that the database runs. */
@@ -50,19 +48,13 @@ const recovery = z.strictObject({
 
 const requestSchema = z.union([
   restore.extend({ copy }),
-  restore.extend({ leftBehind }),
-  restore.extend({ backup }),
+  restore.extend({ point }),
   recovery.extend({ copy }),
-  recovery.extend({ leftBehind }),
-  recovery.extend({ backup }),
+  recovery.extend({ point }),
   // A backup replaces no data, so it has no check and ignores `generation`.
   z.strictObject({ ...common, kind: z.literal("Backup") }),
-  z.strictObject({
-    ...common,
-    kind: z.literal("Undo"),
-    /** The name of a database in `status.replaced`. */
-    replaced: z.string().max(63),
-  }),
+  // Replaced data on the database's own server is swapped back in, without a Job.
+  z.strictObject({ ...common, kind: z.literal("Undo"), point }),
   z.strictObject({ ...common, ...destination, kind: z.literal("Move") }),
 ]);
 

@@ -27,7 +27,7 @@ export const sourceSchema = z.object({
   providerId: z.string().max(253).describe("ID of its database."),
   className: z.string().max(253).describe("Class of that resource."),
   replaced: z.string().max(63).optional().describe(
-    "Name of the replaced or left-behind data that is read instead of the database in service.",
+    "Name of the restore point on a server that is read instead of the database in service.",
   ),
   backup: z.string().max(32).optional().describe("ID of the backup that is read instead of the database."),
 });
@@ -98,30 +98,5 @@ export const historyEntrySchema = z.object({
 export const copiedFromSchema = z.object({
   time: time.optional().describe(
     "The moment that the data is from. Set once the copy is complete, except on RDS.",
-  ),
-});
-
-/** Schema of an entry of `status.replaced`. */
-export const replacedSchema = z.object({
-  name: z.string().max(63).describe("Name of the database on its server."),
-  replacedAt: time.describe("When a restore replaced it."),
-  purgeAt: time.optional().describe(
-    "When it is dropped, if the resource's database is in service then. Unset if it is kept.",
-  ),
-});
-
-/** The most entries that `status.replaced` and `status.leftBehind` can each have. */
-export const MAX_KEPT_DATA = 32;
-
-/** Schema of an entry of `status.leftBehind`. */
-export const leftBehindSchema = z.object({
-  name: z.string().max(63).describe("Name of the restore point."),
-  kind: z.enum(["Moved", "Replaced", "Returned"]).describe(
-    "Moved for the database as the move left it. Replaced for data that an earlier restore replaced. Returned for a lost database whose server came back after a recovery.",
-  ),
-  providerId: z.string().max(253).describe("ID that the database had on that server."),
-  dataTime: time.describe("The moment that the data is from."),
-  purgeAt: time.optional().describe(
-    "When it is dropped, if the resource's database is in service then. Unset if it is kept.",
   ),
 });

@@ -951,7 +951,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a backup expires before its copy begins": {
     file: "src/account/backups/expiry.ts",
-    edit: ["specOf(object).restoreFrom?.backup === id", "false"],
+    edit: ["backupIdOf(specOf(object).restoreFrom?.point) === id", "false"],
     test: [EXPIRY, "a copy needs"],
   },
   "a backup expires between a check and its restore": {

@@ -68,7 +68,7 @@ export const INVALID_FIELDS: readonly Case[] = [
   ...each("users", [[user("app_user")], [user("app-")], [user("app"), user("app", { name: "other" })]]),
   ["backupPolicy", { backupPolicy: "Daily" }],
   ...each("restoreFrom", [
-    ...["latest", `backup/${BACKUP}`].map((backup) => ({ database: { name: "a" }, backup })),
+    ...["backup/latest", BACKUP, "moved/1"].map((point) => ({ database: { name: "a" }, point })),
     { snapshot: "arn:aws:rds:eu-west-1:1:snapshot/a" },
     { database: { name: "My DB" } },
     { database: { name: "a", namespace: "a.b" } },
@@ -83,7 +83,7 @@ export const INVALID_COMBINATIONS: readonly Case[] = [
     {},
     { time: "2026-03-01T09:30:00Z" },
     { snapshot: "a", time: "2026-03-01T09:30:00Z" },
-    { snapshot: "a", backup: BACKUP },
+    { snapshot: "a", point: `backup/${BACKUP}` },
     { snapshot: "a", database: { name: "a" } },
   ]),
   ...each("users", [
@@ -114,7 +114,7 @@ export const VALID_FIELDS: readonly Fields[] = [
   { databaseName: "my_orders-2", className: "" },
   { tags: { ...entries(14), "app.kubernetes.io/name": "", "Cost Center": "é 1" } },
   { restoreFrom: { database: { name: "a.b", namespace: "a" }, time: "2028-02-29T09:30:00.5+01:00" } },
-  { restoreFrom: { database: { name: "a" }, backup: BACKUP }, backupPolicy: "Scheduled" },
+  { restoreFrom: { database: { name: "a" }, point: `backup/${BACKUP}` }, backupPolicy: "Scheduled" },
   { restoreFrom: { snapshot: "rds:orders-2026" } },
   {
     connectionSecretRef: { name: "main" },

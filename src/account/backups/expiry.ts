@@ -4,6 +4,7 @@
  * @module
  */
 import type { BackupSettings } from "../../api/backups.ts";
+import { backupIdOf } from "../../api/point_names.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
 import type { SeriesContents } from "../../backups/series.ts";
@@ -94,7 +95,7 @@ export function isInUse({ id, namespace }: Folder, object: ExternalDatabase, now
   const { transfer, internal, endpoint } = object.status ?? {};
   const isRecent = (time = "") => now - phaseTime({ time }) < REQUEST_EXPIRY_MS;
   if (
-    specOf(object).restoreFrom?.backup === id && endpoint === undefined &&
+    backupIdOf(specOf(object).restoreFrom?.point) === id && endpoint === undefined &&
     isRecent(object.metadata.creationTimestamp)
   ) {
     return true;

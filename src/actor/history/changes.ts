@@ -92,7 +92,7 @@ function nameOf(request: TransferRequest): string {
     case "Move":
       return request.version === undefined ? "a move" : `a move to version ${request.version}`;
     case "Undo":
-      return `a restore from ${valueText(request.replaced)}`;
+      return `a restore from ${valueText(request.point)}`;
     case "Restore":
     case "Recovery":
       return `a ${request.kind.toLowerCase()} from ${valueText(pointNameOf(request))}`;

@@ -5,6 +5,8 @@
  */
 import type { ProviderClient } from "../../account/client.ts";
 import { TAG } from "../../api/constants.ts";
+import { pointsByPlace } from "../../api/listed_points.ts";
+import { backupIdOf, pointName } from "../../api/point_names.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
 import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
@@ -45,7 +47,8 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const { env, ctx: { object } } = run;
   if (env.client.hasTransfers) jobsOf(run); // Refuse before a database is created.
   const key = desiredSpec(object).restoreFrom!.database as ObjectKey;
-  const id = object.spec.restoreFrom?.backup;
+  const point = object.spec.restoreFrom?.point;
+  const id = backupIdOf(point);
   if (id !== undefined) {
     const found = await findBackup(run, namespace, id, key);
     requireSameSource(object, found.record);
@@ -56,14 +59,18 @@ export async function readSource(run: OperationRun, namespace: NamespaceInfo): P
   const account = source && await env.accountNamed(className);
   const isAuthorized = () => mayCopy(object, namespace.labels, key, account?.spec());
   requirePermitted(object, key, source, isAuthorized);
-  const point = object.spec.restoreFrom?.leftBehind;
   const record = { ...recordOf(source), ...(point && keptDataOf(run, source, point)) };
   requireSameSource(object, record);
   return { ...await readSourceDatabase(run, record), isAuthorized, record };
 }
 
-function keptDataOf({ env, ctx }: OperationRun, { metadata }: ExternalDatabase, name: string) {
+function keptDataOf({ env, ctx }: OperationRun, { metadata, status }: ExternalDatabase, name: string) {
   const isNeighbor = metadata.namespace === ctx.object.metadata.namespace;
+  if (isNeighbor && pointsByPlace(status).replaced.some((each) => each.name === name)) {
+    throw notAllowed(
+      `${name} is on the source's current server, so it can only be restored in place. Choose another restore point.`,
+    );
+  }
   return findLeftBehind(isNeighbor ? env.view(metadata.uid).leftBehind ?? [] : [], name).source;
 }
 
@@ -73,7 +80,8 @@ export function findLeftBehind(
   name: string,
 ): { database: Database; source: Pick<TransferSource, "uid" | "providerId" | "replaced"> } {
   const database = databases.find(({ transfers }) =>
-    [transfers?.left, ...transfers?.replaced ?? []].some((each) => each?.name === name)
+    transfers?.left?.name === name ||
+    transfers?.replaced.some(({ replacedAt }) => pointName("Replaced", replacedAt) === name)
   );
   if (database === undefined) {
     throw notAllowed(

@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../api/constants.ts";
+import { withPoints } from "../../api/listed_points.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
 import { mergeStatus } from "../../api/status.ts";
 import type { Database } from "../../providers/provider.ts";
@@ -282,7 +283,7 @@ export async function clearId(run: OperationRun): Promise<void> {
     providerState: undefined,
     finalSnapshot: undefined,
     observed: undefined,
-    replaced: undefined,
+    restorePoints: withPoints(object.status, { replaced: [] }),
     ...(lost && { lostProviderId: lost }),
     internal: {
       previousIdentifier: undefined,

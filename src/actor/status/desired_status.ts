@@ -4,6 +4,7 @@
  * @module
  */
 import { ANNOTATION, TAG } from "../../api/constants.ts";
+import { withPoints } from "../../api/listed_points.ts";
 import type {
   Condition,
   ExternalDatabase,
@@ -181,7 +182,7 @@ function setDetails(status: Draft, { object }: Context, database: Database): voi
     .map(([name, { actual }]) => [name, actual]);
   if (database.endpoint !== undefined) status.endpoint = database.endpoint;
   status.providerState = database.providerState;
-  status.replaced = replacedStatus(object, database.transfers);
+  status.restorePoints = withPoints(status, { replaced: replacedStatus(object, database.transfers) });
   status.observed = {
     engine,
     version,
@@ -223,12 +224,11 @@ function setRelated(status: Draft, { cache }: Context): void {
 }
 
 function setRestorePoints(status: Draft, ctx: Context): void {
-  const [leftBehind, backups] = [leftBehindStatus(ctx), backupsStatus(ctx)];
-  if (leftBehind !== undefined) status.leftBehind = leftBehind;
-  else drop(status, "leftBehind");
-  if (backups !== undefined) status.backups = backups;
-  else drop(status, "backups");
-  const unlisted = backups === undefined && ctx.view.backups?.series === undefined
+  const backups = backupsStatus(ctx);
+  const points = withPoints(status, { backups, leftBehind: leftBehindStatus(ctx) });
+  if (points !== undefined) status.restorePoints = points;
+  else drop(status, "restorePoints");
+  const unlisted = backups.length === 0 && ctx.view.backups?.series === undefined
     ? lastBackupAt(ctx)
     : undefined;
   if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;

@@ -3,24 +3,27 @@
  *
  * @module
  */
-import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { pointName } from "../../api/point_names.ts";
+import type { ListedPoint } from "../../api/point_schema.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
 import type { TransferRecord } from "../../providers/provider.ts";
 import { purgeAgeOf } from "../../resource/model/replaced.ts";
 import { rfc3339 } from "../../util/clock.ts";
 
-/** Returns `status.replaced`. */
+/** Returns the restore points on the database's own server. */
 export function replacedStatus(
   object: ExternalDatabase,
   record: TransferRecord | undefined,
-): ExternalDatabaseStatus["replaced"] {
-  if (!record?.replaced.length) return undefined;
+): ListedPoint[] {
+  if (record === undefined) return [];
   return record.replaced.map((each) => {
     const replacedAt = Date.parse(each.replacedAt);
     const age = purgeAgeOf(object, record, each);
     return {
-      name: each.name,
-      replacedAt: rfc3339(replacedAt),
-      ...(age !== undefined && { purgeAt: rfc3339(replacedAt + age * 1_000) }),
+      name: pointName("Replaced", replacedAt),
+      kind: "Replaced",
+      dataTime: rfc3339(replacedAt),
+      ...(age !== undefined && { expiresAt: rfc3339(replacedAt + age * 1_000) }),
     };
   });
 }

@@ -4,6 +4,7 @@
  * @module
  */
 import type { ClassServer, ExternalDatabaseClass } from "../../api/class_schema.ts";
+import { pointsByPlace } from "../../api/listed_points.ts";
 import { serverOf } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen } from "../../api/transfer.ts";
@@ -132,9 +133,10 @@ export function reasonsToKeep(
 
 /** Returns the IDs of a resource's databases or, during a create, the identity of the chosen server. */
 function idsOf(
-  { status: { providerId, internal, leftBehind = [], transfer } = {} }: ExternalDatabase,
+  { status: { providerId, internal, restorePoints, transfer } = {} }: ExternalDatabase,
 ): string[] {
   const inTransfer = isOpen(transfer) ? [transfer.source.providerId, transfer.target] : [];
+  const { leftBehind } = pointsByPlace({ restorePoints });
   return [providerId ?? internal?.server, ...leftBehind.map((old) => old.providerId), ...inTransfer].filter((
     id,
   ) => id !== undefined);

@@ -4,6 +4,7 @@
  * @module
  */
 import { BACKUP_PREFIX, MAX_REQUESTED_BACKUPS } from "../../api/backups.ts";
+import { pointsByPlace } from "../../api/listed_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { isOpen, requestIdOf } from "../../api/transfer.ts";
 import type { Invocation } from "../invocation.ts";
@@ -20,7 +21,7 @@ export async function backup(invocation: Invocation): Promise<void> {
   const { backup: id, dataTime, notices = [], elapsed } = await finish(invocation, requested);
   const after = databases.lastKnown(requested);
   const restorePoint = BACKUP_PREFIX + id;
-  const bytes = after.status?.backups?.find((each) => each.id === id)?.bytes;
+  const bytes = after.status?.restorePoints?.find((each) => each.name === restorePoint)?.bytes;
   const displaced = displacedPoints(requested, after);
   if (output === "json") {
     const { namespace } = after.metadata;
@@ -36,14 +37,14 @@ export async function backup(invocation: Invocation): Promise<void> {
 function displacedPoints(before: ExternalDatabase, after: ExternalDatabase): string[] {
   const remaining = requestedBackups(after);
   if (remaining.length < MAX_REQUESTED_BACKUPS) return [];
-  return requestedBackups(before).filter((id) => !remaining.includes(id)).map((id) => BACKUP_PREFIX + id);
+  return requestedBackups(before).filter((name) => !remaining.includes(name));
 }
 
-/** Returns the IDs of the requested backups. Until its removal, a displaced one is listed as expiring at its own time. */
+/** Returns the names of the requested backups. Until its removal, a displaced one is listed as expiring at its own time. */
 function requestedBackups({ status }: ExternalDatabase): string[] {
-  const { backups = [] } = status ?? {};
-  const kept = backups.filter(({ requested, purgeAt, dataTime }) => requested && purgeAt !== dataTime);
-  return kept.map(({ id }) => id);
+  const { backups } = pointsByPlace(status);
+  const kept = backups.filter(({ requested, expiresAt, dataTime }) => requested && expiresAt !== dataTime);
+  return kept.map(({ name }) => name);
 }
 
 async function request(invocation: Invocation, database: ExternalDatabase): Promise<ExternalDatabase> {

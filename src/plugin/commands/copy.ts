@@ -19,12 +19,12 @@ import { progressOf } from "../transfer/progress.ts";
 export async function copy(invocation: Invocation): Promise<void> {
   const { kubectl, name, className, from, clock, print, ifStopped } = invocation;
   const source = requirePostgres(await kubectl.database(name));
-  const leftBehind = source.status?.leftBehind?.find((each) => each.name === from)?.name;
-  const isFromBackup = from !== undefined && leftBehind === undefined;
+  const onServer = source.status?.restorePoints?.find((each) => each.kind !== "Backup" && each.name === from);
+  const isFromBackup = from !== undefined && onServer === undefined;
   const backup = isFromBackup ? chooseBackup(invocation, source, from) : undefined;
   if (isFromBackup && backup === undefined) {
     const list = kubectlCommand(invocation, `edb status ${name} --verbose`);
-    throw new Error(`${name} has no backup named "${from}". To list its backups, run: ${list}`);
+    throw new Error(`${name} has no restore point "${from}". To list them, run: ${list}`);
   }
   if (backup !== undefined) print(`Copying ${backup.description}.`);
   const date = new Date(clock.now()).toISOString().replace(/[-:]|\..*/g, "").replace("T", "-");
@@ -34,7 +34,7 @@ export async function copy(invocation: Invocation): Promise<void> {
     labels: { [COPY_OF_LABEL]: shorten(name, 63) },
     annotations: newCopyRequest(clock.now()),
   }, {
-    restoreFrom: { database: { name }, backup: backup?.id, leftBehind },
+    restoreFrom: { database: { name }, point: (backup ?? onServer)?.name },
     ...(className && { className }),
   }));
   ifStopped(`The operator goes on with the copy ${made}. ${howToCancelCopy(invocation, made)}`);

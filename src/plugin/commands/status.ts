@@ -41,7 +41,7 @@ export async function status(invocation: Invocation): Promise<void> {
   ]).forEach((line) => print(line));
   printTable(invocation, userTable(database, now), SUMMARY_ROWS.users);
   printTable(invocation, pointTable(points, now, verbose), SUMMARY_ROWS.points);
-  if (points.some(({ kind, purgeAt }) => kind !== "Backup" && purgeAt) && unreadiness(database)) {
+  if (points.some(({ kind, expiresAt }) => kind !== "Backup" && expiresAt) && unreadiness(database)) {
     print("No replaced or moved data expires while the database is not ready.");
   }
   if (!verbose) return;

@@ -28,7 +28,7 @@ export function printPlan({ clock, print }: Invocation, lost: readonly ExternalD
 /** Returns whether the operator has chosen an empty backup, which it does only if none has data. */
 export function hasOnlyEmptyBackups(resource: ExternalDatabase): boolean {
   const point = pointOf(resource);
-  return point?.backup?.empty === true && point.name === resource.status?.recoveryPoint;
+  return point?.empty === true && point.name === resource.status?.recoveryPoint;
 }
 
 function pointOf(resource: ExternalDatabase): RestorePoint | undefined {

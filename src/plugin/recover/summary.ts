@@ -99,9 +99,9 @@ function otherWays(
   const points = restorePointsOf(resource, all).filter(({ intent, unready }) =>
     intent.kind === "Restore" && !unready
   );
-  const names = points.slice(0, POINTS_SHOWN).map(({ name, backup }) => {
-    if (backup?.trialFailedAt !== undefined) return `${name} (trial failed)`;
-    return backup?.empty ? `${name} (empty)` : name;
+  const names = points.slice(0, POINTS_SHOWN).map(({ name, empty, trialFailedAt }) => {
+    if (trialFailedAt !== undefined) return `${name} (trial failed)`;
+    return empty ? `${name} (empty)` : name;
   });
   if (names.length > 0) lines.push(`Its newest points for kubectl edb restore --from: ${names.join(", ")}`);
   return lines;

@@ -15,14 +15,14 @@ export function pointTable(points: readonly RestorePoint[], now: number, verbose
   const future = verbose
     ? exact
     : (time: string) => `in ${formatDuration(Math.max(0, Date.parse(time) - now))}`;
-  const backupColumns = points.some(({ backup }) => backup) ? ["SIZE", "VERIFIED"] : [];
+  const backupColumns = points.some(({ kind }) => kind === "Backup") ? ["SIZE", "VERIFIED"] : [];
   return table(
     ["RESTORE POINT", "KIND", verbose ? "DATA FROM" : "AGE", "EXPIRES", ...backupColumns],
     points.map((point) => [
       point.name,
       kindCell(point),
       past(point.dataTime),
-      point.purgeAt === undefined ? "<kept>" : future(point.purgeAt),
+      point.expiresAt === undefined ? "<kept>" : future(point.expiresAt),
       ...backupCells(point, verbose),
     ]),
   );
@@ -38,16 +38,16 @@ export function choiceTable(points: readonly RestorePoint[], now: number): strin
   );
 }
 
-function kindCell({ kind, unready, backup, isOfEarlierDatabase }: RestorePoint): string {
-  const remark = [unready, isOfEarlierDatabase && "earlier database", backup?.requested && "requested"].find(
+function kindCell({ kind, unready, requested, isOfEarlierDatabase }: RestorePoint): string {
+  const remark = [unready, isOfEarlierDatabase && "earlier database", requested && "requested"].find(
     Boolean,
   );
   return remark ? `${kind} (${remark})` : kind;
 }
 
-function backupCells({ backup }: RestorePoint, verbose: boolean): string[] {
-  if (backup === undefined) return [];
-  const { bytes, empty, trial, verifiedAt, trialFailedAt } = backup;
+function backupCells(point: RestorePoint, verbose: boolean): string[] {
+  const { bytes, empty, trial, verifiedAt, trialFailedAt } = point;
+  if (bytes === undefined) return [];
   const size = formatQuantity(bytes);
   const triedAt = trialFailedAt ?? verifiedAt;
   if (triedAt === undefined) return [size, empty ? "<empty>" : "<never>"];

@@ -4,6 +4,7 @@
  * @module
  */
 import { BACKUP_ID, BACKUP_PREFIX } from "../../api/backups.ts";
+import { backupIdOf } from "../../api/point_names.ts";
 import { isBackupWithData, restorePointsOf } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Invocation } from "../invocation.ts";
@@ -12,7 +13,7 @@ import { ageOf } from "../status/format.ts";
 
 /** A backup to restore or copy. */
 export interface ChosenBackup {
-  readonly id: string;
+  readonly name: string;
   /** Its name, age and size, within a sentence. */
   readonly description: string;
 }
@@ -27,8 +28,8 @@ export function chooseBackup(
   const points = restorePointsOf(database, []);
   const isLatest = from === `${BACKUP_PREFIX}latest`;
   const point = points.find((each) => isLatest ? each.kind === "Backup" : each.name === from);
-  if (point?.backup !== undefined) {
-    const { id, bytes, empty, trialFailedAt } = point.backup;
+  if (point?.kind === "Backup") {
+    const { bytes = 0, empty, trialFailedAt } = point;
     if (empty) {
       const withData = points.find(isBackupWithData);
       const advice = withData === undefined
@@ -51,9 +52,8 @@ export function chooseBackup(
       );
     }
     const age = ageOf(point.dataTime, clock.now());
-    return { id, description: `${point.name} (${age} old, ${formatQuantity(bytes)})` };
+    return { name: point.name, description: `${point.name} (${age} old, ${formatQuantity(bytes)})` };
   }
   // The status lists only the latest backups, so the operator may have this one all the same.
-  const id = from.slice(BACKUP_PREFIX.length);
-  return from.startsWith(BACKUP_PREFIX) && BACKUP_ID.test(id) ? { id, description: from } : undefined;
+  return BACKUP_ID.test(backupIdOf(from) ?? "") ? { name: from, description: from } : undefined;
 }

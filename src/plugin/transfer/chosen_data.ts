@@ -33,7 +33,7 @@ export function chosenData(
   if (copy !== undefined) return chosenCopy(invocation, target, requirePostgres(copy));
   const backup = from?.startsWith(BACKUP_PREFIX) ? chooseBackup(invocation, target, from) : undefined;
   if (backup !== undefined) {
-    return { intent: { kind: "Restore", backup: backup.id }, description: backup.description };
+    return { intent: { kind: "Restore", point: backup.name }, description: backup.description };
   }
   const point = restorePointsOf(target, []).find((each) =>
     undo ? each.kind === "Replaced" : each.name === from
@@ -51,9 +51,9 @@ function noSuchPoint({ name, from, undo, clock }: Invocation, points: readonly R
   return new DetailedError(`${problem} Choose one with --from:`, choiceTable(points, clock.now()));
 }
 
-function describeKept({ kind, dataTime }: RestorePoint): string {
-  if (kind === "Returned") return `the database that its recovery replaced at ${dataTime}`;
-  return `the data that it had until ${kind === "Moved" ? `its move at ${dataTime}` : dataTime}`;
+function describeKept({ name, kind, dataTime }: RestorePoint): string {
+  if (kind === "Returned") return `${name} (the database that its recovery replaced)`;
+  return `${name} (the data that it had until ${kind === "Moved" ? "its move" : dataTime})`;
 }
 
 function chosenCopy(invocation: Invocation, target: ExternalDatabase, source: ExternalDatabase): Incoming {

@@ -60,7 +60,7 @@ export function createPostgresProvider(options: PostgresProviderOptions): Postgr
   });
   const { provider, method } = sqlProvider(servers, {
     name: "postgres",
-    fields: ["extensions", "restoreFrom.database", "restoreFrom.backup", "restoreFrom.leftBehind"],
+    fields: ["extensions", "restoreFrom.database", "restoreFrom.point"],
     settings: PER_DATABASE,
     page: readPage,
     checkName: (name) => checkName(name, options.template),

@@ -26,7 +26,7 @@ export function recoveryAdvice(ctx: Context): string {
   const newest = newestData(ctx);
   if (newest?.kind !== "usable") return whyNoRecoveryPoint(ctx) ?? "The operator is reading its backups.";
   const { point } = newest;
-  const data = point.backup?.empty ? "empty backup" : "data";
+  const data = point.empty ? "empty backup" : "data";
   return `If it is lost, recover the ${data} of ${point.dataTime} with "${restoreCommand(object, point)}".`;
 }
 

@@ -48,7 +48,6 @@ export function subjectOf(
   { kind, source, target }: Pick<AcceptedTransfer, "kind" | "source" | "target">,
 ): string {
   if (kind === "Move") return `the database to ${endpointOf(view, target)}`;
-  if (kind === "Undo") return `the replaced data ${source.replaced}`;
   const point = source.backup === undefined ? source.replaced ?? source.name : BACKUP_PREFIX + source.backup;
   return kind === "Recovery" ? `the database on ${endpointOf(view, target)} from ${point}` : point;
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { pointsByPlace } from "../../api/listed_points.ts";
 import { isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
 import type { Context } from "../context.ts";
 import { hasPassed } from "../model/backups.ts";
@@ -49,7 +50,7 @@ export function lastBackupAt(ctx: Context): string | undefined {
 
 /** Returns the current database's backups, oldest first. */
 function listedBackups({ object, view }: Context) {
-  return (object.status?.backups ?? []).filter(({ providerId, dataTime }) =>
+  return pointsByPlace(object.status).backups.filter(({ providerId, dataTime }) =>
     isSameDatabase(providerId, recordedFirstId(object)) && hasPassed(dataTime, view.wallNow)
   );
 }

@@ -3,10 +3,12 @@
  *
  * @module
  */
-import { MAX_LISTED_BACKUPS, type TrialKind } from "../../api/backups.ts";
+import { BACKUP_PREFIX, MAX_LISTED_BACKUPS, type TrialKind } from "../../api/backups.ts";
 import { TAG } from "../../api/constants.ts";
+import { pointsByPlace } from "../../api/listed_points.ts";
+import type { ListedPoint } from "../../api/point_schema.ts";
 import { firstIdOf, recordedFirstId } from "../../api/provider_id.ts";
-import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
 import {
   type Backup,
@@ -118,12 +120,12 @@ function isClassUnknown({ view }: Context): boolean {
   return view.class.loading === true || view.class.missing !== undefined;
 }
 
-/** Returns `status.backups`. Until the bucket has been listed, that stays as it is. */
-export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
+/** Returns the backups for the status. Until the bucket has been listed, they stay as they are. */
+export function backupsStatus(ctx: Context): readonly ListedPoint[] {
   const { object, view } = ctx;
-  if (isObserveOnly(object) || (view.backups === undefined && !isClassUnknown(ctx))) return undefined;
+  if (isObserveOnly(object) || (view.backups === undefined && !isClassUnknown(ctx))) return [];
   const backups = backupsOf(ctx);
-  if (backups === undefined) return object.status?.backups;
+  if (backups === undefined) return pointsByPlace(object.status).backups;
   const expiries = expiriesOf(ctx, backups);
   // Frequent scheduled backups must not hide those that were requested, or that have no expiry.
   const { routine = [], notable = [] } = Object.groupBy(
@@ -131,17 +133,18 @@ export function backupsStatus(ctx: Context): ExternalDatabaseStatus["backups"] {
     (each) => wasScheduled(each) && expiries.get(each) !== NEVER ? "routine" : "notable",
   );
   const listed = [...notable, ...routine].slice(0, MAX_LISTED_BACKUPS).sort(newestFirst).reverse();
-  return listed.length === 0 ? undefined : listed.map((backup) => {
+  return listed.map((backup) => {
     const { id, database, dataTime, digests, trial } = backup;
-    const purgeAt = Math.max(expiries.get(backup) ?? NEVER, Date.parse(dataTime));
+    const expiresAt = Math.max(expiries.get(backup) ?? NEVER, Date.parse(dataTime));
     return {
-      id,
+      name: BACKUP_PREFIX + id,
+      kind: "Backup",
       providerId: firstIdOf(database),
       dataTime: rfc3339(Date.parse(dataTime)),
       bytes: digests.dump.bytes,
       ...(!wasScheduled(backup) && { requested: true }),
       ...(!hasData(backup) && { empty: true }),
-      ...(purgeAt !== NEVER && backup.cluster === view.clusterId && { purgeAt: rfc3339(purgeAt) }),
+      ...(expiresAt !== NEVER && backup.cluster === view.clusterId && { expiresAt: rfc3339(expiresAt) }),
       ...(trial &&
         {
           trial: trial.kind,

@@ -4,14 +4,15 @@
  * @module
  */
 import { BACKUP_PREFIX } from "../../api/backups.ts";
+import { backupIdOf } from "../../api/point_names.ts";
 import { firstIdOf, isSameDatabase, recordedFirstId } from "../../api/provider_id.ts";
 import { isBackupWithData, type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
 import { databaseKeyOf, timeInBackupId } from "../../backups/layout.ts";
 import type { Context } from "../context.ts";
 import { lastBackupAt } from "./backup_times.ts";
-import { backupsStatus, isBucketPending } from "./backups.ts";
+import { isBucketPending } from "./backups.ts";
 import { awaitsRecovery, lostBackups, lostSeries } from "./loss.ts";
-import { leftBehindStatus } from "./restore_points.ts";
+import { restorePointsStatus } from "./restore_points.ts";
 
 /** Why a backup is recovered only if a person names it, if at all. */
 export type BackupFlaw = "unreadable" | "trialFailed" | "needsAdministrator" | "recreated" | "emptied";
@@ -51,26 +52,24 @@ export function newestData(ctx: Context): NewestData | undefined {
 /** Returns the lost database's backups and what its moves left behind, newest first. A new resource can have several. */
 function pointsOfLost(ctx: Context): RestorePoint[] {
   const firstIds = [recordedFirstId(ctx.object), ...lostBackups(ctx).map((each) => firstIdOf(each.database))];
-  const isOfLost = ({ providerId }: { providerId: string }) =>
-    firstIds.some((id) => isSameDatabase(providerId, id));
-  const status = {
-    backups: backupsStatus(ctx)?.filter(isOfLost),
-    leftBehind: leftBehindStatus(ctx)?.filter((each) => each.kind === "Moved" && isOfLost(each)),
-  };
-  return restorePointsOf({ ...ctx.object, status }, []);
+  const restorePoints = restorePointsStatus(ctx)?.filter(({ kind, providerId }) =>
+    (kind === "Backup" || kind === "Moved") && firstIds.some((id) => isSameDatabase(providerId, id))
+  );
+  return restorePointsOf({ ...ctx.object, status: { restorePoints } }, []);
 }
 
 function flawOf(
   { view }: Context,
-  { backup }: RestorePoint,
+  point: RestorePoint,
   all: readonly RestorePoint[],
 ): BackupFlaw | undefined {
-  if (backup === undefined) return undefined;
-  const manifest = view.backups?.series?.flatMap(({ backups }) => backups).find(({ id }) => id === backup.id);
-  if (backup.trialFailedAt !== undefined) return "trialFailed";
+  const backupId = backupIdOf(point.name);
+  if (backupId === undefined) return undefined;
+  const manifest = view.backups?.series?.flatMap(({ backups }) => backups).find(({ id }) => id === backupId);
+  if (point.trialFailedAt !== undefined) return "trialFailed";
   if (manifest?.obstacle?.needsAdministrator) return "needsAdministrator";
   if (manifest?.database.isRecreated) return "recreated";
-  return backup.empty && all.some(isBackupWithData) ? "emptied" : undefined;
+  return point.empty && all.some(isBackupWithData) ? "emptied" : undefined;
 }
 
 /** Returns the name of the newest backup that cannot be read, unless `point` is newer. Only its ID tells its time. */

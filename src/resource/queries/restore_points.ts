@@ -3,10 +3,11 @@
  *
  * @module
  */
+import { pointsByPlace, withPoints } from "../../api/listed_points.ts";
+import { pointName } from "../../api/point_names.ts";
+import { type ListedPoint, MAX_KEPT_DATA } from "../../api/point_schema.ts";
 import { firstIdOf } from "../../api/provider_id.ts";
 import { restoreCommand, restorePointsOf, suggestedPoint } from "../../api/restore_points.ts";
-import type { ExternalDatabaseStatus } from "../../api/schema.ts";
-import { MAX_KEPT_DATA } from "../../api/transfer_schema.ts";
 import { isLeftBehind } from "../../providers/database.ts";
 import { type Database, isSameDatabase } from "../../providers/provider.ts";
 import { rfc3339 } from "../../util/clock.ts";
@@ -20,8 +21,6 @@ import { tenantOf } from "./choice.ts";
 import { lostBackups } from "./loss.ts";
 import { presentDatabase } from "./observation.ts";
 
-type LeftBehind = NonNullable<ExternalDatabaseStatus["leftBehind"]>;
-
 /** Returns the left-behind databases that are the resource's restore points. */
 export function oldDatabases(ctx: Context): readonly Database[] {
   const [lost] = lostBackups(ctx);
@@ -32,33 +31,38 @@ export function oldDatabases(ctx: Context): readonly Database[] {
     .filter((old) => isLeftBehind(old) && isSameDatabase(firstIdOf(old), firstIdOf(lost.database)));
 }
 
-/** Returns `status.leftBehind`. Until every server has been listed, it keeps the entries that the operator has not seen. */
-export function leftBehindStatus(ctx: Context): LeftBehind | undefined {
+/** Returns `status.restorePoints` with what is now known of the bucket and of earlier servers. */
+export function restorePointsStatus(ctx: Context): ListedPoint[] | undefined {
+  return withPoints(ctx.object.status, { backups: backupsStatus(ctx), leftBehind: leftBehindStatus(ctx) });
+}
+
+/** Returns the points on earlier servers. Until every server has been listed, it keeps the entries that the operator has not seen. */
+export function leftBehindStatus(ctx: Context): ListedPoint[] {
   const { object, view: { predecessors } } = ctx;
   const leftBehind = oldDatabases(ctx);
-  if (isObserveOnly(object)) return undefined;
-  const stored = predecessors === undefined ? object.status?.leftBehind ?? [] : [];
+  if (isObserveOnly(object)) return [];
+  const stored = predecessors === undefined ? pointsByPlace(object.status).leftBehind : [];
   const entries = [
     ...stored.filter(({ providerId }) => !leftBehind.some(({ id }) => id === providerId)),
     ...leftBehind.flatMap((old) => pointsIn(ctx, old)),
   ];
   entries.sort((a, b) => Date.parse(a.dataTime) - Date.parse(b.dataTime));
-  return entries.length === 0 ? undefined : entries.slice(-MAX_KEPT_DATA);
+  return entries.slice(-MAX_KEPT_DATA);
 }
 
-function pointsIn(ctx: Context, old: Database): LeftBehind {
+function pointsIn(ctx: Context, old: Database): ListedPoint[] {
   const { replaced = [], left } = old.transfers ?? {};
   const purgeAt = isKept(ctx, old) ? undefined : old.lock?.purgeAt;
-  const point = (name: string, kind: LeftBehind[number]["kind"], time: string) => ({
-    name,
+  const point = (kind: Exclude<ListedPoint["kind"], "Backup">, time: string) => ({
+    name: pointName(kind, time),
     kind,
     providerId: old.id,
     dataTime: rfc3339(Date.parse(time)),
-    ...(purgeAt !== undefined && { purgeAt: rfc3339(Date.parse(purgeAt)) }),
+    ...(purgeAt !== undefined && { expiresAt: rfc3339(Date.parse(purgeAt)) }),
   });
   return [
-    ...replaced.map(({ name, replacedAt }) => point(name, "Replaced", replacedAt)),
-    ...(left === undefined ? [] : [point(left.name, left.hasReturned ? "Returned" : "Moved", left.time)]),
+    ...replaced.map(({ replacedAt }) => point("Replaced", replacedAt)),
+    ...(left === undefined ? [] : [point(left.hasReturned ? "Returned" : "Moved", left.time)]),
   ];
 }
 
@@ -82,7 +86,7 @@ export function restoreAdvice(ctx: Context): string | undefined {
   if (!restoresInPlace(ctx)) return undefined;
   const current = {
     ...object,
-    status: { ...object.status, leftBehind: leftBehindStatus(ctx), backups: backupsStatus(ctx) },
+    status: { ...object.status, restorePoints: restorePointsStatus(ctx) },
   };
   const points = restorePointsOf(current, view.neighbors?.() ?? []);
   const point = suggestedPoint(points);

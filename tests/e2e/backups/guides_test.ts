@@ -6,6 +6,7 @@ import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startOperator } from "../../support/operator_process.ts";
+import { backupsIn } from "../../support/points.ts";
 import { tempDirectory } from "../../unit/cli/support.ts";
 import { Reader } from "../docs/reader.ts";
 import { newServer, OPERATOR, sql } from "../postgres/support.ts";
@@ -66,7 +67,8 @@ Deno.test("the guides to backups work", async (t) => {
       const status = await statusOf(name);
       return holds(status) === true && status.internal?.scheduledTransfer === undefined;
     });
-  const isVerified = ({ backups }: ExternalDatabaseStatus) => backups?.some(({ verifiedAt }) => verifiedAt);
+  const isVerified = (status: ExternalDatabaseStatus) =>
+    backupsIn(status)?.some(({ verifiedAt }) => verifiedAt);
   const keysOf = async (name: string) =>
     (await bucket.list()).filter((key) => key.includes(`/default/${name}/`));
   const manifestOf = async (name: string) =>
@@ -87,9 +89,9 @@ Deno.test("the guides to backups work", async (t) => {
   await step("turn backups on, and rotate the key", async () => {
     await reader.follow(SET_UP, "Turn backups on");
     await settles("orders", isVerified);
-    await settles("spare", ({ backups }) => backups?.[0]?.empty);
+    await settles("spare", (status) => backupsIn(status)?.[0]?.empty);
     await reader.follow(SET_UP, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
-    await settles("orders", ({ backups }) => backups?.[0]?.trial === "Full");
+    await settles("orders", (status) => backupsIn(status)?.[0]?.trial === "Full");
     await reader.follow(SET_UP, "Rotate the key");
     await reader.follow(SET_UP, "Remove unfinished uploads");
   });
@@ -106,7 +108,7 @@ Deno.test("the guides to backups work", async (t) => {
   });
 
   await step("take a backup and open it, and restore the one with the older key", async () => {
-    const POINT = `backup/${(await statusOf("orders")).backups![0]!.id}`;
+    const POINT = `backup/${backupsIn(await statusOf("orders"))![0]!.id}`;
     await reader.query("ALTER TABLE orders ADD later int DEFAULT 2");
     await developer.follow(USE, "Take a backup now");
     await developer.follow(USE, "List the backups");
@@ -115,12 +117,12 @@ Deno.test("the guides to backups work", async (t) => {
     assertEquals(await reader.query("TABLE orders", "orders-earlier"), "1|2");
     await developer.follow(USE, "Restore a backup", { POINT });
     await reader.assertHasRow();
-    await settles("orders", ({ backups }) => backups?.length === 3);
+    await settles("orders", (status) => backupsIn(status)?.length === 3);
   });
 
   await step("turn backups off, and erase them", async () => {
     await developer.follow(USE, "Turn backups off");
-    await settles("orders", ({ backups }) => backups?.every(({ purgeAt }) => purgeAt));
+    await settles("orders", (status) => backupsIn(status)?.every(({ expiresAt }) => expiresAt));
     const own = await manifestOf("orders");
     const [cluster = "", , , DATABASE_KEY = ""] = own.split("/");
     const ofStaging = own.replace(cluster, "staging").replace(DATABASE_KEY, "0".repeat(20));
@@ -128,7 +130,7 @@ Deno.test("the guides to backups work", async (t) => {
       await bucket.put(key, new Uint8Array(1));
     }
     await reader.follow(SET_UP, "Erase backups", { DATABASE_KEY });
-    await settles("orders", ({ backups }) => backups === undefined);
+    await settles("orders", (status) => backupsIn(status) === undefined);
     assertEquals(await keysOf("orders"), [ofStaging]);
   });
 

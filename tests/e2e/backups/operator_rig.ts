@@ -6,6 +6,7 @@ import { FILES, newBackupId, seriesOf, timeInBackupId } from "../../../src/backu
 import { manifestSchema } from "../../../src/backups/manifest.ts";
 import { HOUR } from "../../support/fleet.ts";
 import { processes } from "../../support/jobs.ts";
+import { backupsIn } from "../../support/points.ts";
 import { App, startRig } from "../move/rig.ts";
 import { sql } from "../postgres/support.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
@@ -81,11 +82,11 @@ export async function startWorld(stack: AsyncDisposableStack) {
       return seriesOf(clusterId, metadata, status!.providerId!);
     },
     /** Returns the IDs in the status, oldest first. */
-    listed: async () => (await ns.get("db"))!.status?.backups?.map(({ id }) => id) ?? [],
+    listed: async () => backupsIn((await ns.get("db"))!.status)?.map(({ id }) => id) ?? [],
     lists: (ids: readonly string[]) =>
       ns.waitFor(
         "db",
-        ({ status }) => `${status?.backups?.map(({ id }) => id) ?? ""}` === `${ids}`,
+        ({ status }) => `${backupsIn(status)?.map(({ id }) => id) ?? ""}` === `${ids}`,
         `backups ${ids}`,
       ),
     /** Returns the IDs of the folders that have this file. */
@@ -103,7 +104,7 @@ export async function startWorld(stack: AsyncDisposableStack) {
           status?.internal?.scheduledTransfer === undefined &&
           status?.backups?.some(({ id }) => !before.includes(id)) === true,
       );
-      return status!.backups!.at(-1)!.id;
+      return backupsIn(status)!.at(-1)!.id;
     },
     verified: (id: string) =>
       ns.waitFor("db", ({ status }) =>

@@ -6,6 +6,7 @@ import { END_MARKER, FILES, newBackupId } from "../../../src/backups/layout.ts";
 import { manifestSchema } from "../../../src/backups/manifest.ts";
 import { HOUR } from "../../support/fleet.ts";
 import { processes } from "../../support/jobs.ts";
+import { backupsIn } from "../../support/points.ts";
 import { App, isSleeping } from "../move/rig.ts";
 import { leftovers, sql } from "../postgres/support.ts";
 import { classWarns, dataOn } from "../restore_points/support.ts";
@@ -30,12 +31,12 @@ async function newApplication({ rig, bucket, app, ns, ...w }: World) {
   const { status } = await ns.reaches("new", "BackedUp", "True/BackedUp");
   const secret = await app.secret("new-connection");
   await app.query(SEARCH, secret);
-  await rig.restart(() => w.backdate(status!.backups![0]!.id, HOUR));
+  await rig.restart(() => w.backdate(backupsIn(status)![0]!.id, HOUR));
 
   const message = messageOf(await ns.reaches("new", "BackedUp", "False/TrialFailed"), "BackedUp");
   await app.query(/ALTER FUNCTION .*;/.exec(message)![0].replace("name", "plain"), secret);
   await w.edb(/"kubectl edb (.*?)"/.exec(message)![1]!);
-  const { backups } = (await ns.reaches("new", "BackedUp", "True/BackedUp")).status!;
+  const backups = backupsIn((await ns.reaches("new", "BackedUp", "True/BackedUp")).status);
   assertEquals(backups!.map(({ empty, trial, verifiedAt }) => [empty, trial, verifiedAt !== undefined]), [
     [true, undefined, false],
     [undefined, "Schema", false],
@@ -101,7 +102,7 @@ async function damaged({ rig, app, bucket, ...w }: World) {
   await w.configure();
   await w.classIs("False/UnreadableBackups");
   await w.lists(ids.toSpliced(2, 2));
-  await (await w.ask({ kind: "Restore", backup: ids[2] }))("Refused");
+  await (await w.ask({ kind: "Restore", point: `backup/${ids[2]}` }))("Refused");
   // The generation has risen, so even a failed restore makes a backup due.
   const next = await w.backupAfter(async () => {
     assertEquals((await app.shell(`kubectl edb restore db --from backup/${ids[1]} --yes`)).code, 1);
@@ -143,7 +144,7 @@ async function killed({ rig, ...w }: World) {
 
 async function restoreDuringTrial({ rig, bucket, ns, ...w }: World) {
   const ids = await w.listed();
-  const intent = { kind: "Restore", backup: ids[1] };
+  const intent = { kind: "Restore", point: `backup/${ids[1]}` };
   const checked = await (await w.ask(intent))("Checked");
   assert(checked.phase === "Checked");
   const next = await w.backupAfter(async () => {
@@ -229,7 +230,7 @@ async function keys({ bucket, ns, ...w }: World) {
   await w.lists([...old, next]);
   await ns.provision("older", {
     ...w.app.spec,
-    restoreFrom: { database: { name: "db" }, backup: old[0] },
+    restoreFrom: { database: { name: "db" }, point: `backup/${old[0]}` },
     backupPolicy: "None",
   });
   assertEquals(await w.rows("older"), 2);
@@ -254,7 +255,7 @@ async function otherCluster({ bucket, ...w }: World) {
   }
   await w.swept();
   await w.classIs("True/Available");
-  await (await w.ask({ kind: "Restore", backup: foreign }))("Refused");
+  await (await w.ask({ kind: "Restore", point: `backup/${foreign}` }))("Refused");
   assertEquals([await w.listed(), await w.stored()], [ids, [foreign, ...ids]]);
   await bucket.delete(`${series}/${foreign}/${FILES.manifest}`);
 }
@@ -291,7 +292,7 @@ async function otherTeam({ rig, bucket, ns, ...w }: World) {
   await w.age();
   await w.configure({ keep: "50d", verifyInterval: "0s" });
   const own = await w.backupAfter(() => ns.patch("db", { spec: { backupPolicy: "Scheduled" } }));
-  await (await w.ask({ kind: "Restore", backup: ids.at(-1) }))("Refused");
+  await (await w.ask({ kind: "Restore", point: `backup/${ids.at(-1)}` }))("Refused");
   await w.swept();
   assertEquals(await w.listed(), [own]);
   assertEquals((await bucket.list(`${series}/${ids.at(-1)}/${FILES.manifest}`)).length, 1);

@@ -36,7 +36,7 @@ Deno.test("backups of real databases", async (t) => {
     await admin('CREATE SCHEMA "Stats"; CREATE EXTENSION pgstattuple SCHEMA "Stats"');
     const backup = await w.backUp();
     const message = await backedUp("False/NotRestorable");
-    const refusal = await (await w.ask({ kind: "Restore", backup }))("Refused");
+    const refusal = await (await w.ask({ kind: "Restore", point: `backup/${backup}` }))("Refused");
     assertEquals(fixIn(refusal.message), fixIn(message));
     await follow(message);
     await w.verified(backup);
@@ -86,7 +86,10 @@ Deno.test("backups of real databases", async (t) => {
       CREATE USER MAPPING FOR PUBLIC SERVER far; CREATE FOREIGN TABLE remote (n int) SERVER far`);
     const backup = await w.backUp();
     assertMatch(await backedUp("False/NeedsAdministrator"), /\bfar\b/);
-    assertMatch((await (await w.ask({ kind: "Restore", backup }))("Refused")).message!, /\bfar\b/);
+    assertMatch(
+      (await (await w.ask({ kind: "Restore", point: `backup/${backup}` }))("Refused")).message!,
+      /\bfar\b/,
+    );
 
     const cwd = rig.kube.dir;
     await Deno.writeFile(`${cwd}/dump.age`, await bucket.get(`${await w.series()}/${backup}/${FILES.dump}`));

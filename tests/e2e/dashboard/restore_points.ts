@@ -46,8 +46,8 @@ browserTest("a database's page lists its restore points, and offers the best", a
   });
 
   await step("after a move, it lists the old database and still lists the copy", async () => {
-    await waitForText(page, "db_moved__", ".restore-points");
-    assertMatch((await textsOf(".restore-points li > :first-child")).join(" "), /^db_moved__\w+ saved$/);
+    await waitForText(page, "moved/", ".restore-points");
+    assertMatch((await textsOf(".restore-points li > :first-child")).join(" "), /^moved\/\S+ saved$/);
     assertEquals(await textsOf('.restore-points a[href="/databases/default/saved"]'), ["saved"]);
   });
 

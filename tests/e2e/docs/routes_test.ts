@@ -178,7 +178,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     await developer.follow(GET_BACK, "The database is missing");
     // The newest point is the data without the table, so choose another, as the guide says.
     const [advised] = (await developer.run("kubectl edb status orders")).match(/kubectl edb restore [^"]+/)!;
-    await developer.run(`${advised.replace(/db_replaced__\w+/, copy.POINT)} --yes`);
+    await developer.run(`${advised.replace(/replaced\/[\w.]+Z/, copy.POINT)} --yes`);
     await developer.assertHasRow();
     await developer.run("kubectl delete edb orders");
     await developer.follow(GET_BACK, "A resource was deleted");

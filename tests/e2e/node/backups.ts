@@ -52,7 +52,7 @@ export async function backups(kube: Kube, bin: string): Promise<void> {
   assertStringIncludes(visible, "STREAM_DIR=");
   for (const [key, value] of Object.entries(secret)) assert(!visible.includes(value), key);
   await psql(kube, adminUri(17), "DROP ROLE hold");
-  await wait("{.status.backups[0].verifiedAt}");
+  await wait("{.status.restorePoints[0].verifiedAt}");
 
   await psql(kube, uri, "DROP TABLE gated");
   const env = { ...shellEnv(bin, dirname(kube.kubectlBin)), KUBECONFIG: kube.kubeconfig, HOME: kube.dir };

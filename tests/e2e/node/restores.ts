@@ -4,6 +4,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { API_VERSION, KIND } from "../../../src/api/constants.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
 import { read } from "../../docs/support.ts";
+import { replacedIn } from "../../support/points.ts";
 import { client } from "../deploy/support.ts";
 import { ROOT, succeeds } from "../support/helm.ts";
 import type { Kube } from "../support/kube.ts";
@@ -92,12 +93,12 @@ export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Pr
     await psql(kube, owner, "UPDATE items SET n = 43");
     const before = await identity();
     for (const stdin of ["", "n\n"]) assertEquals((await edb(RESTORE, { stdin })).code, 1);
-    assertEquals((await namespace.ready("orders")).status!.replaced, undefined);
+    assertEquals(replacedIn((await namespace.ready("orders")).status), undefined);
 
     await follow("Restore");
     assertEquals(await psql(kube, reader, "TABLE items"), "42");
     await follow("Undo a restore");
-    const [undone] = (await namespace.ready("orders")).status!.replaced!;
+    const [undone] = replacedIn((await namespace.ready("orders")).status)!;
     assertEquals(await psql(kube, adminUri(17, undone!.name), "TABLE items"), "42");
     assertEquals(await psql(kube, reader, "TABLE items"), "43");
     assertEquals(await identity(), before);
@@ -121,7 +122,7 @@ export async function restores(t: Deno.TestContext, kube: Kube, bin: string): Pr
       assertEquals(await psql(kube, owner, "UPDATE items SET n = n RETURNING n"), "42");
       assertEquals(await psql(kube, reader, "TABLE items"), "42");
       assertEquals(await identity(), before);
-      assertEquals((await namespace.ready("orders")).status!.replaced!.length, 2);
+      assertEquals(replacedIn((await namespace.ready("orders")).status)!.length, 2);
     },
   );
 

@@ -6,6 +6,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { LONG } from "../../support/long.ts";
 import { startOperator } from "../../support/operator_process.ts";
+import { replacedIn } from "../../support/points.ts";
 import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { borrowKube } from "../support/borrowed_kube.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
@@ -165,14 +166,14 @@ async function restoreAndUndo(app: App, { create, isPurged }: Kind): Promise<voi
   assertEquals(await app.identity(), before);
   assertEquals(await app.query(owner, "SELECT to_regclass('later') AS later"), [{ later: null }]);
   await app.query(owner, "UPDATE state SET word = 'restored'");
-  const [replaced] = (await app.ns.ready("db")).status!.replaced!;
-  assertEquals(replaced!.purgeAt !== undefined, isPurged);
+  const [replaced] = replacedIn((await app.ns.ready("db")).status)!;
+  assertEquals(replaced!.expiresAt !== undefined, isPurged);
   assertStringIncludes(await succeeds(app.shell("kubectl edb status db")), replaced!.name);
   for (const secret of secrets) await assertRejects(() => app.word({ ...secret, database: replaced!.name }));
 
   assertEquals(await app.wordsDuring(UNDO, secrets), secrets.map(() => ["restored", "later"]));
   assertEquals(await app.identity(), before);
-  const [undone] = (await app.ns.ready("db")).status!.replaced!;
+  const [undone] = replacedIn((await app.ns.ready("db")).status)!;
   assertEquals(await sql(app.server, "TABLE state", { database: undone!.name }), [{ word: "restored" }]);
 }
 
@@ -190,7 +191,7 @@ const STORIES: Record<string, (app: App) => Promise<void>> = {
     const secrets = [await app.copyAndChange(), await app.secret("db-reader")];
     await succeeds(app.shell(await dropDatabase(app)));
     const { status } = await app.ns.ready("db");
-    assertEquals([status!.providerId, status!.replaced], [id, undefined]);
+    assertEquals([status!.providerId, replacedIn(status)], [id, undefined]);
     for (const secret of secrets) assertEquals(await app.word(secret), "copied");
   },
 

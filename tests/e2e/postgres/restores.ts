@@ -8,6 +8,7 @@ import { TAG } from "../../../src/api/constants.ts";
 import type { PostgresProvider } from "../../../src/providers/postgres/provider.ts";
 import { recordSchema } from "../../../src/providers/postgres/record.ts";
 import type { Login, TransferRef } from "../../../src/providers/provider.ts";
+import { pointOfDatabase } from "../../support/points.ts";
 import { CALL } from "../../support/provider_calls.ts";
 import { runJob } from "../support/local_jobs.ts";
 import type { PostgresServer } from "../support/postgres.ts";
@@ -126,7 +127,7 @@ export function restoring(server: PostgresServer, provider: PostgresProvider, li
       await db.finish(await db.stage(copy), window);
     },
     async undo(window?: Window) {
-      const source = { id, owner, replaced: (await db.replaced()).at(-1)! };
+      const source = { id, owner, replaced: pointOfDatabase((await db.replaced()).at(-1)!) };
       await db.check(source);
       await db.finish(await db.accept(source), window);
     },

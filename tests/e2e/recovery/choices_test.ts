@@ -5,6 +5,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
 import { identifier } from "../../../src/providers/postgres/statements.ts";
 import { shellEnv } from "../../docs/run.ts";
+import { backupsIn } from "../../support/points.ts";
 import { Reader } from "../docs/reader.ts";
 import { isSleeping, READER } from "../move/rig.ts";
 import { leftovers, newServer, sql } from "../postgres/support.ts";
@@ -117,7 +118,7 @@ Deno.test("on a bad day", async (t) => {
     await site.edb(`server remove shared 127.0.0.1:${next.port} --lost`);
     assertStringIncludes(await site.refused("recover shared --yes"), UNLOADABLE_ADVICE);
 
-    const { id } = (await ns.get("orders"))!.status!.backups!.at(-1)!;
+    const { id } = backupsIn((await ns.get("orders"))!.status)!.at(-1)!;
     const env = {
       ...shellEnv(`${kube.dir}/bin`, dirname(kube.kubectlBin), `${INSTALLATIONS}/18/bin`),
       ...bucket.secret,

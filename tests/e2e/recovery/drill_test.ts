@@ -8,6 +8,7 @@ import { shellEnv, startShell } from "../../docs/run.ts";
 import { waitFailed } from "../../support/conditions.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
+import { backupsIn, leftBehindIn } from "../../support/points.ts";
 import { Reader } from "../docs/reader.ts";
 import { isSleeping, READER } from "../move/rig.ts";
 import { leftovers, OPERATOR, sql, STORE } from "../postgres/support.ts";
@@ -205,7 +206,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
     const { spec } = (await request(kube, "GET", classPath)).body;
     await write("class.yaml", JSON.stringify(classManifest("shared", spec)));
     holdAt = await installPhaseGate(ns, "orders");
-    await untilEach(site, NAMES, ({ status }) => status?.backups);
+    await untilEach(site, NAMES, ({ status }) => backupsIn(status));
     await insert(2);
     databases = await inSecrets("database");
     for (const name of named("rotating")) await site.edb(`rotate ${name}`);
@@ -236,7 +237,7 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
     await old.start();
     await reader.follow(GUIDE, "If the server returns");
     await assertRows("orders-lost", [1, 2], "orders");
-    await untilEach(site, NAMES, ({ status }) => status?.leftBehind?.[0]?.kind === "Returned");
+    await untilEach(site, NAMES, ({ status }) => leftBehindIn(status)?.[0]?.kind === "Returned");
     await insert(4);
     await old.halt();
   });

@@ -1,6 +1,7 @@
 /** Servers that are lost during a transfer, and recoveries that must not happen or do not get to their end. */
 import { assertEquals, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { backupsIn, leftBehindIn } from "../../support/points.ts";
 import { isSleeping } from "../move/rig.ts";
 import { leftovers, sql, STORE } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
@@ -57,7 +58,7 @@ Deno.test("a lost server", async (t) => {
     await moveUntilOnly(next);
     await assertOn(next);
     await rig.configure();
-    await ns.waitFor("db", ({ status }) => status?.leftBehind?.[0]?.kind === "Moved");
+    await ns.waitFor("db", ({ status }) => leftBehindIn(status)?.[0]?.kind === "Moved");
   });
 
   await step("ends a trial, and its recovery can be canceled but not repeated", async () => {
@@ -67,7 +68,7 @@ Deno.test("a lost server", async (t) => {
     await site.replace(next);
     const { status } = await site.awaitsRecovery("db");
     await sql(next, "CREATE ROLE hold");
-    await request({ kind: "Recovery", backup: status!.backups![0]!.id });
+    await request({ kind: "Recovery", point: backupsIn(status)![0]!.name });
     await until("the recovery waits", () => isSleeping(next));
     await assertRejects(() => site.query("db", "SELECT"));
     await site.edb("cancel db");
@@ -103,16 +104,16 @@ Deno.test("a lost server", async (t) => {
     const spec = { className: "shared", version: "15" };
     await site.list([old]);
     await ns.provision("deleted", spec);
-    await ns.waitFor("deleted", ({ status }) => status?.backups !== undefined);
+    await ns.waitFor("deleted", ({ status }) => backupsIn(status) !== undefined);
     await site.query("deleted", "CREATE TABLE late AS SELECT 1 AS n");
     await succeeds(rig.shell(`kubectl delete externaldatabase deleted -n ${ns.name}`));
     await site.list([next]);
     await ns.apply("deleted", spec);
     await site.followAdvice("deleted", "--version=18");
     await site.list([old, next]);
-    const { status } = await ns.waitFor("deleted", ({ status }) => status?.leftBehind !== undefined);
-    const { name, purgeAt } = status!.leftBehind![0]!;
+    const { status } = await ns.waitFor("deleted", ({ status }) => leftBehindIn(status) !== undefined);
+    const { name, expiresAt } = leftBehindIn(status)![0]!;
     await site.edb(`restore deleted --from=${name} --yes`);
-    assertEquals([purgeAt, await site.query("deleted", "TABLE late")], [undefined, [{ n: 1 }]]);
+    assertEquals([expiresAt, await site.query("deleted", "TABLE late")], [undefined, [{ n: 1 }]]);
   });
 });

@@ -1,5 +1,6 @@
 /** One site's bad week. Each step starts where the last one ended, because servers and backups are expensive. */
 import { assertEquals, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { backupsIn, leftBehindIn } from "../../support/points.ts";
 import type { Secret } from "../move/rig.ts";
 import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { until } from "../support/namespace.ts";
@@ -98,7 +99,7 @@ Deno.test("a recovery", async (t) => {
     // The plugin does not even ask.
     await site.request("shop", {
       kind: "Recovery",
-      backup: (await statusOf("shop")).backups![0]!.id,
+      point: backupsIn(await statusOf("shop"))![0]!.name,
       version: "18",
       generation: 0,
     });
@@ -143,8 +144,8 @@ Deno.test("a recovery", async (t) => {
     await old.start();
     await site.list([old, next]);
     for (const name of ["shop", "legacy", "moved"]) {
-      const { status } = await ns.waitFor(name, ({ status }) => status?.leftBehind !== undefined);
-      assertEquals(status!.leftBehind!.map(({ kind, purgeAt }) => [kind, purgeAt]), [[
+      const { status } = await ns.waitFor(name, ({ status }) => leftBehindIn(status) !== undefined);
+      assertEquals(leftBehindIn(status)!.map(({ kind, expiresAt }) => [kind, expiresAt]), [[
         "Returned",
         undefined,
       ]]);
@@ -153,15 +154,15 @@ Deno.test("a recovery", async (t) => {
       );
     }
     await assertRejects(() => sql(old, "SELECT", { user: "legacy", password: "old", database: "legacy" }));
-    await site.edb(`copy shop found --from=${(await statusOf("shop")).leftBehind![0]!.name}`);
+    await site.edb(`copy shop found --from=${leftBehindIn(await statusOf("shop"))![0]!.name}`);
     await assertRows(site, ["found"], next, [1, 2]);
     await ns.ready("found");
   });
 
   await step("lets the lost databases' backups expire", async () => {
     for (const name of ["shop", "legacy"]) {
-      const { status } = await ns.waitFor(name, ({ status }) => status?.backups?.length === 2);
-      assertEquals(status!.backups!.map(({ purgeAt }) => purgeAt !== undefined), [true, false]);
+      const { status } = await ns.waitFor(name, ({ status }) => backupsIn(status)?.length === 2);
+      assertEquals(backupsIn(status)!.map(({ expiresAt }) => expiresAt !== undefined), [true, false]);
     }
   });
 

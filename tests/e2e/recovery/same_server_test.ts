@@ -1,6 +1,7 @@
 /** A backup returns to a server that still has the database's roles. Each step starts where the last one ended. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { parseDuration } from "../../../src/api/duration.ts";
+import { backupsIn, leftBehindIn, replacedIn } from "../../support/points.ts";
 import { leftovers, newServer, selectGroupOf, sql } from "../postgres/support.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
@@ -57,7 +58,11 @@ Deno.test("a backup", async (t) => {
     const databases = async () => (await leftovers(home)).filter((each) => each.startsWith("database"));
     const before = await databases();
     await sql(home, "CREATE ROLE hold");
-    await site.request("shop", { kind: "Recovery", backup: (await status()).backups![0]!.id, generation: 0 });
+    await site.request("shop", {
+      kind: "Recovery",
+      point: backupsIn(await status())![0]!.name,
+      generation: 0,
+    });
     await ns.waitFor("shop", ({ status }) => status?.transfer?.phase === "Filling");
     await assertRejects(() => site.query(secret, "SELECT"));
     await site.edb("cancel shop");
@@ -66,11 +71,11 @@ Deno.test("a backup", async (t) => {
 
     const windowEnd = Date.now() + parseDuration((await status()).policies!.recoveryWindow!);
     await site.edb("recover shared --yes");
-    const recovered = await ns.waitFor("shop", ({ status }) => status?.replaced !== undefined);
-    const { purgeAt } = recovered.status!.replaced![0]!;
+    const recovered = await ns.waitFor("shop", ({ status }) => replacedIn(status) !== undefined);
+    const { expiresAt } = replacedIn(recovered.status)![0]!;
     assert(
-      Date.parse(purgeAt!) >= windowEnd,
-      `The window ends at ${purgeAt}, so it began before the recovery`,
+      Date.parse(expiresAt!) >= windowEnd,
+      `The window ends at ${expiresAt}, so it began before the recovery`,
     );
     await site.query(secret, "INSERT INTO orders VALUES (3)");
     await assertRows([2, 3]);
@@ -89,7 +94,7 @@ Deno.test("a backup", async (t) => {
   });
 
   await step("does so for a new resource too, once its roles own no other data", async () => {
-    const { replaced } = await status();
+    const replaced = replacedIn(await status());
     await site.loseCluster(() => sql(home, "DROP DATABASE shop WITH (FORCE)"));
     await site.list([home], { recovery: { previousClusters: [FIRST_CLUSTER] } });
     await ns.apply("shop", SHOP);
@@ -147,7 +152,7 @@ Deno.test("a retained database with 300 tables is recovered beside its old one, 
   assertEquals(await rows(), 900);
   // Data that was replaced under Retain must not expire when the policy changes later.
   await ns.provision("shop", { ...SHOP, deletionPolicy: "Delete" });
-  assertEquals((await ns.get("shop"))!.status!.replaced?.map(({ purgeAt }) => purgeAt), [undefined]);
+  assertEquals(replacedIn((await ns.get("shop"))!.status)?.map(({ expiresAt }) => expiresAt), [undefined]);
   await site.edb("restore shop --undo --yes");
   assertEquals(await rows(), 300);
 });
@@ -170,8 +175,8 @@ Deno.test("a returned database is replaced only after it was reopened, and never
   await write(3);
   await site.edb("backup shop");
   await site.list([home, twin]);
-  const { status } = await ns.waitFor("shop", ({ status }) => status?.leftBehind !== undefined);
-  const point = status!.leftBehind![0]!.name;
+  const { status } = await ns.waitFor("shop", ({ status }) => leftBehindIn(status) !== undefined);
+  const point = leftBehindIn(status)![0]!.name;
   await site.list([home]);
   await site.awaitsRecovery("shop");
 
@@ -186,7 +191,7 @@ Deno.test("a returned database is replaced only after it was reopened, and never
   await site.edb(`restore shop --from=${point} --yes`);
   await assertRow(2);
   // The operator backs up the reopened database at once, so `backup/latest` would restore the old row.
-  await site.edb(`restore shop --from=backup/${status!.backups!.at(-1)!.id} --yes`);
+  await site.edb(`restore shop --from=backup/${backupsIn(status)!.at(-1)!.id} --yes`);
   await assertRow(3);
   await site.edb("restore shop --undo --yes");
   await assertRow(2);

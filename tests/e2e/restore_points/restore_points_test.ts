@@ -8,6 +8,7 @@ import {
   assertStringIncludes,
 } from "@std/assert";
 import { LONG, longTest } from "../../support/long.ts";
+import { leftBehindIn } from "../../support/points.ts";
 import { leftovers, newServer, OPERATOR, sql, withStore } from "../postgres/support.ts";
 import { succeeds } from "../support/helm.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
@@ -103,7 +104,7 @@ async function dropAfterMove(rig: Rig, spec: object): Promise<void> {
   await assertRestored(app);
   assertEquals(await app.secret(), secret);
   if (isRetained) return;
-  await app.ns.waitFor("db", ({ status }) => status?.leftBehind === undefined);
+  await app.ns.waitFor("db", ({ status }) => leftBehindIn(status) === undefined);
   assertEquals(await dataOn(rig.from, old), []);
 }
 
@@ -139,7 +140,7 @@ const STORIES: Record<string, Story> = {
     const { app, old, secret: { database, username } } = await movedApp(rig);
     await sql(rig.to, `DROP DATABASE ${database} WITH (FORCE)`);
     await sql(rig.to, `CREATE DATABASE ${database} OWNER ${username}`);
-    await app.ns.waitFor("db", ({ status }) => status?.leftBehind?.[0]?.purgeAt === undefined);
+    await app.ns.waitFor("db", ({ status }) => leftBehindIn(status)?.[0]?.expiresAt === undefined);
     await app.ns.ready("db");
     await endWindow(rig.from, old);
     await classWarns(rig, "PurgeBlocked", old);
@@ -244,10 +245,10 @@ const DISASTERS: Record<string, (rig: Rig, spec: object) => Promise<void>> = {
     await classWarns(rig, "OldDatabaseOpen", old);
     const { status } = await app.ns.waitFor(
       "db",
-      ({ status }) => !!status?.leftBehind && !status.observed?.related,
+      ({ status }) => !!leftBehindIn(status) && !status.observed?.related,
     );
     await assertRestored(app);
-    await succeeds(app.shell(`kubectl edb restore db --from=${status!.leftBehind![0]!.name} --yes`));
+    await succeeds(app.shell(`kubectl edb restore db --from=${leftBehindIn(status)![0]!.name} --yes`));
     assertEquals(await app.query("TABLE orders ORDER BY 1"), [{ id: -1 }, { id: 1 }]);
   },
   async "the cluster's objects are lost, and the class lacks the new server: nothing starts empty"(

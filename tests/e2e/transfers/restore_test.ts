@@ -6,6 +6,7 @@ import type { PostgresProvider } from "../../../src/providers/postgres/provider.
 import { MAX_REPLACED } from "../../../src/providers/postgres/transfer/checks.ts";
 import { codeBlocks, read } from "../../docs/support.ts";
 import { LONG } from "../../support/long.ts";
+import { pointOfDatabase } from "../../support/points.ts";
 import { CALL, classOf, failure, waitFor } from "../../support/provider_calls.ts";
 import { type PostgresMajor, type PostgresServer, startPostgres } from "../support/postgres.ts";
 import { runOrThrow } from "../support/process.ts";
@@ -333,7 +334,7 @@ withLive(
     assertEquals(await Promise.all(rivals), ["busy", "busy", "busy", "busy"]);
 
     await using client = await hold(server, rotated, "TABLE t");
-    const undo = await db.accept({ id, owner, replaced: (await db.replaced())[0]! });
+    const undo = await db.accept({ id, owner, replaced: pointOfDatabase((await db.replaced())[0]!) });
     await purge();
     await refusal(db.swap(undo));
     assert(await client.isOpen());
@@ -384,7 +385,11 @@ withLive("the advice that makes room spares the original, also after an undo", a
   await db.sql("UPDATE t SET n = 2");
   await db.restore(copy);
   await db.restore(copy);
-  const undo = await db.accept({ id: db.id, owner: db.owner, replaced: (await db.replaced())[0]! });
+  const undo = await db.accept({
+    id: db.id,
+    owner: db.owner,
+    replaced: pointOfDatabase((await db.replaced())[0]!),
+  });
   await db.finish(undo);
   await db.restore(copy);
   await sql(server, advice(await refusal(db.check(copy))));

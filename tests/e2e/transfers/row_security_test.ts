@@ -1,6 +1,7 @@
 /** Transfers of tables that force row-level security, and a tenant's attacks on the login that bypasses it. @module */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { READER } from "../../support/logins.ts";
+import { pointOfDatabase } from "../../support/points.ts";
 import { CALL, failure } from "../../support/provider_calls.ts";
 import { advisedSql } from "../move/rig.ts";
 import { newCopy } from "../postgres/copies.ts";
@@ -113,7 +114,7 @@ Deno.test("a copy, a restore and a move bring every row once the operator has BY
   assertEquals(await db.rows({ ...reader, port: to.port }), [1]);
   assertEquals(await bypassing(server), []);
 
-  const leftBehind = { ...live, replaced: replaced! };
+  const leftBehind = { ...live, replaced: pointOfDatabase(replaced!) };
   const { staging } = await moved.stage(leftBehind);
   assertEquals([await moved.rows({ database: staging }), await bypassing(server)], [[1, 2, 3, 4], []]);
 });
@@ -140,7 +141,7 @@ Deno.test("on PostgreSQL 15, the owner suspends the forcing, and every target ge
   const moved = await move(stack, server, to, live);
   await assertForced(to, live.login);
 
-  const leftBehind = { ...live, replaced: replaced! };
+  const leftBehind = { ...live, replaced: pointOfDatabase(replaced!) };
   await sql(server, advisedSql(await refusal(moved.check(leftBehind))), { database: replaced! });
   const staged = { database: (await moved.stage(leftBehind)).staging };
   assertEquals(await moved.rows(staged), [1, 2, 3]);

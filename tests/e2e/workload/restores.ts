@@ -3,6 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import { newCopyRequest } from "../../../src/api/copy_request.ts";
 import type { TransferIntent } from "../../../src/api/transfer_request.ts";
+import { replacedIn } from "../../support/points.ts";
 import { STORE } from "../postgres/support.ts";
 import { isReady } from "../support/namespace.ts";
 import { complete } from "./requests.ts";
@@ -47,7 +48,7 @@ export async function restore(
   await tenant.published();
   const intent: TransferIntent = source === "copy"
     ? { kind: "Restore", copy: { name: COPY, uid: (await tenant.ns.get(COPY))!.metadata.uid } }
-    : { kind: "Undo", replaced: (await tenant.ns.get(NAME))!.status!.replaced!.at(-1)!.name };
+    : { kind: "Undo", point: replacedIn((await tenant.ns.get(NAME))!.status)!.at(-1)!.name };
   const outgoing = tenant.rows;
   const incoming = source === "copy" ? tenant.copied : tenant.replaced.pop();
 

@@ -16,6 +16,7 @@ import { type CrashPoint, keyOf } from "../../simulation/harness/plans/plan.ts";
 import { OWN_NAMESPACE } from "../../support/accounts.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { FakeClasses } from "../../support/kube/classes.ts";
+import { backupsIn } from "../../support/points.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { SimulatedTransfers } from "../../support/transfers/transfers.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -127,7 +128,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
       [...bucket.objects.keys()].find((key) => key.endsWith(`${id}/${FILES[file]}`))!,
     edit: (spec: Partial<ExternalDatabaseSpec>) => world.cluster.edit("default", "orders", spec),
     /** The IDs in `status.backups`. */
-    listed: (name = "orders") => status(name).backups?.map(({ id }) => id) ?? [],
+    listed: (name = "orders") => backupsIn(status(name))?.map(({ id }) => id) ?? [],
     /** The IDs of the backups that have a manifest, oldest first. */
     stored: () => bucket.having(FILES.manifest).map((folder) => folder.split("/").at(-1)!),
     backupsReady: () => classes.condition("gold", "BackupsReady"),

@@ -79,7 +79,7 @@ for (const [command, flags, expected] of sample(DURING_BACKUP)) {
 }
 
 backupTest("backup replaces no restore, whether that is accepted yet or not", {}, async (rig) => {
-  requestTransfer(rig.transfers, "orders", { kind: "Restore", backup: await rig.backedUp() });
+  requestTransfer(rig.transfers, "orders", { kind: "Restore", point: `backup/${await rig.backedUp()}` });
   rig.jobs.fate = () => ["succeeds", 2 * MINUTE];
   for (const ms of [MINUTE, SWEEP]) {
     await assertRejects(() => runPlugin(rig.world, backup, "orders"));

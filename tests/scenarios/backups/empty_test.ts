@@ -3,6 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { HOUR } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { backupsIn } from "../../support/points.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 backupTest(
@@ -20,7 +21,7 @@ backupTest(
       if (jobs.started > before) hours.push(hour);
     }
     assertEquals([hours, jobs.started], [[1, 3, 7, 12, 17], 6]);
-    assertEquals([world.condition("orders", "BackedUp"), rig.status().backups!.at(-1)!.empty], [
+    assertEquals([world.condition("orders", "BackedUp"), backupsIn(rig.status())!.at(-1)!.empty], [
       "True/BackedUp",
       true,
     ]);
@@ -34,7 +35,7 @@ backupTest("the first backup with data is tried at once, and ends the short wait
   await rig.world.run(HOUR + SWEEP);
   assertEquals(rig.world.condition("orders", "BackedUp"), "False/TrialFailed");
   await rig.skip(DAY - HOUR);
-  assertEquals(rig.status().backups!.map(({ empty }) => empty), [true, undefined]);
+  assertEquals(backupsIn(rig.status())!.map(({ empty }) => empty), [true, undefined]);
 });
 
 backupTest("empty backups never displace the newest one with data", { verifyInterval: "0s" }, async (rig) => {

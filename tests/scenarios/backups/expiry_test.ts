@@ -7,6 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import { CROWDED_OBJECTS } from "../../../src/backups/bucket.ts";
 import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { backupsIn } from "../../support/points.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
@@ -18,7 +19,7 @@ backupTest(
     await rig.backedUp();
     for (let day = 0; day < 3; day++) await skip(DAY);
     const [verified, , third, newest] = stored();
-    assertEquals(rig.status().backups!.map(({ purgeAt }) => purgeAt !== undefined), [
+    assertEquals(backupsIn(rig.status())!.map(({ expiresAt }) => expiresAt !== undefined), [
       false,
       true,
       true,
@@ -70,11 +71,13 @@ backupTest("only ten requested backups are kept", {}, async (rig) => {
 });
 
 const READERS: Record<string, (rig: BackupRig, backup: string) => unknown> = {
-  "a restore": ({ transfers }, backup) => requestTransfer(transfers, "orders", { kind: "Restore", backup }),
-  "a check": ({ ask }, backup) => ask({ kind: "Restore", backup }, "orders", { generation: undefined }),
+  "a restore": ({ transfers }, backup) =>
+    requestTransfer(transfers, "orders", { kind: "Restore", point: `backup/${backup}` }),
+  "a check": ({ ask }, backup) =>
+    ask({ kind: "Restore", point: `backup/${backup}` }, "orders", { generation: undefined }),
   "a copy": ({ create, world }, backup) => {
     world.cloud.configure({ provisionMs: MINUTE });
-    create("copy", { restoreFrom: { database: { name: "orders" }, backup } });
+    create("copy", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
   },
 };
 for (const [reader, read] of Object.entries(READERS)) {
@@ -228,7 +231,7 @@ backupTest(
     rig.transfers.age(7 * DAY);
     await world.waitFor(() => world.database(old) === undefined, HOUR, MINUTE);
     assertEquals(rig.bucket.requests.filter((each) => each.endsWith(END_MARKER)), []);
-    assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
   },
 );
 
@@ -258,7 +261,7 @@ backupTest(
     for (let n = bucket.objects.size; n <= CROWDED_OBJECTS; n++) bucket.tamper(`cluster-1/${n}`);
     rig.configure({ keep: "13d" });
     await world.reaches("orders", "BackedUp", "False/BucketUnavailable", SWEEP, 1_000);
-    assertEquals([await ask({ kind: "Backup" }), await ask({ kind: "Restore", backup })], [
+    assertEquals([await ask({ kind: "Backup" }), await ask({ kind: "Restore", point: `backup/${backup}` })], [
       "Refused",
       "Complete",
     ]);
@@ -275,7 +278,7 @@ backupTest(
     rig.transfers.recreate(rig.status().providerId!);
     await rig.skip(15 * DAY);
     assertEquals([rig.stored().length, rig.stored()[0]], [2, backup]);
-    assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
     await rig.skip(8 * DAY);
     assertEquals(rig.stored().includes(backup), false);
   },

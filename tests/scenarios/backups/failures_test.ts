@@ -9,6 +9,7 @@ import { FILES } from "../../../src/backups/layout.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { OWN_NAMESPACE } from "../../support/accounts.ts";
 import { assertQuiet, MINUTE } from "../../support/fleet.ts";
+import { backupsIn } from "../../support/points.ts";
 import { sample } from "../../support/sample.ts";
 import { followSkipAdvice } from "../../support/skips.ts";
 import { restoreOf } from "../../support/transfers/requests.ts";
@@ -61,7 +62,7 @@ backupTest(
     rig.create();
     await world.run(SWEEP);
     assertEquals([world.condition("orders", "BackedUp"), jobs.started], ["False/TrialFailed", 2]);
-    assert(rig.status().backups![0]!.trialFailedAt);
+    assert(backupsIn(rig.status())![0]!.trialFailedAt);
     jobs.fate = () => ["succeeds", 0];
     await rig.ask({ kind: "Backup" });
     await world.reaches("orders", "BackedUp", "True/BackedUp", 10_000);

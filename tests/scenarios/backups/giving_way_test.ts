@@ -65,7 +65,7 @@ backupTest(
   "a check can be confirmed after backups and trials",
   { interval: "1m", verifyInterval: "1m" },
   async (rig) => {
-    const intent = { kind: "Restore", backup: await rig.backedUp() } as const;
+    const intent = { kind: "Restore", point: `backup/${await rig.backedUp()}` } as const;
     await rig.ask(intent, "orders", { generation: undefined });
     const { transfer } = rig.status();
     assert(transfer?.phase === "Checked");

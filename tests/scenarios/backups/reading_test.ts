@@ -139,7 +139,10 @@ lossTest("a folder that is too full to be listed stops only new backups", async 
   await world.reaches("orders", "BackedUp", "False/BucketUnavailable");
   rig.create("sales");
   await world.available("sales");
-  assertEquals([await rig.ask({ kind: "Restore", backup }), await rig.ask({ kind: "Backup" })], [
+  assertEquals([
+    await rig.ask({ kind: "Restore", point: `backup/${backup}` }),
+    await rig.ask({ kind: "Backup" }),
+  ], [
     "Complete",
     "Refused",
   ]);

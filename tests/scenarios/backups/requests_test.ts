@@ -4,6 +4,7 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
+import { replacedIn } from "../../support/points.ts";
 import { sample } from "../../support/sample.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
@@ -17,14 +18,17 @@ backupTest("a backup is restored in place and copied, and a restore makes a back
   const [backup, after] = [listed()[1]!, rows().at(-1)!];
   const has = (name?: string) => [before, after].map((row) => rows(name).includes(row));
 
-  rig.create("copy", { restoreFrom: { database: { name: "orders" }, backup }, backupPolicy: "None" });
+  rig.create("copy", {
+    restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` },
+    backupPolicy: "None",
+  });
   await world.available("copy");
   assertEquals(has("copy"), [true, false]);
 
-  assertEquals(await ask({ kind: "Restore", backup }), "Complete");
+  assertEquals(await ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
   assertEquals(has(), [true, false]);
   await world.waitFor(() => listed().length === 3, 10_000);
-  assertEquals(await ask({ kind: "Undo", replaced: status().replaced![0]!.name }), "Complete");
+  assertEquals(await ask({ kind: "Undo", point: replacedIn(status())![0]!.name }), "Complete");
   assertEquals(has(), [true, true]);
   await world.waitFor(() => listed().length === 4, 10_000);
 });
@@ -49,7 +53,7 @@ backupTest("a backup restores a database that was dropped", {}, async (rig) => {
   await world.run(SWEEP);
   await rig.skip(15 * DAY);
   assertEquals([world.condition("orders", "BackedUp"), rig.listed()], ["False/BackupOverdue", [backup]]);
-  assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
   await world.available("orders");
 });
 
@@ -71,10 +75,13 @@ for (const [what, damage] of Object.entries(DAMAGE)) {
       damage(rig, key, fileOf(other, file));
       // Only the Job can tell that a dump of the right size is wrong.
       const needsJob = file === "dump" && rig.bucket.objects.get(key)?.bytes === bytes;
-      assertEquals(await ask({ kind: "Restore", backup }), needsJob ? "Failed" : "Refused");
+      assertEquals(
+        await ask({ kind: "Restore", point: `backup/${backup}` }),
+        needsJob ? "Failed" : "Refused",
+      );
       await rig.world.run(SWEEP);
       assertEquals([rig.transfers.oracle.commits, rig.transfers.leftovers()], [[], []]);
-      assertEquals(await ask({ kind: "Restore", backup: intact }), "Complete");
+      assertEquals(await ask({ kind: "Restore", point: `backup/${intact}` }), "Complete");
     });
   }
 }
@@ -87,11 +94,11 @@ backupTest(
     rig.setKeys("second");
     await rig.skip(15 * DAY);
     assertEquals([rig.backupsReady(), rig.stored()[0]], ["False/UnreadableBackups", backup]);
-    assertEquals(await rig.ask({ kind: "Restore", backup }), "Refused");
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Refused");
     rig.configure({ keep: "30d" });
     rig.setKeys("second first");
     await rig.world.waitFor(() => rig.backupsReady() === "True/Available");
-    assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
   },
 );
 
@@ -102,7 +109,11 @@ for (const kind of ["Restore", "Backup"] as const) {
     jobs.fate = () => ["succeeds", 60_000];
     for (const name of ["a", "b"]) rig.create(name, { restoreFrom: { database: { name: "orders" } } });
     await world.waitFor(() => ["a", "b"].every((name) => status(name).transfer?.phase === "Filling"));
-    requestTransfer(rig.transfers, "orders", kind === "Restore" ? { kind, backup } : { kind });
+    requestTransfer(
+      rig.transfers,
+      "orders",
+      kind === "Restore" ? { kind, point: `backup/${backup}` } : { kind },
+    );
     await world.waitFor(() => status().transfer?.phase === "Queued");
     rig.process.crash();
     await world.run(60_000);

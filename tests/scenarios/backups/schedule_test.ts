@@ -7,6 +7,7 @@ import { assertEquals } from "@std/assert";
 import { FILES } from "../../../src/backups/layout.ts";
 import { keyOf } from "../../simulation/harness/plans/plan.ts";
 import { assertQuiet, HOUR, MINUTE, POLL_INTERVAL } from "../../support/fleet.ts";
+import { backupsIn } from "../../support/points.ts";
 import { backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 backupTest("backups and trials follow their intervals, although the actor hibernates", {
@@ -25,7 +26,7 @@ backupTest("backups and trials follow their intervals, although the actor hibern
     1,
   ]);
   await world.run(2 * HOUR + 3 * MINUTE);
-  assertEquals(status().backups!.map(({ verifiedAt }) => verifiedAt !== undefined), [
+  assertEquals(backupsIn(status())!.map(({ verifiedAt }) => verifiedAt !== undefined), [
     true,
     false,
     true,
@@ -113,7 +114,7 @@ backupTest("startTime anchors backups and trials, and a missed backup is made up
   await rig.skip(3 * DAY + until(9));
   await rig.skip(until(2) - MINUTE);
   const times = (field: "dataTime" | "verifiedAt") =>
-    status().backups!.map((each) => each[field]?.slice(11, 16));
+    backupsIn(status())!.map((each) => each[field]?.slice(11, 16));
   assertEquals(times("dataTime"), ["15:00", "02:00", "02:00", "09:00", "02:00"]);
   assertEquals(times("verifiedAt"), ["15:00", undefined, "02:00", "09:00", undefined]);
 });

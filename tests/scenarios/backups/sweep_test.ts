@@ -133,7 +133,9 @@ backupTest("an adopted database does not keep the earlier tenant's last backup",
   assertEquals(rig.stored(), []);
 });
 
-const copyOf = (backup: string) => ({ restoreFrom: { database: { name: "orders" }, backup } });
+const copyOf = (backup: string) => ({
+  restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` },
+});
 
 /** Resources that will not read the backup. */
 const BYSTANDERS: Record<string, (rig: BackupRig, backup: string) => unknown> = {
@@ -148,7 +150,7 @@ const BYSTANDERS: Record<string, (rig: BackupRig, backup: string) => unknown> = 
     return world.run(SWEEP);
   },
   "the check of another backup": ({ ask, stored }) =>
-    ask({ kind: "Restore", backup: stored().at(-1)! }, "orders", { generation: undefined }),
+    ask({ kind: "Restore", point: `backup/${stored().at(-1)}` }, "orders", { generation: undefined }),
 };
 for (const [who, appear] of Object.entries(BYSTANDERS)) {
   backupTest(`${who} does not delay a backup's expiry`, { verifyInterval: "1d" }, async (rig) => {

@@ -16,11 +16,16 @@ async function assertHidden(
   backup: string,
   name = "default/orders",
 ) {
-  assertEquals([listed(name).includes(backup), await ask({ kind: "Restore", backup }, name)], [
+  assertEquals([
+    listed(name).includes(backup),
+    await ask({ kind: "Restore", point: `backup/${backup}` }, name),
+  ], [
     false,
     "Refused",
   ]);
-  create(`${name}-copy`, { restoreFrom: { database: { namespace: "default", name: "orders" }, backup } });
+  create(`${name}-copy`, {
+    restoreFrom: { database: { namespace: "default", name: "orders" }, point: `backup/${backup}` },
+  });
   await world.reaches(`${name}-copy`, "Synced", "False/NotAllowed");
   assertEquals(status(`${name}-copy`).providerId, undefined);
 }
@@ -86,7 +91,10 @@ backupTest(
       await rig.backedUp("sales", { providerId, deletionPolicy: "Delete", recoveryWindow: "0s" }),
       backup,
     );
-    assertEquals(await rig.ask({ kind: "Restore", backup }, "sales", { generation: undefined }), "Checked");
+    assertEquals(
+      await rig.ask({ kind: "Restore", point: `backup/${backup}` }, "sales", { generation: undefined }),
+      "Checked",
+    );
     await rig.ask({ kind: "Backup" }, "sales");
     await rig.world.delete("sales");
     assertEquals(rig.bucket.having(END_MARKER).length, 2);
@@ -101,7 +109,10 @@ backupTest(
     await provisionSkipping(rig.world, providerId, { connectionSecretRef: {} });
     await rig.verified();
     await rig.skip(15 * DAY);
-    assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", backup })], [backup, "Complete"]);
+    assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", point: `backup/${backup}` })], [
+      backup,
+      "Complete",
+    ]);
   },
 );
 
@@ -127,8 +138,11 @@ backupTest(
       await world.available("orders");
       rig.configure({});
       await world.run(SWEEP);
-      assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", backup })], [backup, "Complete"]);
-      rig.create(copy, { restoreFrom: { database: { name: "orders" }, backup } });
+      assertEquals([rig.listed()[0], await rig.ask({ kind: "Restore", point: `backup/${backup}` })], [
+        backup,
+        "Complete",
+      ]);
+      rig.create(copy, { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
       await world.available(copy);
       for (const name of [copy, "orders"]) await world.delete(name);
     }

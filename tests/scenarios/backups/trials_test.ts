@@ -5,13 +5,14 @@ import { GIB } from "../../../src/api/quantity.ts";
 import { FILES } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
 import { KubeError } from "../../../src/kube/port.ts";
+import { backupsIn } from "../../support/points.ts";
 import { type BackupRig, backupTest, DAY, SWEEP } from "./backup_rig.ts";
 
 const FULL = { verifyMaxSizeGb: 1 };
 
 /** Returns the reason of `BackedUp`, and then the trials of the listed backups. */
 function trials({ world, status }: BackupRig): string[] {
-  const results = status().backups!.flatMap(({ trial, verifiedAt }) =>
+  const results = backupsIn(status())!.flatMap(({ trial, verifiedAt }) =>
     trial === undefined ? [] : `${trial} ${verifiedAt ? "passed" : "failed"}`
   );
   return [world.condition("orders", "BackedUp"), ...results];

@@ -11,6 +11,7 @@ import { status } from "../../../src/plugin/commands/status.ts";
 import { SILVER } from "../../support/accounts.ts";
 import { HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { leftBehindIn } from "../../support/points.ts";
 import { followSkipAdvice } from "../../support/skips.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import { backUp } from "../../support/transfers/server_backup.ts";
@@ -122,7 +123,7 @@ pointsTest("another resource cannot restore what a move has left behind", async 
   const { world, transfers } = rig;
   await rig.move();
   // A status is no proof of ownership.
-  world.editStatus("source", { leftBehind: world.get("orders")!.status!.leftBehind });
+  world.editStatus("source", { restorePoints: leftBehindIn(world.get("orders")!.status) });
   requestTransfer(transfers, "source", rig.points()[0]!.intent);
   await world.run(MINUTE);
   assertEquals([world.get("source")!.status!.transfer?.phase, transfers.oracle.commits.length], [
@@ -165,7 +166,7 @@ pointsTest("an old database stays, and can be restored, after onMissing has star
     HOUR,
   );
   await rig.expire();
-  assertEquals([rig.world.cloud.get(old)?.state, rig.points()[0]?.purgeAt], ["Locked", undefined]);
+  assertEquals([rig.world.cloud.get(old)?.state, rig.points()[0]?.expiresAt], ["Locked", undefined]);
   await rig.follow(rig.world.events.find(({ reason }) => reason === "DatabaseReplaced")!.note);
   assert(hasRow());
 });
@@ -209,7 +210,7 @@ for (const kind of ["Moved", "Replaced"]) {
       rig.transfers.recreate(rig.id());
       await rig.world.run(POLL_INTERVAL + MINUTE);
       await rig.expire();
-      assertEquals(rig.points().map((each) => [each.kind, each.purgeAt]), [[kind, undefined]]);
+      assertEquals(rig.points().map((each) => [each.kind, each.expiresAt]), [[kind, undefined]]);
       await rig.command(restore, `--from=${rig.points()[0]!.name}`);
       assert(hasRow());
     },
@@ -294,7 +295,7 @@ pointsTest("skipping another tenant's old database does not make it a restore po
   world.cluster.create("default", "orders");
   await followSkipAdvice(world);
   await world.available("orders");
-  assertEquals(world.get("orders")!.status!.leftBehind, undefined);
+  assertEquals(leftBehindIn(world.get("orders")!.status), undefined);
 });
 
 pointsTest("an old database whose data nobody wants is purged, although the new one is lost", async (rig) => {
@@ -312,7 +313,7 @@ pointsTest("an old database that a server's backup has reopened is locked, with 
   assertEquals(rig.writable(), ["a", "b"]);
   await rig.world.run(4 * POLL_INTERVAL);
   assertEquals([rig.writable(), warningsOf(rig)], [["b"], 1]);
-  assertEquals(rig.world.get("orders")!.status!.leftBehind?.map(({ providerId }) => providerId), [old]);
+  assertEquals(leftBehindIn(rig.world.get("orders")!.status)?.map(({ providerId }) => providerId), [old]);
   assert(rig.world.events.some(({ type, reason }) => type === "Warning" && reason === "OldDatabaseOpen"));
   await rig.world.available("orders");
 });

@@ -14,6 +14,7 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { GOLD } from "../../support/accounts.ts";
 import { applyFromBackup, databaseOf, HOUR, MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { replacedIn } from "../../support/points.ts";
 import { sample, STRIDE } from "../../support/sample.ts";
 import { requestTransfer, restoreOf } from "../../support/transfers/requests.ts";
 import { inWorld, type World } from "../../support/world.ts";
@@ -91,7 +92,7 @@ restoreTest(
     assertEquals(data(), ["copy", "original"]);
     assertStringIncludes(
       await runPlugin(world, status, "source"),
-      world.get("source")!.status!.replaced![0]!.name,
+      replacedIn(world.get("source")!.status)![0]!.name,
     );
     await command(/kubectl edb restore source (.*)/.exec(output)![1]);
     assertEquals(data(), ["original", "copy"]);
@@ -408,7 +409,7 @@ for (const [atRestore, later, days] of WINDOWS) {
       assertEquals(data(), ["copy", "original"]);
       if (days === undefined) return;
       await world.run(HOUR);
-      assertEquals([data(), world.get("source")!.status!.replaced], [["copy"], undefined]);
+      assertEquals([data(), replacedIn(world.get("source")!.status)], [["copy"], undefined]);
       await assertRejects(() => command("--undo"));
     },
   );

@@ -25,7 +25,7 @@ lossTest("an ObserveOnly resource is not lost with its server", async (rig, back
   await rig.world.run(MINUTE);
   rig.server("a").lose();
   await assertNotLost(rig);
-  assertEquals(await rig.ask({ kind: "Recovery", backup }), "Refused");
+  assertEquals(await rig.ask({ kind: "Recovery", point: `backup/${backup}` }), "Refused");
 });
 
 lossTest("an observer that asks to manage a lost database cannot recover it", async (rig) => {
@@ -60,7 +60,7 @@ lossTest(
     Object.defineProperty(server, "status", { value: { ...server.status, identity: undefined } });
     rig.process.restart();
     await assertNotLost(rig);
-    assertEquals(await rig.ask({ kind: "Recovery", backup }), "Refused");
+    assertEquals(await rig.ask({ kind: "Recovery", point: `backup/${backup}` }), "Refused");
   },
 );
 
@@ -99,7 +99,7 @@ lossTest("a new resource in another class waits, but cannot recover", async (rig
   rig.classes.apply("silver", rig.classes.get("gold")!.spec);
   rig.edit({ className: "silver" });
   await rig.waits();
-  assertEquals([rig.status().recoveryPoint, await rig.ask({ kind: "Recovery", backup })], [
+  assertEquals([rig.status().recoveryPoint, await rig.ask({ kind: "Recovery", point: `backup/${backup}` })], [
     undefined,
     "Refused",
   ]);

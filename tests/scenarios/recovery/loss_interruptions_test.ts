@@ -15,10 +15,10 @@ const OUTAGE = new ProviderError("retryable", "Connection refused");
 /** Each leaves a transfer of `orders` open. */
 const OPEN: Record<string, (rig: LossRig, backup: string) => Promise<void>> = {
   "a backup": (rig) => rig.begin({ kind: "Backup" }),
-  "a restore": (rig, backup) => rig.begin({ kind: "Restore", backup }),
+  "a restore": (rig, backup) => rig.begin({ kind: "Restore", point: `backup/${backup}` }),
   "a move": (rig) => rig.begin({ kind: "Move" }),
   async "an undo"(rig, backup) {
-    await rig.ask({ kind: "Restore", backup });
+    await rig.ask({ kind: "Restore", point: `backup/${backup}` });
     rig.transfers.errors.set("commit", OUTAGE);
     await rig.begin(undoOf(rig.transfers, "orders"), "Committing");
     rig.transfers.errors.clear();

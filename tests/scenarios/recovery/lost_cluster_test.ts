@@ -6,6 +6,7 @@
 import { assertEquals } from "@std/assert";
 import { recover } from "../../../src/plugin/commands/recover.ts";
 import { runPlugin } from "../../support/plugin.ts";
+import { leftBehindIn } from "../../support/points.ts";
 import { followSkipAdvice } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { type LossRig, lossTest } from "./loss_rig.ts";
@@ -50,7 +51,7 @@ lossTest("a new resource does not take back a database that a recovery has repla
   await rig.waits();
   await rig.recover();
   await rig.bringBack("a");
-  assertEquals(rig.status().leftBehind?.[0]?.kind, "Returned");
+  assertEquals(leftBehindIn(rig.status())?.[0]?.kind, "Returned");
 });
 
 lossTest("a take-back waits for the bucket's first response", async (rig) => {
@@ -122,14 +123,17 @@ lossTest("a resource that starts empty leaves the lost database's backups", asyn
   await followSkipAdvice(rig.world);
   await rig.verified();
   await rig.skip(15 * DAY);
-  assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
 });
 
 lossTest("a cluster that does not replace the old one waits, but cannot recover", async (rig, backup) => {
   rig.loseAll();
   rig.configure({});
   await rig.waits();
-  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", backup })], [[], "Refused"]);
+  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", point: `backup/${backup}` })], [
+    [],
+    "Refused",
+  ]);
 });
 
 lossTest("a namespace that is created again recovers only with namespaceMatch Name", async (rig, backup) => {
@@ -139,7 +143,10 @@ lossTest("a namespace that is created again recovers only with namespaceMatch Na
   rig.world.kube.recreateNamespace("default");
   rig.create();
   await rig.waits();
-  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", backup })], [[], "Refused"]);
+  assertEquals([rig.listed(), await rig.ask({ kind: "Recovery", point: `backup/${backup}` })], [
+    [],
+    "Refused",
+  ]);
   rig.configure({}, { recovery: { namespaceMatch: "Name" } });
   await rig.waits();
   await rig.recover();
@@ -148,7 +155,7 @@ lossTest("a namespace that is created again recovers only with namespaceMatch Na
 lossTest("another namespace cannot recover from a tenant's backup", async (rig, backup) => {
   await rig.backedUp("other/orders");
   await rig.lose();
-  assertEquals(await rig.ask({ kind: "Recovery", backup }, "other/orders"), "Refused");
+  assertEquals(await rig.ask({ kind: "Recovery", point: `backup/${backup}` }, "other/orders"), "Refused");
 });
 
 lossTest("a preview's namespace that is created again does not wait", async ({ world, edit, create }) => {
@@ -164,7 +171,7 @@ lossTest("a purged database does not return, but its namesake can restore it", a
   rig.edit({ recoveryWindow: "0s" });
   await rig.world.delete("orders");
   await rig.backedUp();
-  assertEquals(await rig.ask({ kind: "Restore", backup }), "Complete");
+  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
 });
 
 lossTest("a namesake recovers a database that was dropped by hand", async (rig) => {

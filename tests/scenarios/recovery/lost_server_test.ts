@@ -8,6 +8,7 @@ import { BACKUP_PREFIX } from "../../../src/api/backups.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
 import { withoutResource } from "../../../src/plugin/transfer/remaining.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
+import { backupsIn, leftBehindIn } from "../../support/points.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
 import { lossTest } from "./loss_rig.ts";
@@ -30,7 +31,7 @@ lossTest("a recovery loads the backup that it names, and keeps the password", as
   await rig.ask({ kind: "Backup" });
   await rig.ask({ kind: "Backup" });
   await rig.lose();
-  const id = await rig.recover({ kind: "Recovery", backup: rig.stored()[1]! });
+  const id = await rig.recover({ kind: "Recovery", point: `backup/${rig.stored()[1]}` });
   assertEquals(password(), before);
   assert(rig.world.database(id)!.login);
 });
@@ -44,7 +45,7 @@ lossTest("a recovered database's backup gives way to other recoveries, but not f
   await world.run(MINUTE);
   rig.jobs.fate = () => ["succeeds", 2_000];
   const id = await rig.recover();
-  const isBackedUp = () => rig.status().backups!.some(({ providerId }) => providerId === id);
+  const isBackedUp = () => backupsIn(rig.status())!.some(({ providerId }) => providerId === id);
   await world.run(SWEEP);
   assert(!isBackedUp());
   await world.waitFor(isBackedUp, 30 * MINUTE, 10_000);
@@ -98,7 +99,7 @@ lossTest("a returned database is locked, and purged only with its successor", as
   assertEquals(rig.open(), ["b"]);
   rig.edit({ recoveryWindow: "5m" });
   await rig.skip(7 * DAY);
-  assertEquals(rig.status().leftBehind?.map(({ kind, purgeAt }) => [kind, purgeAt]), [[
+  assertEquals(leftBehindIn(rig.status())?.map(({ kind, expiresAt }) => [kind, expiresAt]), [[
     "Returned",
     undefined,
   ]]);
@@ -126,7 +127,7 @@ lossTest("after a second loss, a returned database is reopened only by name", as
   await rig.bringBack(old);
   const second = await rig.lose();
   assertEquals(rig.status().recoveryPoint, BACKUP_PREFIX + backup);
-  assertEquals(await rig.recover({ kind: "Recovery", leftBehind: rig.status().leftBehind![0]!.name }), old);
+  assertEquals(await rig.recover({ kind: "Recovery", point: leftBehindIn(rig.status())![0]!.name }), old);
   await rig.bringBack(second);
   assertEquals(rig.open(), ["a"]);
 });
@@ -138,7 +139,7 @@ lossTest("two lost databases that return become two restore points", async (rig)
   }
   rig.server("a").bringBack();
   await rig.bringBack("b");
-  assertEquals([rig.open(), new Set(rig.status().leftBehind?.map(({ name }) => name)).size], [["c"], 2]);
+  assertEquals([rig.open(), new Set(leftBehindIn(rig.status())?.map(({ name }) => name)).size], [["c"], 2]);
 });
 
 lossTest("a returned database stays open while the recovered one is missing", async (rig) => {
@@ -169,7 +170,7 @@ lossTest("a deleted database that returns after its recovery outlasts its window
   await rig.recover();
   await rig.skip(7 * DAY);
   await rig.bringBack(old);
-  assertEquals([rig.status().leftBehind?.[0]?.providerId, rig.bucket.having(END_MARKER)], [old, []]);
+  assertEquals([leftBehindIn(rig.status())?.[0]?.providerId, rig.bucket.having(END_MARKER)], [old, []]);
 });
 
 lossTest("a lost database's last backup stays until a new one is verified", async (rig, backup) => {

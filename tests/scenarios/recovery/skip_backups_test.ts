@@ -133,7 +133,7 @@ lossTest("with a stale annotation, a new cluster waits for the later database's 
   rig.loseAll();
   world.store.annotate(metadata, skipping(first, metadata.uid).annotations);
   await rig.waits();
-  assertEquals(rig.advised(), { kind: "Recovery", backup });
+  assertEquals(rig.advised(), { kind: "Recovery", point: `backup/${backup}` });
 });
 
 lossTest("a waiting resource lists each other cluster that has backups of its name", async (rig) => {
@@ -161,7 +161,7 @@ lossTest(
   async (rig, backup) => {
     rig.loseAll();
     await rig.waits();
-    rig.create("opened", { restoreFrom: { database: { name: "orders" }, backup } });
+    rig.create("opened", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
     await rig.world.available("opened");
     await rig.world.run(SWEEP);
     assertEquals([rig.world.condition("orders", "Ready"), unrecovered(rig)], ["False/AwaitingRecovery", 0]);

@@ -10,7 +10,7 @@ import { lossTest } from "../recovery/loss_rig.ts";
 lossTest("the status of a database with two weeks of backups fits one screen", async (rig) => {
   for (let day = 1; day < 14; day++) await rig.skip(DAY);
   await rig.ask({ kind: "Backup" });
-  await rig.ask({ kind: "Restore", backup: rig.stored().at(-1)! });
+  await rig.ask({ kind: "Restore", point: `backup/${rig.stored().at(-1)}` });
   await rig.skip(0);
   const summary = await runPlugin(rig.world, status, "orders");
   const lines = summary.split("\n");

@@ -4,10 +4,12 @@
  * @module
  */
 import { ANNOTATION } from "../../../src/api/constants.ts";
+import { pointName } from "../../../src/api/point_names.ts";
 import { restorePointsOf } from "../../../src/api/restore_points.ts";
 import type { TransferIntent, TransferRequest } from "../../../src/api/transfer_request.ts";
 import { patched } from "../../../src/providers/provider.ts";
 import { keyOf } from "../../simulation/harness/plans/plan.ts";
+import { replacedIn } from "../points.ts";
 import type { SimulatedTransfers } from "./transfers.ts";
 
 /** Annotates the resource `name` with a confirmed request. With `generation: undefined`, it is only a check. */
@@ -42,7 +44,10 @@ export function restoreOf({ world }: SimulatedTransfers, copy: string): Transfer
 
 /** Returns the intent to undo the last restore of the resource `name`. */
 export function undoOf({ world }: SimulatedTransfers, name: string): TransferIntent {
-  return { kind: "Undo", replaced: world.store.get(keyOf(name)).status?.replaced?.at(-1)?.name ?? "" };
+  return {
+    kind: "Undo",
+    point: replacedIn(world.store.get(keyOf(name)).status)?.at(-1)?.name ?? pointName("Replaced", 0),
+  };
 }
 
 /** Returns the intent to recover the resource `name` from the point that its status advises, or else from its newest. */

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { pointName } from "../../../src/api/point_names.ts";
 import {
   ProviderError,
   type Source,
@@ -124,8 +125,8 @@ function swap(backend: Backend, transfer: TransferRef, windowSeconds: number | u
   const incoming = incomingOf(requireRestorable(stored), transfer);
   stored.replaced = stored.replaced.filter(({ data }) => data !== incoming);
   if (storage.exists(stored)) {
-    const name = `replaced_${ledger.generation}`;
-    stored.replaced.push({ name, at: world.clock.now(), windowSeconds, data: stored.data });
+    const at = Math.max(world.clock.now(), ...stored.replaced.map((each) => each.at + 1));
+    stored.replaced.push({ name: pointName("Replaced", at), at, windowSeconds, data: stored.data });
   } else stored.cloud = storage.insertLike(transfer.target, stored.cloud);
   stored.data = incoming;
   ledger.recreatedAt = undefined;

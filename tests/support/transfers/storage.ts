@@ -5,6 +5,7 @@
  * @module
  */
 import { TAG } from "../../../src/api/constants.ts";
+import { pointName } from "../../../src/api/point_names.ts";
 import {
   type Arrival,
   type Database,
@@ -211,7 +212,7 @@ export class Storage {
 export function leftOf({ ledger }: Stored): { name: string; time: string } | undefined {
   if (ledger?.move?.stage !== "retired") return undefined;
   const { time, hasReturned } = ledger.move.switched!;
-  return { name: `moved_${hasReturned ? Date.parse(time) : ledger.generation}`, time };
+  return { name: pointName(hasReturned ? "Returned" : "Moved", time), time };
 }
 
 /** Returns the data of one of the restore points that a move has left behind. */

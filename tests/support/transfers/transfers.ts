@@ -176,8 +176,7 @@ export class SimulatedTransfers implements Backend {
           fields: [
             ...info.fields ?? [],
             "restoreFrom.database",
-            "restoreFrom.backup",
-            "restoreFrom.leftBehind",
+            "restoreFrom.point",
           ],
         };
       },

@@ -171,8 +171,8 @@ Deno.test("history describes any value of any annotation in a short sentence", (
     { kind: "Backup" },
     { kind: "Move", version: "18" },
     { kind: "Move", uid: "other" },
-    { kind: "Undo", replaced: hostile },
-    { kind: "Restore", leftBehind: hostile, generation: 1 },
+    { kind: "Undo", point: hostile },
+    { kind: "Restore", point: hostile, generation: 1 },
     { kind: "Recovery", copy: { name: "a".repeat(253), uid: hostile } },
     { kind: "constructor" },
   ].map((request) => JSON.stringify({ ...common, ...request }));

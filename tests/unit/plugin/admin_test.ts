@@ -25,7 +25,7 @@ Deno.test("a server may be removed only if it is known to be empty, or its prima
   assert(!mayRemove({ held: undefined }));
   assert(!mayRemove({ message: "records are lost" }));
   assert(!mayRemove({}, { internal: { server: "1" } }));
-  assert(!mayRemove({}, { providerId: "2/db", leftBehind: [{ providerId: "1/db" }] }));
+  assert(!mayRemove({}, { providerId: "2/db", restorePoints: [{ kind: "Moved", providerId: "1/db" }] }));
   assert(!mayRemove({}, { transfer: { phase: "Filling", source: { providerId: "2/db" }, target: "1/db" } }));
 });
 

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { backupIdOf } from "../../../api/point_names.ts";
 import { changesServer, type OpenTransfer, requestIdOf } from "../../../api/transfer.ts";
 import type { TransferRequest } from "../../../api/transfer_request.ts";
 import { BucketError } from "../../../backups/bucket.ts";
@@ -90,21 +91,26 @@ function isInterruption({ ctx }: OperationRun, { code, errorClass }: ProviderErr
 
 /** Returns an error handler that refuses an unreadable copy, which would otherwise pass for an outage of the live database. */
 function refuseUnreadableCopy({ ctx }: OperationRun, intent: TransferRequest): (error: unknown) => never {
+  const name = otherDatabaseIn(intent, ctx.object.metadata.namespace);
   return (error) => {
     if (
-      !("copy" in intent || "leftBehind" in intent) || !(error instanceof ProviderError) ||
+      name === undefined || !(error instanceof ProviderError) ||
       error.errorClass === "rejected" || error.code === TIMED_OUT
     ) {
       throw error;
     }
-    const name = "copy" in intent
-      ? `${ctx.object.metadata.namespace}/${intent.copy.name}`
-      : intent.leftBehind;
     throw new OperationError(
       "rejected",
       `Cannot read ${name}: ${sentence(error.message)} Try again, or choose another restore point.`,
     );
   };
+}
+
+/** Returns the name of the copy, or of the data on an earlier server, that a request reads. */
+function otherDatabaseIn(intent: TransferRequest, namespace: string): string | undefined {
+  if (intent.kind !== "Restore" && intent.kind !== "Recovery") return undefined;
+  if ("copy" in intent) return `${namespace}/${intent.copy.name}`;
+  return backupIdOf(intent.point) === undefined ? intent.point : undefined;
 }
 
 /** Opens a transfer. If the database's record already has the request, follows what became of it. */

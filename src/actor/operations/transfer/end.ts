@@ -25,8 +25,8 @@ import {
   openTransfer,
   phaseTime,
 } from "../../../resource/model/transfer.ts";
-import { backupsOf, backupsStatus } from "../../../resource/queries/backups.ts";
-import { leftBehindStatus } from "../../../resource/queries/restore_points.ts";
+import { backupsOf } from "../../../resource/queries/backups.ts";
+import { restorePointsStatus } from "../../../resource/queries/restore_points.ts";
 import { FAILURE_FIELD } from "../../../resource/queries/schedule.ts";
 import {
   canCallProvider,

@@ -43,7 +43,7 @@ export interface Ends {
 /** What a transfer is to do. */
 export type Intent = TransferIntent | { readonly kind: "Copy" | "ScheduledBackup" } | {
   readonly kind: "Trial";
-  readonly backup: string;
+  readonly point: string;
 };
 
 /**
@@ -91,7 +91,7 @@ export async function findEnds(run: OperationRun, intent: Intent): Promise<Ends>
     case "Restore":
       return { ...own, ...await findPoint(run, namespace, intent) };
     case "Undo":
-      return { ...own, source: { ...own.source, replaced: intent.replaced } };
+      return { ...own, source: { ...own.source, replaced: intent.point } };
     case "Move":
       return { ...own, targets: await findDestinations(run, intent) };
   }

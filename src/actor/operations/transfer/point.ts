@@ -4,6 +4,7 @@
  * @module
  */
 import { ProviderClient } from "../../../account/client.ts";
+import { backupIdOf } from "../../../api/point_names.ts";
 import type { TransferSource } from "../../../api/transfer.ts";
 import type { IntentOf } from "../../../api/transfer_request.ts";
 import type { NamespaceInfo } from "../../../kube/port.ts";
@@ -32,17 +33,18 @@ export interface FoundPoint {
 export async function findPoint(
   run: OperationRun,
   namespace: NamespaceInfo,
-  intent: IntentOf<"Restore" | "Recovery"> | { readonly backup: string },
+  intent: IntentOf<"Restore" | "Recovery"> | { readonly point: string },
 ): Promise<FoundPoint> {
   const { env: { client }, ctx, stores } = run;
   stores.resource.putNamespaceUid(namespace.uid);
-  if ("backup" in intent) {
-    const { record: source, backup, isAuthorized } = await findBackup(run, namespace, intent.backup);
-    return { source, client, isAuthorized, database: backup.database, backup: await openBackup(run, backup) };
-  }
   const isAuthorized = () => true;
   if ("copy" in intent) return { ...await findCopy(run, intent.copy), isAuthorized };
-  const { database, source } = findLeftBehind(oldDatabases(stores.context()), intent.leftBehind);
+  const backupId = backupIdOf(intent.point);
+  if (backupId !== undefined) {
+    const { record: source, backup, isAuthorized } = await findBackup(run, namespace, backupId);
+    return { source, client, isAuthorized, database: backup.database, backup: await openBackup(run, backup) };
+  }
+  const { database, source } = findLeftBehind(oldDatabases(stores.context()), intent.point);
   return { source: { ...asSource(ctx.object, database.id), ...source }, client, isAuthorized, database };
 }
 

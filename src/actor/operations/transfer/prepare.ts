@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { BACKUP_PREFIX } from "../../../api/backups.ts";
 import { isBackup, type OpenTransfer } from "../../../api/transfer.ts";
 import { newBackupId } from "../../../backups/layout.ts";
 import { ProviderError, type TemporaryLogin } from "../../../providers/provider.ts";
@@ -77,7 +78,7 @@ function nextAttempt({ stores }: OperationRun, { attempt, request }: OpenTransfe
 }
 
 function intentOf({ ctx }: OperationRun, { kind, source }: OpenTransfer): Intent | undefined {
-  if (kind === "Trial") return { kind, backup: source.backup ?? "" };
+  if (kind === "Trial") return { kind, point: BACKUP_PREFIX + source.backup };
   return kind === "Copy" || kind === "ScheduledBackup" ? { kind } : requestOf(ctx.object);
 }
 

@@ -29,29 +29,29 @@ export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Eleme
       <h2 id="restore-points-heading">Restore points</h2>
       {backups && <BackupAges {...backups} />}
       <ul class="long-list">
-        {items.map(({ name, kind, dataTime, purgeAt, unready, command, backup, isOfEarlierDatabase }) => (
+        {items.map((
+          { name, kind, dataTime, expiresAt, unready, command, isOfEarlierDatabase, ...backup },
+        ) => (
           <li key={name}>
             {kind === "Copy"
               ? <Link href={databasePath(row.namespace, name)}>{displayText(name)}</Link>
               : <code>{displayText(name)}</code>}
-            {command && (
-              <CopyButton text={() => displayText(command)} label="Copy restore command" />
-            )}
+            {command && <CopyButton text={() => displayText(command)} label="Copy restore command" />}
             <p class="muted">
               {KINDS[kind]}
-              {backup?.requested && " on request"}
+              {backup.requested && " on request"}
               {isOfEarlierDatabase && " of an earlier database"}
               {unready && ` (${displayText(unready)})`} · {kind === "Returned" ? "replaced" : "data from"}
               {" "}
-              <RelativeTime at={displayText(dataTime)} /> · {purgeAt === undefined ? "no expiry" : (
+              <RelativeTime at={displayText(dataTime)} /> · {expiresAt === undefined ? "no expiry" : (
                 <>
-                  expires <RelativeTime at={purgeAt} />
+                  expires <RelativeTime at={expiresAt} />
                 </>
               )}
-              {purgeAt !== undefined && !backup && row.ready !== "True" &&
+              {expiresAt !== undefined && kind !== "Backup" && row.ready !== "True" &&
                 ", but not while the database is not ready"}
-              {backup && ` · ${formatQuantity(backup.bytes)} · `}
-              {backup && <Verification {...backup} />}
+              {backup.bytes !== undefined && ` · ${formatQuantity(backup.bytes)} · `}
+              {kind === "Backup" && <Verification {...backup} />}
             </p>
           </li>
         ))}
@@ -72,7 +72,7 @@ function BackupAges({ backedUpAt, verifiedAt, getsTrials }: NonNullable<Props["b
 }
 
 function Verification(
-  { empty, trial, verifiedAt, trialFailedAt }: NonNullable<RestorePointView["backup"]>,
+  { empty, trial, verifiedAt, trialFailedAt }: Partial<RestorePointView>,
 ): JSX.Element {
   if (empty) return <span>empty</span>;
   if (trialFailedAt !== undefined) {

@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { pointName } from "../../../api/point_names.ts";
 import type { TransferRecord } from "../../provider.ts";
 import { databaseName } from "../../sql/names.ts";
 import type { DatabaseRecord } from "../record.ts";
@@ -18,6 +19,8 @@ type Family = { readonly row: CatalogRow; readonly record: DatabaseRecord | unde
 
 /** A replaced database that exists. */
 export interface Replaced extends SiblingRow {
+  /** Its name as a restore point. */
+  readonly point: string;
   readonly ageSeconds: number;
   /** Whether the record proves that the operator created this very database. */
   readonly created: boolean;
@@ -54,25 +57,28 @@ export function replacedOf({ row, record }: Family): Replaced[] {
     const created = noted !== undefined && !isRecreated(sibling, noted);
     const ageSeconds = Math.max(0, Math.floor((row.now.getTime() - timeOf(sibling.name)) / 1_000));
     const { windowSeconds, servedMs } = created ? noted : {};
-    return { ...sibling, ageSeconds, created, windowSeconds, servedMs };
+    const point = pointName("Replaced", timeOf(sibling.name));
+    return { ...sibling, point, ageSeconds, created, windowSeconds, servedMs };
   });
 }
 
 /** The data that a complete move has left behind. */
 export interface LeftData extends Pick<SiblingRow, "name" | "limit"> {
-  /** Its name as a restore point, which is also the one that it gets as a sibling. */
+  /** The name that it gets as a sibling. */
+  readonly siblingName: string;
+  /** Its name as a restore point. */
   readonly point: string;
   readonly time: string;
 }
 
 /** Returns the data that a complete move has left behind, if that very database still exists. */
 export function leftDataOf({ row, record }: Family): LeftData | undefined {
-  const { stage, switchedAt: time } = record?.transfers?.move ?? {};
+  const { stage, switchedAt: time, hasReturned } = record?.transfers?.move ?? {};
   if (stage !== "retired" || time === undefined) return undefined;
-  const point = siblingPrefix(row.key, "moved") + Date.parse(time);
-  const { name, instance, limit } = siblingsOf(row, "moved").find((each) => each.name === point) ?? row;
+  const siblingName = siblingPrefix(row.key, "moved") + Date.parse(time);
+  const { name, instance, limit } = siblingsOf(row, "moved").find((each) => each.name === siblingName) ?? row;
   if (limit === null || limit === HALF_DROPPED || isRecreated({ instance }, record)) return undefined;
-  return { name, limit, point, time };
+  return { name, limit, siblingName, point: pointName(hasReturned ? "Returned" : "Moved", time), time };
 }
 
 /** Returns the ledger with the time at which someone was found to have created the database again, if anyone has. */

@@ -106,9 +106,9 @@ export async function purgeLeftBehind(step: Step, owner: string): Promise<void> 
  */
 export async function giveUpName(session: Session, found: CatalogEntry): Promise<string | undefined> {
   const left = leftDataOf(found);
-  if (left === undefined || left.name === left.point) return left?.point;
+  if (left === undefined || left.name === left.siblingName) return left?.siblingName;
   await requireNoObstacle(session, left.name, foreignSessions(left.name));
   await regainRoles(session, found);
-  await session.mutate(`${endSessionsIn(left.name)}; ${rename(found, [[left.name, left.point]])}`);
-  return left.point;
+  await session.mutate(`${endSessionsIn(left.name)}; ${rename(found, [[left.name, left.siblingName]])}`);
+  return left.siblingName;
 }

@@ -81,7 +81,7 @@ export function databaseSource(
 /** Returns the entry as if the left-behind data with this name were its database. Throws `rejected` if that is gone. */
 function leftBehind(found: CatalogEntry, point: string): CatalogEntry {
   const left = leftDataOf(found);
-  const data = left?.point === point ? left : replacedOf(found).find(({ name }) => name === point);
+  const data = left?.point === point ? left : replacedOf(found).find((each) => each.point === point);
   if (data === undefined || !isLeftBehind(found.database)) {
     throw cannotRestore(`The restore point ${point} no longer exists. Choose another.`);
   }

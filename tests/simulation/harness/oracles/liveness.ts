@@ -5,6 +5,7 @@
  */
 import { isPending, ownerUid } from "../../../../src/actor/connection_secret/secret.ts";
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
+import { backupIdOf } from "../../../../src/api/point_names.ts";
 import { isOlderVersion } from "../../../../src/api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../../../src/api/schema.ts";
 import { FILES } from "../../../../src/backups/layout.ts";
@@ -94,7 +95,7 @@ function cannotCopy(world: PlannedWorld, object: ExternalDatabase): boolean {
   if (key === undefined || (id !== undefined && !world.transfers?.isIncomplete(id))) return false;
   const synced = condition(object, "Synced");
   if (status?.transfer?.phase === "Failed") return synced === "False/CopyFailed";
-  const backup = spec.restoreFrom?.backup;
+  const backup = backupIdOf(spec.restoreFrom?.point);
   if (backup !== undefined) {
     const hasExpired = !world.transfers!.bucket.having(FILES.manifest).some((each) => each.endsWith(backup));
     return hasExpired && synced === "False/NotAllowed";

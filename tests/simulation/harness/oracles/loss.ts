@@ -10,11 +10,13 @@
  * @module
  */
 import { ANNOTATION, TAG } from "../../../../src/api/constants.ts";
+import { backupIdOf } from "../../../../src/api/point_names.ts";
 import { isSameDatabase } from "../../../../src/api/provider_id.ts";
 import { requestIdOf } from "../../../../src/api/transfer.ts";
 import { parseTransferRequest, type TransferRequest } from "../../../../src/api/transfer_request.ts";
 import { FILES } from "../../../../src/backups/layout.ts";
 import type { TransferRef } from "../../../../src/providers/provider.ts";
+import { leftBehindIn } from "../../../support/points.ts";
 import type { Backend } from "../../../support/transfers/backend.ts";
 import { type Data, leftOf, pointIn, type Stored } from "../../../support/transfers/storage.ts";
 import type { Coverage } from "../coverage.ts";
@@ -100,14 +102,15 @@ export class LossOracle {
   #pointOf(request: TransferRequest & { kind: "Recovery" }): Data | undefined {
     const { world: { store }, storage, bucket } = this.backend;
     if ("copy" in request) return storage.find(store.byUid(request.copy.uid)?.status?.providerId ?? "")?.data;
-    if ("leftBehind" in request) {
-      const point = store.byUid(request.uid)?.status?.leftBehind?.find(({ name }) =>
-        name === request.leftBehind
+    const backup = backupIdOf(request.point);
+    if (backup === undefined) {
+      const point = leftBehindIn(store.byUid(request.uid)?.status)?.find(({ name }) =>
+        name === request.point
       );
       const old = storage.find(point?.providerId ?? "");
-      return old && pointIn(old, request.leftBehind);
+      return old && pointIn(old, request.point);
     }
-    const folder = bucket.having(FILES.dump).find((each) => each.endsWith(request.backup));
+    const folder = bucket.having(FILES.dump).find((each) => each.endsWith(backup));
     return (bucket.objects.get(`${folder}/${FILES.dump}`)?.value as { data?: Data } | undefined)?.data;
   }
 }

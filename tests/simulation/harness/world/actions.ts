@@ -1,10 +1,12 @@
 /** Performs the user actions and injects the faults of a plan. @module */
 import { ANNOTATION, FINALIZER, TAG } from "../../../../src/api/constants.ts";
+import { pointName } from "../../../../src/api/point_names.ts";
 import { isSameDatabase } from "../../../../src/api/provider_id.ts";
 import type { ExternalDatabase } from "../../../../src/api/schema.ts";
 import { KubeError } from "../../../../src/kube/port.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
 import { API_ERRORS, type Fault, type FaultRule } from "../../../../src/providers/simulated/faults.ts";
+import { backupsIn, leftBehindIn } from "../../../support/points.ts";
 import { skipping } from "../../../support/skips.ts";
 import {
   recoveryOf,
@@ -108,8 +110,8 @@ function act(world: PlannedWorld, action: Action): void {
         action.copy === undefined ? undoOf(transfers!, action.name) : restoreOf(transfers!, action.copy),
       );
     case "restoreMoved": {
-      const leftBehind = store.get(key).status?.leftBehind?.at(-1)?.name ?? "";
-      return requestTransfer(transfers!, action.name, { kind: "Restore", leftBehind });
+      const point = leftBehindIn(store.get(key).status)?.at(-1)?.name ?? pointName("Moved", 0);
+      return requestTransfer(transfers!, action.name, { kind: "Restore", point });
     }
     case "backUp":
       return requestTransfer(transfers!, action.name, { kind: "Backup" });
@@ -424,12 +426,14 @@ function restoreBackup(
   { name, nth, copy }: Extract<Action, { do: "restoreBackup" }>,
 ): void {
   const { spec, status } = store.get(keyOf(name));
-  const backup = nthOf(status?.backups ?? [], nth)?.id;
+  const backup = nthOf(backupsIn(status) ?? [], nth)?.id;
   if (backup === undefined) return;
-  if (copy === undefined) return requestTransfer(transfers!, name, { kind: "Restore", backup });
+  if (copy === undefined) {
+    return requestTransfer(transfers!, name, { kind: "Restore", point: `backup/${backup}` });
+  }
   store.create(keyOf(copy), {
     ...spec,
     recoveryWindow: "0s",
-    restoreFrom: { database: keyOf(name), backup },
+    restoreFrom: { database: keyOf(name), point: `backup/${backup}` },
   });
 }

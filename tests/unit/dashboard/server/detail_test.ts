@@ -196,10 +196,10 @@ Deno.test("advises neither a returned database nor data on a lost server", () =>
     const status = {
       conditions: [{ type: "Ready", status: "False", reason, message: "", lastTransitionTime: day(4) }],
       recoveryPoint: reason === "AwaitingRecovery" ? "moved" : undefined,
-      replaced: [{ name: "replaced", replacedAt: day(2) }],
-      leftBehind: [
-        { name: "moved", kind: "Moved", dataTime: day(1) },
-        { name: "returned", kind: "Returned", dataTime: day(3) },
+      restorePoints: [
+        { name: "moved", kind: "Moved", providerId: "1/db", dataTime: day(1) },
+        { name: "replaced", kind: "Replaced", dataTime: day(2) },
+        { name: "returned", kind: "Returned", providerId: "2/db", dataTime: day(3) },
       ],
     };
     const view = { provider: { fields: ["restoreFrom.database", "recoveryWindow"] } };

@@ -4,7 +4,7 @@ import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.
 import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";
 import { at, NOW, sampleRow } from "./samples.ts";
 
-const MOVED = "db_moved__x4k2m7qzv3b5n6c2d7fa_1767225600000";
+const MOVED = "moved/20260101T000000.000Z";
 
 /** Returns a history in which a database is created, drifts and is updated. */
 export function sampleHistory(now = NOW): HistoryEntry[] {
@@ -119,7 +119,7 @@ export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDe
           name: MOVED,
           kind: "Moved",
           dataTime: at(-3_600, now),
-          purgeAt: at(601_200, now),
+          expiresAt: at(601_200, now),
           command: restore(MOVED),
           isAdvised: true,
         },

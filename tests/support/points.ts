@@ -1,0 +1,32 @@
+/**
+ * Picks entries of `status.restorePoints`. Like the field itself, a list is `undefined` instead of empty.
+ *
+ * @module
+ */
+import { pointsByPlace } from "../../src/api/listed_points.ts";
+import { backupIdOf, pointName } from "../../src/api/point_names.ts";
+import type { ExternalDatabaseStatus } from "../../src/api/schema.ts";
+
+type Status = ExternalDatabaseStatus | undefined;
+
+const unlessEmpty = <T>(items: readonly T[]) => items.length === 0 ? undefined : [...items];
+
+/** Returns the backups, each with its ID. */
+export function backupsIn(status: Status) {
+  return unlessEmpty(pointsByPlace(status).backups.map((each) => ({ ...each, id: backupIdOf(each.name)! })));
+}
+
+/** Returns the replaced data on the database's own server. */
+export function replacedIn(status: Status) {
+  return unlessEmpty(pointsByPlace(status).replaced);
+}
+
+/** Returns the data on earlier servers. */
+export function leftBehindIn(status: Status) {
+  return unlessEmpty(pointsByPlace(status).leftBehind);
+}
+
+/** Returns the name of the point that a replaced PostgreSQL database is. */
+export function pointOfDatabase(database: string): string {
+  return pointName("Replaced", Number(database.split("_").at(-1)));
+}
