@@ -203,21 +203,13 @@ spec:
                         - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^(?:(?:\\d\\d[2468][048]|\\d\\d[13579][26]|\\d\\d0[48]|[02468][048]00|[13579][26]00)-02-29|\\d{4}-(?:(?:0[13578]|1[02])-(?:0[1-9]|[12]\\d|3[01])|(?:0[469]|11)-(?:0[1-9]|[12]\\d|30)|(?:02)-(?:0[1-9]|1\\d|2[0-8])))T(?:(?:[01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(?:\\.\\d+)?(?:Z|([+-](?:[01]\\d|2[0-3]):[0-5]\\d)))$"))
                           message: must be a date and time with a time zone, such as 2026-03-01T09:30:00Z
                           optionalOldSelf: true
-                    backup:
-                      description: Copies this backup of the database instead of its live data, on PostgreSQL only. The source must have this resource's namespace, and its backups must be in the bucket of this resource's class.
+                    point:
+                      description: Copies this entry of the source's status.restorePoints instead of its live data, on PostgreSQL only. The source must have this resource's namespace. A backup must be in the bucket of this resource's class. Replaced data on the source's current server cannot be copied.
                       type: string
-                      maxLength: 32
+                      maxLength: 30
                       x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$"))
-                          message: must be an ID in the source's status.backups, such as 20260301T093000Z-1a2b3c
-                          optionalOldSelf: true
-                    leftBehind:
-                      description: Copies this entry of the source's status.leftBehind instead of its live data, on PostgreSQL only. The source must have this resource's namespace.
-                      type: string
-                      maxLength: 63
-                      x-kubernetes-validations:
-                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^db_[a-z0-9_]+$"))
-                          message: must be a name in the source's status.leftBehind
+                        - rule: oldSelf != oldSelf || (oldSelf.hasValue() && [self] == [oldSelf.value()]) || (self.matches("^(backup[/][0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}|(replaced|moved|returned)[/][0-9]{8}T[0-9]{6}[.][0-9]{3}Z)$"))
+                          message: must be a name in the source's status.restorePoints, such as backup/20260301T093000Z-1a2b3c
                           optionalOldSelf: true
                     snapshot:
                       description: Name of an RDS snapshot, not its ARN. If this namespace did not create the snapshot's source database, an administrator must grant access in the class's spec.adoption.
@@ -639,7 +631,7 @@ spec:
                           maxLength: 253
                           description: Class of that resource.
                         replaced:
-                          description: Name of the replaced or left-behind data that is read instead of the database in service.
+                          description: Name of the restore point on a server that is read instead of the database in service.
                           type: string
                           maxLength: 63
                         backup:
@@ -767,7 +759,7 @@ spec:
                             maxLength: 253
                             description: ID of its database.
                           replaced:
-                            description: Name of the replaced or left-behind data that is read instead of the database in service.
+                            description: Name of the restore point on a server that is read instead of the database in service.
                             type: string
                             maxLength: 63
                           backup:
@@ -812,104 +804,49 @@ spec:
                       - request
                       - time
                   x-kubernetes-list-type: atomic
-                replaced:
-                  description: The data that restores have replaced, oldest first. Applications cannot connect to it.
-                  maxItems: 32
+                restorePoints:
+                  description: "The data that can be restored, oldest first: the latest backups, and what restores, moves and recoveries have taken out of service. Copies are separate resources."
+                  maxItems: 128
                   type: array
                   items:
                     type: object
                     properties:
                       name:
                         type: string
-                        maxLength: 63
-                        description: Name of the database on its server.
-                      replacedAt:
-                        type: string
-                        format: date-time
-                        description: When a restore replaced it.
-                        maxLength: 64
-                      purgeAt:
-                        description: When it is dropped, if the resource's database is in service then. Unset if it is kept.
-                        type: string
-                        format: date-time
-                        maxLength: 64
-                    required:
-                      - name
-                      - replacedAt
-                  x-kubernetes-list-type: atomic
-                leftBehind:
-                  description: The data that moves have left on earlier servers, oldest first. Applications cannot connect to it.
-                  maxItems: 32
-                  type: array
-                  items:
-                    type: object
-                    properties:
-                      name:
-                        type: string
-                        maxLength: 63
-                        description: Name of the restore point.
+                        maxLength: 30
+                        description: "Name of the restore point: backup/ID, replaced/TIME, moved/TIME or returned/TIME."
                       kind:
                         type: string
                         enum:
-                          - Moved
+                          - Backup
                           - Replaced
+                          - Moved
                           - Returned
-                        description: Moved for the database as the move left it. Replaced for data that an earlier restore replaced. Returned for a lost database whose server came back after a recovery.
-                      providerId:
-                        type: string
-                        maxLength: 253
-                        description: ID that the database had on that server.
+                        description: Backup for a dump in the class's bucket. Replaced for data that a restore replaced. Moved for the database as a move left it. Returned for a lost database whose server came back after a recovery.
                       dataTime:
                         type: string
                         format: date-time
                         description: The moment that the data is from.
                         maxLength: 64
-                      purgeAt:
-                        description: When it is dropped, if the resource's database is in service then. Unset if it is kept.
+                      expiresAt:
+                        description: When it expires. Data on a server is dropped only while the resource's database is in service. Unset while it is kept however old it is.
                         type: string
                         format: date-time
                         maxLength: 64
-                    required:
-                      - name
-                      - kind
-                      - providerId
-                      - dataTime
-                  x-kubernetes-list-type: atomic
-                backups:
-                  description: The latest backups in the class's bucket, oldest first.
-                  maxItems: 64
-                  type: array
-                  items:
-                    type: object
-                    properties:
-                      id:
-                        type: string
-                        maxLength: 32
-                        description: ID of the backup. As a restore point, its name is backup/ID.
                       providerId:
+                        description: ID of the database that was backed up, or of the one on an earlier server. Unset for replaced data on the current server.
                         type: string
                         maxLength: 253
-                        description: ID of the database that was backed up. It can be that of an earlier resource with this name.
-                      dataTime:
-                        type: string
-                        format: date-time
-                        description: The moment that the data is from.
-                        maxLength: 64
                       bytes:
+                        description: Size of a backup's compressed dump.
                         type: integer
                         minimum: 0
-                        description: Size of the compressed dump.
                       requested:
-                        description: True if a user asked for it.
+                        description: True for a backup that a user asked for.
                         type: boolean
                       empty:
-                        description: True if the database was empty. Such a backup gets no trial.
+                        description: True for a backup of an empty database. It gets no trial.
                         type: boolean
-                      purgeAt:
-                        description: When it expires. Unset while it is kept however old it is.
-                        type: string
-                        format: date-time
-                        maxLength: 64
                       trial:
                         type: string
                         enum:
@@ -917,20 +854,19 @@ spec:
                           - Full
                         description: Kind of the trial. Schema loads the schema, and only reads the rows. Full loads both.
                       verifiedAt:
-                        description: When a trial last loaded it.
+                        description: When a trial last loaded the backup.
                         type: string
                         format: date-time
                         maxLength: 64
                       trialFailedAt:
-                        description: When its last trial found that it cannot be loaded.
+                        description: When the backup's last trial found that it cannot be loaded.
                         type: string
                         format: date-time
                         maxLength: 64
                     required:
-                      - id
-                      - providerId
+                      - name
+                      - kind
                       - dataTime
-                      - bytes
                   x-kubernetes-list-type: atomic
                 copiedFrom:
                   description: The origin of the copy in spec.restoreFrom.database.
@@ -1569,18 +1505,9 @@ spec:
                 oldSelf.hasValue() ||
                 !has(self.spec) ||
                 !has(self.spec.restoreFrom) ||
-                !has(self.spec.restoreFrom.backup) ||
+                !has(self.spec.restoreFrom.point) ||
                 has(self.spec.restoreFrom.database)
-              message: spec.restoreFrom.backup requires spec.restoreFrom.database
-              fieldPath: .spec.restoreFrom
-              optionalOldSelf: true
-            - rule: |-
-                oldSelf.hasValue() ||
-                !has(self.spec) ||
-                !has(self.spec.restoreFrom) ||
-                !has(self.spec.restoreFrom.leftBehind) ||
-                (has(self.spec.restoreFrom.database) && !has(self.spec.restoreFrom.backup))
-              message: spec.restoreFrom.leftBehind requires spec.restoreFrom.database, and excludes spec.restoreFrom.backup
+              message: spec.restoreFrom.point requires spec.restoreFrom.database
               fieldPath: .spec.restoreFrom
               optionalOldSelf: true
             - rule: |-

@@ -130,7 +130,7 @@ async function rebuild(): Promise<string[][]> {
     await reach("The first recovery starts", () => statuses().some((each) => isOpen(each?.transfer)));
   }
   await reach("Everything is read", async () =>
-    statuses().every((each) => each?.backups) &&
+    statuses().every((each) => backupsIn(each)) &&
     (await request(rig.kube, "GET", `${CLASSES}/postgres`)).body.status.backups.complete);
   return rows;
 }

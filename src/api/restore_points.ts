@@ -36,7 +36,9 @@ export function restorePointsOf(
     ...point,
     ...(point.kind === "Backup" &&
       { isOfEarlierDatabase: firstId !== undefined && !isSameDatabase(point.providerId, firstId) }),
-    intent: { kind: placeOf(point) === "replaced" ? "Undo" : "Restore", point: point.name },
+    intent: placeOf(point) === "replaced"
+      ? { kind: "Undo", point: point.name }
+      : { kind: "Restore", point: point.name },
   }));
   const points = [...resources.filter((each) => isCopyOf(each, object)).map(asRestorePoint), ...listed];
   // The status has whole seconds, and lists the oldest first.

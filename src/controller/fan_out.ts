@@ -7,6 +7,7 @@ import type { ProviderAccount } from "../account/account.ts";
 import { type CircuitBreaker, isExpected } from "../account/circuit_breaker.ts";
 import type { ActorRunner } from "../actor/runner.ts";
 import { type ListResult, parseErrorFor } from "../account/poller.ts";
+import { pointsByPlace } from "../api/listed_points.ts";
 import { type Database, isLeftBehind } from "../providers/provider.ts";
 import { clonesOf, isSuccessor } from "../resource/model/ownership.ts";
 import { isObserveOnly } from "../resource/model/spec.ts";
@@ -83,9 +84,10 @@ function cacheListed(
   const same = database === known ||
     (usageToReport(database, used) === used && equal(known, { ...database, usedBytes: known?.usedBytes }));
   // What a move has left behind is listed in the status, and changes without the database doing so.
+  const { leftBehind } = pointsByPlace(runner.object.status);
   const unchanged = runner.hibernating && same && equal(cache.clones, clones) &&
-    (database.transfers === undefined && runner.object.status?.leftBehind === undefined ||
-      equal(runner.object.status?.leftBehind, leftBehindStatus(runner.stores.context())));
+    (database.transfers === undefined && leftBehind.length === 0 ||
+      equal(leftBehind, leftBehindStatus(runner.stores.context())));
   runner.stores.putObservation({ kind: "present", database, sentAt });
   cache.putClones(clones);
   cache.pollSucceeded();

@@ -871,12 +871,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a recovery falls back to an empty backup": {
     file: "src/api/restore_points.ts",
-    edit: ["!backup?.empty", "true"],
+    edit: ["=> !empty", "=> true"],
     test: [LOST_SERVER, "none has data"],
   },
   "recover takes an empty backup although an older one has data": {
     file: "src/resource/queries/recovery_point.ts",
-    edit: ["backup.empty && all.some(isBackupWithData)", "false"],
+    edit: ["point.empty && all.some(isBackupWithData)", "false"],
     test: [RECOVER, "backup is empty"],
   },
   "recover passes over an unreadable backup": {

@@ -6,6 +6,8 @@
 import { pointsByPlace } from "../../src/api/listed_points.ts";
 import { backupIdOf, pointName } from "../../src/api/point_names.ts";
 import type { ExternalDatabaseStatus } from "../../src/api/schema.ts";
+import { siblingPrefix } from "../../src/providers/postgres/catalog/siblings.ts";
+import { keyOf } from "../../src/providers/postgres/catalog/rows.ts";
 
 type Status = ExternalDatabaseStatus | undefined;
 
@@ -29,4 +31,12 @@ export function leftBehindIn(status: Status) {
 /** Returns the name of the point that a replaced PostgreSQL database is. */
 export function pointOfDatabase(database: string): string {
   return pointName("Replaced", Number(database.split("_").at(-1)));
+}
+
+/** Returns the names that the replaced data has on a resource's PostgreSQL server, oldest first. */
+export function replacedDatabasesIn(status: Status): string[] {
+  return pointsByPlace(status).replaced.map(({ name }) => {
+    const time = name.replace(/replaced\/(....)(..)(..T..)(..)/, "$1-$2-$3:$4:");
+    return siblingPrefix(keyOf(status!.providerId!), "replaced") + Date.parse(time);
+  });
 }

@@ -92,7 +92,7 @@ const LOOKUPS: Readonly<Record<string, Lookup>> = {
     const database = resources.find(({ metadata }) => metadata.name === name);
     const all = database === undefined ? [] : restorePointsOf(database, resources);
     const points = verb === "copy" ? all.filter(({ kind }) => kind !== "Copy" && kind !== "Replaced") : all;
-    const latest = points.some(({ backup }) => backup) ? [`${BACKUP_PREFIX}latest`] : [];
+    const latest = points.some(({ kind }) => kind === "Backup") ? [`${BACKUP_PREFIX}latest`] : [];
     return [...latest, ...points.map((point) => point.name)];
   },
 };

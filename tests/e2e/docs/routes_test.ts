@@ -8,6 +8,7 @@ import { dirname } from "node:path";
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { checkOut, shellEnv } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
+import { replacedDatabasesIn } from "../../support/points.ts";
 import { sql } from "../postgres/support.ts";
 import { startDeployed } from "../support/deployed.ts";
 import { helmBinary } from "../support/helm.ts";
@@ -203,10 +204,11 @@ Deno.test("the administrator's and the developer's guides work one after another
   });
   await step("add a user and rotate passwords", () => manageUsers(developer));
   await step("erase the database, its replaced data and its copy", async () => {
+    const { status } = JSON.parse(await developer.run("kubectl get edb orders -o json"));
     const names = [
       await developer.secret("orders-connection", "database"),
       await developer.secret("orders-before-connection", "database"),
-      (await newest(developer, "Replaced")).POINT,
+      replacedDatabasesIn(status).at(-1),
     ];
     const select = `SELECT 1 FROM pg_database WHERE datname = ANY('{${names}}')`;
     assertEquals((await sql(server, select)).length, 3);

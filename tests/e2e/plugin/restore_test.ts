@@ -6,7 +6,7 @@ import { ANNOTATION } from "../../../src/api/constants.ts";
 import { shellEnv } from "../../docs/run.ts";
 import { LONG } from "../../support/long.ts";
 import { startOperator } from "../../support/operator_process.ts";
-import { replacedIn } from "../../support/points.ts";
+import { replacedDatabasesIn, replacedIn } from "../../support/points.ts";
 import { leftovers, newServer, OPERATOR, sql } from "../postgres/support.ts";
 import { borrowKube } from "../support/borrowed_kube.ts";
 import { applyAll, succeeds } from "../support/helm.ts";
@@ -166,15 +166,17 @@ async function restoreAndUndo(app: App, { create, isPurged }: Kind): Promise<voi
   assertEquals(await app.identity(), before);
   assertEquals(await app.query(owner, "SELECT to_regclass('later') AS later"), [{ later: null }]);
   await app.query(owner, "UPDATE state SET word = 'restored'");
-  const [replaced] = replacedIn((await app.ns.ready("db")).status)!;
+  const restored = await app.ns.ready("db");
+  const [replaced] = replacedIn(restored.status)!;
+  const [closed] = replacedDatabasesIn(restored.status);
   assertEquals(replaced!.expiresAt !== undefined, isPurged);
   assertStringIncludes(await succeeds(app.shell("kubectl edb status db")), replaced!.name);
-  for (const secret of secrets) await assertRejects(() => app.word({ ...secret, database: replaced!.name }));
+  for (const secret of secrets) await assertRejects(() => app.word({ ...secret, database: closed! }));
 
   assertEquals(await app.wordsDuring(UNDO, secrets), secrets.map(() => ["restored", "later"]));
   assertEquals(await app.identity(), before);
-  const [undone] = replacedIn((await app.ns.ready("db")).status)!;
-  assertEquals(await sql(app.server, "TABLE state", { database: undone!.name }), [{ word: "restored" }]);
+  const [undone] = replacedDatabasesIn((await app.ns.ready("db")).status);
+  assertEquals(await sql(app.server, "TABLE state", { database: undone! }), [{ word: "restored" }]);
 }
 
 /** Drops the database, and returns the command that the condition then names first. */

@@ -1,7 +1,7 @@
 /** A backup returns to a server that still has the database's roles. Each step starts where the last one ended. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { parseDuration } from "../../../src/api/duration.ts";
-import { backupsIn, leftBehindIn, replacedIn } from "../../support/points.ts";
+import { backupsIn, leftBehindIn, replacedDatabasesIn, replacedIn } from "../../support/points.ts";
 import { leftovers, newServer, selectGroupOf, sql } from "../postgres/support.ts";
 import { GATE } from "../support/local_jobs.ts";
 import { until } from "../support/namespace.ts";
@@ -94,13 +94,13 @@ Deno.test("a backup", async (t) => {
   });
 
   await step("does so for a new resource too, once its roles own no other data", async () => {
-    const replaced = replacedIn(await status());
+    const [replaced] = replacedDatabasesIn(await status());
     await site.loseCluster(() => sql(home, "DROP DATABASE shop WITH (FORCE)"));
     await site.list([home], { recovery: { previousClusters: [FIRST_CLUSTER] } });
     await ns.apply("shop", SHOP);
     await ns.waitFor("shop", ({ status }) => status?.recoveryPoint !== undefined);
     await site.refused("restore shop --from=backup/latest --yes");
-    await sql(home, `DROP DATABASE ${replaced![0]!.name}`);
+    await sql(home, `DROP DATABASE ${replaced}`);
     await site.followAdvice("shop");
     await assertRows([1]);
   });

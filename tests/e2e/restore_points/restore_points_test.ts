@@ -245,7 +245,7 @@ const DISASTERS: Record<string, (rig: Rig, spec: object) => Promise<void>> = {
     await classWarns(rig, "OldDatabaseOpen", old);
     const { status } = await app.ns.waitFor(
       "db",
-      ({ status }) => !!leftBehindIn(status) && !status.observed?.related,
+      ({ status }) => !!leftBehindIn(status) && !status?.observed?.related,
     );
     await assertRestored(app);
     await succeeds(app.shell(`kubectl edb restore db --from=${leftBehindIn(status)![0]!.name} --yes`));

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
 import { secretTexts } from "../../../src/kube/secrets_port.ts";
-import { replacedIn } from "../../support/points.ts";
+import { replacedDatabasesIn } from "../../support/points.ts";
 import type { Manifest } from "../support/helm.ts";
 import { isReady, type Namespace, request } from "../support/namespace.ts";
 import { retry } from "./retry.ts";
@@ -186,7 +186,7 @@ export class Tenant {
 
   /** Returns the names of the databases that restores have replaced, oldest first. */
   async replacedNames(): Promise<string[]> {
-    return replacedIn((await this.ns.get(NAME))!.status)?.map(({ name }) => name) ?? [];
+    return replacedDatabasesIn((await this.ns.get(NAME))!.status);
   }
 
   /** Waits until the operator has applied every change, and returns the Secrets. */

@@ -25,7 +25,6 @@ Deno.test("the status has only the top-level fields that are meant for users", (
   const fields = [
     "account",
     "adopted",
-    "backups",
     "binding",
     "className",
     "conditions",
@@ -36,7 +35,6 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "incarnation",
     "internal",
     "lastHandledReconcile",
-    "leftBehind",
     "lostProviderId",
     "observed",
     "observedGeneration",

@@ -140,11 +140,11 @@ export function requireFillable(found: CatalogEntry, source: Description): void 
   }
 }
 
-/** Returns the replaced database with this name. Throws `rejected` if it is gone. */
-export function requireReplaced(found: CatalogEntry, name: string): Replaced {
-  const replaced = replacedOf(found).find((each) => each.name === name && each.limit !== HALF_DROPPED);
+/** Returns the replaced database that is this restore point. Throws `rejected` if it is gone. */
+export function requireReplaced(found: CatalogEntry, point: string): Replaced {
+  const replaced = replacedOf(found).find((each) => each.point === point && each.limit !== HALF_DROPPED);
   if (replaced !== undefined) return replaced;
-  throw cannotRestore(`The replaced database ${name} no longer exists. Restore from a copy instead.`);
+  throw cannotRestore(`The restore point ${point} no longer exists. Restore from a copy instead.`);
 }
 
 /** Selects what only an administrator can have arranged in the session's database, and no copy has. */
