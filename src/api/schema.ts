@@ -19,9 +19,6 @@ import { tagsSchema } from "./tags.ts";
 import {
   copiedFromSchema,
   historyEntrySchema,
-  leftBehindSchema,
-  MAX_KEPT_DATA,
-  replacedSchema,
   scheduledTransferSchema,
   sourceSchema,
   TRANSFER_LIMITS,

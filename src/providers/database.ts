@@ -28,6 +28,8 @@ export interface DatabaseLock {
 export interface ReplacedDatabase {
   /** Its name on the server. */
   readonly name: string;
+  /** Its name as a restore point. */
+  readonly point: string;
   /** When it was replaced, by the server's clock, in RFC 3339 format. */
   readonly replacedAt: string;
   /** Seconds since `replacedAt`, by the server's clock at the time of the read. */

@@ -8,6 +8,7 @@ import { backupIdOf, pointName } from "../../src/api/point_names.ts";
 import type { ExternalDatabaseStatus } from "../../src/api/schema.ts";
 import { siblingPrefix } from "../../src/providers/postgres/catalog/siblings.ts";
 import { keyOf } from "../../src/providers/postgres/catalog/rows.ts";
+import { parseId } from "../../src/providers/sql/names.ts";
 
 type Status = ExternalDatabaseStatus | undefined;
 
@@ -37,6 +38,6 @@ export function pointOfDatabase(database: string): string {
 export function replacedDatabasesIn(status: Status): string[] {
   return pointsByPlace(status).replaced.map(({ name }) => {
     const time = name.replace(/replaced\/(....)(..)(..T..)(..)/, "$1-$2-$3:$4:");
-    return siblingPrefix(keyOf(status!.providerId!), "replaced") + Date.parse(time);
+    return siblingPrefix(keyOf(parseId(status!.providerId!)!), "replaced") + Date.parse(time);
   });
 }

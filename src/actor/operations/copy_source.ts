@@ -6,7 +6,7 @@
 import type { ProviderClient } from "../../account/client.ts";
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
-import { backupIdOf, pointName } from "../../api/point_names.ts";
+import { backupIdOf } from "../../api/point_names.ts";
 import { type ExternalDatabase, keyText, type ObjectKey } from "../../api/schema.ts";
 import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
@@ -81,7 +81,7 @@ export function findLeftBehind(
 ): { database: Database; source: Pick<TransferSource, "uid" | "providerId" | "replaced"> } {
   const database = databases.find(({ transfers }) =>
     transfers?.left?.name === name ||
-    transfers?.replaced.some(({ replacedAt }) => pointName("Replaced", replacedAt) === name)
+    transfers?.replaced.some(({ point }) => point === name)
   );
   if (database === undefined) {
     throw notAllowed(

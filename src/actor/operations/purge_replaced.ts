@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { pointName } from "../../api/point_names.ts";
 import { dueReplaced } from "../../resource/model/replaced.ts";
 import { mayPurgeReplaced } from "../../statechart/guards/transfer.ts";
 import type { OperationRun } from "../env.ts";
@@ -22,7 +21,7 @@ export function purgeReplaced(run: OperationRun): Promise<void> {
     precondition("stillWanted", due);
     const request = { owner: object.metadata.uid, name: due.name };
     await mutation.transfer(id, (transfers, o) => transfers.purgeReplaced(id, request, o));
-    const note = `Dropped ${pointName("Replaced", due.replacedAt)}, because its window has ended.`;
+    const note = `Dropped ${due.point}, because its window has ended.`;
     emit(env, object, { type: "Normal", reason: "ReplacedDataPurged", action: "Purge", note });
     await readRecorded(run);
   });

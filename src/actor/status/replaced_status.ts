@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { pointName } from "../../api/point_names.ts";
 import type { ListedPoint } from "../../api/point_schema.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { TransferRecord } from "../../providers/provider.ts";
@@ -20,7 +19,7 @@ export function replacedStatus(
     const replacedAt = Date.parse(each.replacedAt);
     const age = purgeAgeOf(object, record, each);
     return {
-      name: pointName("Replaced", replacedAt),
+      name: each.point,
       kind: "Replaced",
       dataTime: rfc3339(replacedAt),
       ...(age !== undefined && { expiresAt: rfc3339(replacedAt + age * 1_000) }),

@@ -4,7 +4,6 @@
  * @module
  */
 import { pointsByPlace, withPoints } from "../../api/listed_points.ts";
-import { pointName } from "../../api/point_names.ts";
 import { type ListedPoint, MAX_KEPT_DATA } from "../../api/point_schema.ts";
 import { firstIdOf } from "../../api/provider_id.ts";
 import { restoreCommand, restorePointsOf, suggestedPoint } from "../../api/restore_points.ts";
@@ -53,16 +52,16 @@ export function leftBehindStatus(ctx: Context): ListedPoint[] {
 function pointsIn(ctx: Context, old: Database): ListedPoint[] {
   const { replaced = [], left } = old.transfers ?? {};
   const purgeAt = isKept(ctx, old) ? undefined : old.lock?.purgeAt;
-  const point = (kind: Exclude<ListedPoint["kind"], "Backup">, time: string) => ({
-    name: pointName(kind, time),
+  const point = (name: string, kind: ListedPoint["kind"], time: string) => ({
+    name,
     kind,
     providerId: old.id,
     dataTime: rfc3339(Date.parse(time)),
     ...(purgeAt !== undefined && { expiresAt: rfc3339(Date.parse(purgeAt)) }),
   });
   return [
-    ...replaced.map(({ replacedAt }) => point("Replaced", replacedAt)),
-    ...(left === undefined ? [] : [point(left.hasReturned ? "Returned" : "Moved", left.time)]),
+    ...replaced.map((each) => point(each.point, "Replaced", each.replacedAt)),
+    ...(left === undefined ? [] : [point(left.name, left.hasReturned ? "Returned" : "Moved", left.time)]),
   ];
 }
 

@@ -102,14 +102,14 @@ export async function startWorld(stack: AsyncDisposableStack) {
         "db",
         ({ status }) =>
           status?.internal?.scheduledTransfer === undefined &&
-          status?.backups?.some(({ id }) => !before.includes(id)) === true,
+          backupsIn(status)?.some(({ id }) => !before.includes(id)) === true,
       );
       return backupsIn(status)!.at(-1)!.id;
     },
     verified: (id: string) =>
       ns.waitFor("db", ({ status }) =>
         status?.internal?.scheduledTransfer === undefined &&
-        status?.backups?.find((each) => each.id === id)?.verifiedAt !== undefined),
+        backupsIn(status)?.find((each) => each.id === id)?.verifiedAt !== undefined),
     /** Makes a request without the plugin and its own checks. Returns the function that expects the final answer. */
     async ask(intent: object) {
       const { metadata: { uid }, status } = (await ns.get("db"))!;

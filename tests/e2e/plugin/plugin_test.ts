@@ -172,7 +172,7 @@ Deno.test("kubectl edb", async (t) => {
   await t.step("mistakes exit with 1", async () => {
     fails(await edb("status nothing"), /NotFound.*undo/);
     fails(await edb("status orders --contxt=viewer"), /--contxt/);
-    fails(await edb("copy orders --from=backup/latest"), /no backup/);
+    fails(await edb("copy orders --from=backup/latest"), /no restore point/);
     fails(await edb("copy shop"), /PostgreSQL/);
     fails(await edb("connect orders --db-user=nobody"), /nobody/);
     fails(await edb("connect orders --user reports"), /edb connect orders --db-user=reports$/m);

@@ -62,7 +62,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
   /** Waits until the newest backup is verified, and returns its ID. */
   const verified = async (name = "orders") => {
     const newest = () =>
-      status(name).backups?.findLast(({ providerId }) => providerId === status(name).providerId);
+      backupsIn(status(name))?.findLast(({ providerId }) => providerId === status(name).providerId);
     await world.waitFor(
       () => !!newest()?.verifiedAt && !status(name).internal?.scheduledTransfer,
       2 * SWEEP,

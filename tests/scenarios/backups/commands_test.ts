@@ -32,7 +32,11 @@ backupTest("the latest backup of a missing database becomes a copy that gets no 
 backupTest("only a well-formed ID reaches the operator, listed or not", {}, async (rig) => {
   await rig.backedUp();
   for (const from of ["", "orders", "backup/monday"]) {
-    await assertRejects(() => runPlugin(rig.world, copy, `orders opened --from=${from}`), Error, "no backup");
+    await assertRejects(
+      () => runPlugin(rig.world, copy, `orders opened --from=${from}`),
+      Error,
+      "no restore point",
+    );
   }
   await assertRejects(() =>
     runPlugin(rig.world, restore, "orders --yes --from=backup/20200101T000000Z-123abc")

@@ -158,6 +158,7 @@ export class Storage {
   replacedOf({ replaced }: Stored): ReplacedDatabase[] {
     return replaced.map(({ name, at, windowSeconds }) => ({
       name,
+      point: name,
       replacedAt: new Date(at).toISOString(),
       ageSeconds: (this.world.clock.now() - at) / 1_000,
       windowSeconds,

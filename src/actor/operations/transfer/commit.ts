@@ -4,6 +4,7 @@
  * @module
  */
 import { TAG } from "../../../api/constants.ts";
+import { withPoints } from "../../../api/listed_points.ts";
 import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
 import { mergeStatus } from "../../../api/status.ts";
 import { commitsInBucket, type OpenTransfer } from "../../../api/transfer.ts";
@@ -86,7 +87,7 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
     ...(database && await recordRestored(run, source, database)),
     ...(kind === "Recovery" && database && recoveredStatus(stores.context(), database)),
     providerId: target,
-    replaced: replacedStatus(object, database?.transfers),
+    restorePoints: withPoints(object.status, { replaced: replacedStatus(object, database?.transfers) }),
   };
   const origin = { copiedFrom: dataTime ? { time: dataTime } : undefined, internal: { copySource: source } };
   await advance(run, transfer, cleaningUp, kind === "Copy" ? mergeStatus(status, origin) : status);

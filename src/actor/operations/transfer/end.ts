@@ -134,8 +134,7 @@ export async function cleanUpTransfer(run: OperationRun): Promise<void> {
   const earlier = object.status?.transferHistory?.filter(({ request }) => request !== ended.request) ?? [];
   await writeTransfer(run, ended, {
     transferHistory: [historyEntry(ended), ...earlier].slice(0, TRANSFER_LIMITS.history),
-    leftBehind: leftBehindStatus(run.stores.context()),
-    backups: backupsStatus(run.stores.context()),
+    restorePoints: restorePointsStatus(run.stores.context()),
     ...(ended.kind === "Backup" && next === "Complete" && { internal: { backupFailure: undefined } }),
   });
   emitResult(run, ended);

@@ -107,8 +107,9 @@ export function transferRecordOf(family: Family): TransferRecord {
       }),
     ...(arrivals && { arrivals }),
     ...(recreatedAt && { recreatedAt }),
-    replaced: replacedOf(family).map(({ name, ageSeconds, windowSeconds }) => ({
+    replaced: replacedOf(family).map(({ name, point, ageSeconds, windowSeconds }) => ({
       name,
+      point,
       replacedAt: new Date(timeOf(name)).toISOString(),
       ageSeconds,
       ...(windowSeconds !== undefined && { windowSeconds }),

@@ -161,8 +161,9 @@ async function clearLeftBehind(step: Step, { recovery }: TransferRef, earlier: C
   const left = await giveUpName(step.session, earlier);
   const kept = left ?? allSiblings(earlier)[0]?.name;
   if (kept !== undefined) {
-    const instead = recovery && left
-      ? `You can restore from ${left} first, and then from newer data. Otherwise: `
+    const point = earlier.database.transfers?.left?.name;
+    const instead = recovery && point
+      ? `You can restore from ${point} first, and then from newer data. Otherwise: `
       : "";
     throw cannotMove(
       `The server still keeps a restore point from before an earlier move of this database. ${instead}${

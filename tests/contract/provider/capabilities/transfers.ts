@@ -1,7 +1,6 @@
 /** The contract of `Transfers`. It keeps the simulation's fake faithful to the PostgreSQL provider. */
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
-import { pointName } from "../../../../src/api/point_names.ts";
 import type { TransferKind } from "../../../../src/api/transfer.ts";
 import {
   type CreateRequest,
@@ -157,12 +156,12 @@ export function transfersContract(name: string, setUp: () => Promise<TransferSub
       const { ref: { target: id, owner }, ends, fill } = await begin(subject, "Restore");
       const before = await subject.contents(id);
       await (await fill(1)).to.commit(WINDOW_SECONDS, CALL);
-      const { name, replacedAt } = (await provider.get(id, CALL)).transfers!.replaced[0]!;
+      const { name, point } = (await provider.get(id, CALL)).transfers!.replaced[0]!;
       assertEquals(await classOf(provider.transfers!.purgeReplaced(id, { owner, name }, CALL)), "busy");
       const { from, to } = ends(1, {
         kind: "Undo",
         request: "undo",
-        source: { id, owner, replaced: pointName("Replaced", replacedAt) },
+        source: { id, owner, replaced: point },
       });
       const { details } = await from.open(LOGIN, CALL);
       await to.accept((await to.check(details, CALL)).generation, CALL);

@@ -1179,7 +1179,7 @@ spec:
                           maxLength: 253
                           description: Class of that resource.
                         replaced:
-                          description: Name of the replaced or left-behind data that is read instead of the database in service.
+                          description: Name of the restore point on a server that is read instead of the database in service.
                           type: string
                           maxLength: 63
                         backup:
