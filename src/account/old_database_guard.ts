@@ -110,9 +110,8 @@ export class OldDatabaseGuard implements PollConsumer {
     }
     const user = [...resources.all()].find((each) => each.status?.providerId === id && !isObserveOnly(each));
     if (user !== undefined || (resource && (specOf(resource).paused || isObserveOnly(resource)))) {
-      return `It stays open, because a resource uses it, is paused or is ObserveOnly. Database ${
-        quote(next.id)
-      } is in service too. ${KEEP_OUT}`;
+      const nextId = quote(next.id);
+      return `It stays open, because a resource uses it, is paused or is ObserveOnly. Database ${nextId} is in service too. ${KEEP_OUT}`;
     }
     const request = {
       owner: old.tags[TAG.uid] ?? "",

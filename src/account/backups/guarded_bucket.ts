@@ -28,9 +28,8 @@ export function guardedBucket(bucket: Bucket, cluster: string, clock: Clock, fen
     withDeadline({ clock, ms, signal, action: "A request to the bucket" }, request).catch(
       (cause: unknown) => {
         if (!(cause instanceof DeadlineError)) throw cause;
-        const message = `The bucket did not respond within ${
-          formatDuration(ms)
-        }. Ask an administrator to check it.`;
+        const timeout = formatDuration(ms);
+        const message = `The bucket did not respond within ${timeout}. Ask an administrator to check it.`;
         throw new BucketError("unavailable", message, { cause });
       },
     );

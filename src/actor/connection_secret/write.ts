@@ -158,11 +158,10 @@ function requireUnaltered(
   pending: StoredSecret | undefined,
 ): void {
   if ((published && storedExtrasVersion(published) === undefined) || (pending && !passwordOf(pending))) {
+    const field = secretField(object, user);
     throw new OperationError(
       "rejected",
-      `An admission controller changed keys, labels or annotations that the operator wrote to the connection Secret. Remove those entries from ${
-        secretField(object, user)
-      }, or exempt the Secret from the admission controller`,
+      `An admission controller changed keys, labels or annotations that the operator wrote to the connection Secret. Remove those entries from ${field}, or exempt the Secret from the admission controller`,
       { code: "SecretConflict" },
     );
   }

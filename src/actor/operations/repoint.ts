@@ -88,11 +88,10 @@ async function advance(mutation: Mutation, target: string): Promise<void> {
 /** Throws unless the resource can switch to this database. */
 function requireSuitable({ ctx: { object } }: OperationRun, target: string, database: Database): void {
   if (!isSameEngine(database.engine, object.spec.engine)) {
+    const targetId = quote(target);
     throw new OperationError(
       "rejected",
-      `Cannot switch to database ${
-        quote(target)
-      } because it runs a different engine than spec.engine. Check spec.providerId`,
+      `Cannot switch to database ${targetId} because it runs a different engine than spec.engine. Check spec.providerId`,
     );
   }
 }

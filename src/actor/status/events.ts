@@ -250,9 +250,8 @@ export function reportFinalizerRemoved(
 function releaseNote(cause: ReleaseCause, id: string | undefined, ctx: Context): string {
   if (id === undefined && cause === "deleted") return "This resource owns no database.";
   if (!kept(cause, ctx)) {
-    return `Cannot retain database ${
-      quote(id ?? "")
-    } because it is missing or being deleted at the provider.`;
+    const quotedId = quote(id ?? "");
+    return `Cannot retain database ${quotedId} because it is missing or being deleted at the provider.`;
   }
   return RELEASED[cause].message(id === undefined ? "(ID unknown)" : quote(id), presentDatabase(ctx));
 }

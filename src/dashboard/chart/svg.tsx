@@ -13,9 +13,8 @@ export function toSvg(diagram: Diagram, title = diagram.path || "ExternalDatabas
   const top = 36 + description.length * LINE;
   const legendY = top + diagram.height + 8;
   const height = legendY + legend.length * LINE - 5;
-  const css = `${diagramCss((light) => light)}@media (prefers-color-scheme: dark) {${
-    diagramCss((_, dark) => dark)
-  }}`;
+  const darkCss = diagramCss((_, dark) => dark);
+  const css = `${diagramCss((light) => light)}@media (prefers-color-scheme: dark) {${darkCss}}`;
   const svg = renderToString(
     <svg
       xmlns="http://www.w3.org/2000/svg"

@@ -21,11 +21,8 @@ export async function setCordon(invocation: Invocation): Promise<void> {
   const server = namedServer(name, secret.servers, invocation.server!);
   const cordons = verb === "server cordon";
   const { servers } = await awaitCheck(invocation, await writeCordon(invocation, secret, server, cordons));
-  print(
-    `${server.address} is ${
-      cordons ? "cordoned. It keeps its databases, and gets no new ones" : "uncordoned"
-    }.`,
-  );
+  const state = cordons ? "cordoned. It keeps its databases, and gets no new ones" : "uncordoned";
+  print(`${server.address} is ${state}.`);
   if (servers?.every(({ cordoned }) => cordoned)) {
     invocation.warn("All servers are cordoned, so new resources must wait.");
   }

@@ -91,18 +91,16 @@ function requireUncommitted(invocation: Invocation, transfer: Answer): void {
   if (!isFinishing && transfer.phase !== "Complete") return;
   const { name } = invocation;
   const state = isFinishing ? "has committed, and the operator is finishing it" : "is complete";
-  const undo = `To go back${isFinishing ? " afterward" : ""}, run: ${
-    kubectlCommand(invocation, `edb restore ${name} --undo`)
-  }`;
+  const undoCommand = kubectlCommand(invocation, `edb restore ${name} --undo`);
+  const undo = `To go back${isFinishing ? " afterward" : ""}, run: ${undoCommand}`;
   const next: Partial<Record<TransferKind, string>> = {
     Copy: `To remove the copy, run: ${kubectlCommand(invocation, `delete edb ${name}`)}`,
     Restore: undo,
     Undo: undo,
     Move: "Restart its applications when it is ready, so that they read their Secrets again.",
   };
+  const advice = next[transfer.kind] ?? "Its data is unchanged.";
   throw new Error(
-    `It is too late to cancel: the ${nounOf(transfer.kind)} of ${name} ${state}. ${
-      next[transfer.kind] ?? "Its data is unchanged."
-    }`,
+    `It is too late to cancel: the ${nounOf(transfer.kind)} of ${name} ${state}. ${advice}`,
   );
 }

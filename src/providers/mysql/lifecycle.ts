@@ -538,11 +538,10 @@ export class Lifecycle {
     // privileges, because MySQL refuses to create a user that is already named as a DEFINER.
     const user = userOf(username ? await this.#users.name(record, 0, { username }) : record, 0);
     await this.#users.reserve(user);
+    const definer = literal(user);
     const text =
       `has code that runs as another user, whose privileges applications could gain, such as ${object}. ` +
-      `Ask an administrator to recreate its views, routines, triggers and events with DEFINER = ${
-        literal(user)
-      }`;
+      `Ask an administrator to recreate its views, routines, triggers and events with DEFINER = ${definer}`;
     throw this.#error("rejected", "UnsafeLogin", text);
   }
 

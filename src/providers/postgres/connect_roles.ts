@@ -132,10 +132,9 @@ export interface StoreGrants {
 /** Returns the warning for a class that lists the roles `listed`, if it has omitted any. */
 export function omittedWarnings(omitted: readonly string[], listed: readonly string[] = []): string[] {
   if (omitted.length === 0) return [];
+  const omittedRoles = omitted.join(", ");
   return [
-    `Another class on the server admits ${
-      omitted.join(", ")
-    }, but this class does not, so a backup such as ` +
+    `Another class on the server admits ${omittedRoles}, but this class does not, so a backup such as ` +
     "pg_dumpall, or a pooler, can fail on this class's databases. " +
     `Set the parameter connectRoles to "${[...listed, ...omitted].join(",")}".`,
   ];
@@ -167,8 +166,7 @@ export async function storeGrants(
   const omitted = [...new Set([...here.filter((role) => ofOthers.includes(role)), ...elsewhere])].sort();
   if (!lacks && `${before}` === `${accepted}`) return { statements: [], omitted };
   const unneeded = before.filter((role) => !ofOthers.includes(role));
-  const comment = `COMMENT ON SCHEMA ${STORE} IS ${
-    literal(JSON.stringify({ ...others, [classId]: accepted }))
-  }`;
+  const admitted = literal(JSON.stringify({ ...others, [classId]: accepted }));
+  const comment = `COMMENT ON SCHEMA ${STORE} IS ${admitted}`;
   return { statements: [...regrant(name, owner, unneeded, accepted), asRole(owner, comment)], omitted };
 }

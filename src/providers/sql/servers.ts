@@ -227,9 +227,8 @@ export abstract class SqlServer<Info extends SqlServerInfo = SqlServerInfo> {
       if (hanging && this.hanging && cause.errorClass === this.#failure?.error.errorClass) return;
       const why = withAllowNetAdvice(cause.message);
       const hint = isUnauthorized(cause) ? whitespaceHint(this.address) : undefined;
-      const message = `Server ${this.label} is unavailable: ${
-        hint === undefined ? why : `${sentence(why)} ${hint}`
-      }`;
+      const explanation = hint === undefined ? why : `${sentence(why)} ${hint}`;
+      const message = `Server ${this.label} is unavailable: ${explanation}`;
       const errorClass = isUnauthorized(cause) || isDeniedHost(cause) ? "unauthorized" : "retryable";
       this.#failure = { error: new ProviderError(errorClass, message, { code: cause.code, cause }), hanging };
     }).finally(() => this.#probing = undefined);

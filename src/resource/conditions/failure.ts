@@ -178,9 +178,8 @@ function describeBackoff({ attempt, operation, errorClass, retryAfterMs }: Failu
   const step = attempt < LAST_STEP ? `retry step ${attempt}` : `retry step ${LAST_STEP} or later`;
   const ms = retryAfterMs !== undefined ? undefined : longestDelayMs(operation, errorClass, attempt);
   if (ms === undefined) return step;
-  return `${step}, next attempt within ${
-    ms > 120_000 ? `${Math.ceil(ms / 60_000)} min` : `${Math.ceil(ms / 1_000)} s`
-  }`;
+  const delay = ms > 120_000 ? `${Math.ceil(ms / 60_000)} min` : `${Math.ceil(ms / 1_000)} s`;
+  return `${step}, next attempt within ${delay}`;
 }
 
 /**

@@ -108,11 +108,10 @@ export function classBlocksDeletion(object: ExternalDatabase, view: View): Condi
     ));
   }
   if (missing === undefined) return undefined;
+  const cause = sentence(missing);
   return no(
     "ClassMissing",
-    `${
-      sentence(missing)
-    } Deletion is blocked until an administrator restores the class. To remove the resource and keep the database instead, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`,
+    `${cause} Deletion is blocked until an administrator restores the class. To remove the resource and keep the database instead, set the annotation ${ANNOTATION.abandon}=${object.metadata.uid}.`,
   );
 }
 

@@ -96,9 +96,8 @@ export function noDestination(ctx: Context, database: Placed, request: MoveReque
     otherOpenServers(ctx, database, request).map((server) => Number.parseInt(server.version!)),
   );
   const flags = [...majors].map((major) => `--version=${major}`).join(" or ");
-  return `The class has no other open server with PostgreSQL ${
-    version ?? running
-  } that it and spec.version allow. ` +
+  const wantedVersion = version ?? running;
+  return `The class has no other open server with PostgreSQL ${wantedVersion} that it and spec.version allow. ` +
     (flags === ""
       ? "Ask an administrator to check the class's servers, or to add one."
       : `Use ${flags}, or ask an administrator to add one.`);

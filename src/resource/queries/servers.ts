@@ -81,13 +81,11 @@ function notListed(
   endpoint: string | undefined,
   unidentified: readonly ServerView[],
 ): string {
-  const cause = `Server ${identity}${
-    endpoint === undefined ? "" : ` (${endpoint})`
-  } is not in the list of servers`;
+  const location = endpoint === undefined ? "" : ` (${endpoint})`;
+  const cause = `Server ${identity}${location} is not in the list of servers`;
   if (unidentified.length === 0) return `${cause}. If it still exists, an administrator must add it`;
-  return `${cause}, unless it is ${
-    unidentified.map(({ address }) => address).join(" or ")
-  }, which is unavailable`;
+  const candidates = unidentified.map(({ address }) => address).join(" or ");
+  return `${cause}, unless it is ${candidates}, which is unavailable`;
 }
 
 /** Returns `Ready` if applications cannot reach the proxy in front of the resource's server. */

@@ -171,9 +171,8 @@ export function refusalOf(ctx: Context): string | undefined {
 
 function expiryMessage({ backoff }: Context, time: string): string {
   const cause = backoff.answerFailure?.message ?? "If you have just made it, correct your computer's clock.";
-  return `The request from ${time} has expired, because a request lasts ${
-    formatDuration(REQUEST_EXPIRY_MS)
-  }. ${cause}`;
+  const lifetime = formatDuration(REQUEST_EXPIRY_MS);
+  return `The request from ${time} has expired, because a request lasts ${lifetime}. ${cause}`;
 }
 
 /**

@@ -258,10 +258,9 @@ function blockingServer(ctx: Context): ConditionValue | undefined {
     problem && databases === undefined && !spare
   );
   if (unread === undefined || choiceOf(ctx)?.outcome !== "awaitDatabases") return undefined;
+  const advice = endWaitAdvice(ctx.object);
   return providerError(
     { message: unread.problem!.message },
-    `Server ${unread.address} may hold the database of an earlier resource with this name. ${
-      endWaitAdvice(ctx.object)
-    }`,
+    `Server ${unread.address} may hold the database of an earlier resource with this name. ${advice}`,
   );
 }

@@ -270,9 +270,8 @@ function warn(
 ): undefined {
   signal.throwIfAborted();
   const { action } = TRANSFER_WORDS[kind];
-  const note = `Cannot clean up the transfer's ${what}: ${
-    messageOf(error)
-  }. Ask an administrator to check it.`;
+  const cause = messageOf(error);
+  const note = `Cannot clean up the transfer's ${what}: ${cause}. Ask an administrator to check it.`;
   emit(env, ctx.object, { type: "Warning", reason: "TransferCleanupFailed", action, note });
 }
 

@@ -89,9 +89,8 @@ async function awaitStart(
     if (run.ctx.cache.invalid) await readUnlessLost(run);
     return;
   }
-  const cause = `The Job did not start within ${formatDuration(JOB_START_MS)}: ${
-    message ?? "no cause was reported"
-  }`;
+  const obstacle = message ?? "no cause was reported";
+  const cause = `The Job did not start within ${formatDuration(JOB_START_MS)}: ${obstacle}`;
   await failAttempt(run, transfer, "failed", cause);
 }
 

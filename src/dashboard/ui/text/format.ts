@@ -36,9 +36,8 @@ export function timeOfDay(text: string): string {
   const at = new Date(text);
   if (Number.isNaN(at.getTime())) return "–";
   const two = (value: number) => String(value).padStart(2, "0");
-  return `${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}.${
-    String(at.getMilliseconds()).padStart(3, "0")
-  }`;
+  const milliseconds = String(at.getMilliseconds()).padStart(3, "0");
+  return `${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}.${milliseconds}`;
 }
 
 /** Formats a number with thousands separators. */

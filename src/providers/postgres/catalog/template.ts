@@ -23,9 +23,8 @@ const REPORT_MS = 180_000;
 export async function triggerProblem(session: Session, template: string): Promise<string | undefined> {
   const names = (await session.query<{ name: string }>(TRIGGERS)).map(({ name }) => printable(name));
   if (names.length === 0) return undefined;
-  return `The template ${
-    identifier(template)
-  } has an event trigger that belongs to no extension, through which ` +
+  const templateName = identifier(template);
+  return `The template ${templateName} has an event trigger that belongs to no extension, through which ` +
     `a tenant could run code as a superuser. ` +
     askToRun(
       names.map((name) => `DROP EVENT TRIGGER ${name}`).join("; "),

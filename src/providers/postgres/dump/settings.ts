@@ -76,8 +76,8 @@ export async function trySettings(session: Session, target: CatalogEntry, source
   const { wanted: settings, names } = await readSettings(session, target);
   await session.mutate(setSettings(target, NONE, source.wanted));
   const lost = source.names.filter((name) => !names.includes(name));
-  const notice = `The settings ${
-    listed(lost)
-  } of the source or its owner were not copied. Ask an administrator to set them if the copy needs them.`;
+  const lostNames = listed(lost);
+  const notice =
+    `The settings ${lostNames} of the source or its owner were not copied. Ask an administrator to set them if the copy needs them.`;
   return { settings, notices: lost.length === 0 ? [] : [notice] };
 }

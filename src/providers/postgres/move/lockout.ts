@@ -61,9 +61,8 @@ export async function refuseWriters(
   let text = `${cause} ${advice(found, all)}`;
   // A message that is cut would lose the way back.
   for (let count = all.length - 1; text.length > MAX_REFUSAL && count > 0; count = Math.floor(count * 0.9)) {
-    text = `${cause} This covers ${count} of them, and the next refusal covers more. ${
-      advice(found, all.slice(0, count))
-    }`;
+    const partialAdvice = advice(found, all.slice(0, count));
+    text = `${cause} This covers ${count} of them, and the next refusal covers more. ${partialAdvice}`;
   }
   return cannotMove(text);
 }

@@ -165,10 +165,9 @@ async function clearLeftBehind(step: Step, { recovery }: TransferRef, earlier: C
     const instead = recovery && point
       ? `You can restore from ${point} first, and then from newer data. Otherwise: `
       : "";
+    const dropAdvice = askToDrop(step, kept);
     throw cannotMove(
-      `The server still keeps a restore point from before an earlier move of this database. ${instead}${
-        askToDrop(step, kept)
-      }`,
+      `The server still keeps a restore point from before an earlier move of this database. ${instead}${dropAdvice}`,
     );
   }
   // A database that someone else has put in its place keeps the name.
@@ -197,10 +196,9 @@ async function clearUnopened(
     ? attempt > 0 && attempt >= transfer.attempt
     : mayBeNewer && !move.isRecovery;
   if (isLate && earlier.exists) {
+    const dropAdvice = askToDrop(step, earlier.name);
     throw cannotMove(
-      `The server has the database of a later move than the old server knows of, which may hold newer data. ${
-        askToDrop(step, earlier.name)
-      }`,
+      `The server has the database of a later move than the old server knows of, which may hold newer data. ${dropAdvice}`,
     );
   }
   await remove(step, earlier);

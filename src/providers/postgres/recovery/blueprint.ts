@@ -34,9 +34,9 @@ export function blueprintFor(step: Step, transfer: TransferRef, source: Descript
   const roles = globals.roles.some(({ name }) => name === owner)
     ? globals.roles
     : [{ name: owner, limit: -1 }, ...globals.roles];
-  const lostLogins = `These logins do not return, because the operator did not create them: ${
-    otherLogins.map((name) => printable(name)).join(", ")
-  }. Give their applications a connection Secret, or ask an administrator to restore their access.`;
+  const loginNames = otherLogins.map((name) => printable(name)).join(", ");
+  const lostLogins =
+    `These logins do not return, because the operator did not create them: ${loginNames}. Give their applications a connection Secret, or ask an administrator to restore their access.`;
   return {
     ...base,
     globals: { ...globals, roles },

@@ -114,7 +114,6 @@ function advice(found: CatalogEntry, change: Change): string {
     `AND setrole = ${role === null ? 0 : `${literal(identifier(role))}::regrole`} ` +
     `AND s ^@ ${literal(`${name}=`)} ORDER BY datname DESC LIMIT 1`;
   const set = literal(`${alter(found.name, role)} SET ${identifier(name)} = `);
-  return `SET search_path = pg_catalog; DO ${
-    literal(`BEGIN EXECUTE ${set} || quote_literal((${read})); END`)
-  }`;
+  const block = literal(`BEGIN EXECUTE ${set} || quote_literal((${read})); END`);
+  return `SET search_path = pg_catalog; DO ${block}`;
 }

@@ -80,15 +80,13 @@ function templateUseProblem(row: Row, template: string, wanted: Locale): string 
       askToRun(`CREATE DATABASE ${name} IS_TEMPLATE true; ${closeTemplate(name)}`);
   }
   if (!row.copyable) {
-    return `The operator cannot use the template ${name}. ${
-      askToRun(`ALTER DATABASE ${name} IS_TEMPLATE true`)
-    }`;
+    const advice = askToRun(`ALTER DATABASE ${name} IS_TEMPLATE true`);
+    return `The operator cannot use the template ${name}. ${advice}`;
   }
   const key = (["encoding", "locale", "collation"] as const).find((k) => (wanted[k] ?? row[k]) !== row[k]);
   if (key === undefined || template === "template0") return undefined;
-  return `The template ${name} has the ${key} ${row[key]}, which a new database cannot change to ${
-    wanted[key]
-  }. ` +
+  const [actualValue, wantedValue] = [row[key], wanted[key]];
+  return `The template ${name} has the ${key} ${actualValue}, which a new database cannot change to ${wantedValue}. ` +
     "Ask an administrator to correct the class's parameters.";
 }
 

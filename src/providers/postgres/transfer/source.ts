@@ -118,10 +118,9 @@ export async function describeSource(
     const notices = await checkSource(inner, roles, isBackup ? "restored database" : "copy");
     const privileged = await privilegedObjects(inner);
     if (privileged.length > 0 && !isBackup) {
+      const objectNames = listed(privileged);
       throw cannotCopy(
-        `Only an administrator can create ${
-          listed(privileged)
-        }. Drop that, or ask an administrator to copy the database.`,
+        `Only an administrator can create ${objectNames}. Drop that, or ask an administrator to copy the database.`,
       );
     }
     const { forcing, notices: reminders } = await checkRowSecurity(session, inner, found, purpose);
