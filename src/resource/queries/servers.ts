@@ -50,7 +50,7 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   const atEndpoint = [...unidentified, ...servers].filter((server) => server.endpoint === endpoint);
   const { problem, closed, reachable } = [...matches.filter(({ spare }) => !spare), ...atEndpoint][0] ?? {};
   const cause = problem?.message ?? closed ?? notListed(own, endpoint, unidentified);
-  if (isLostWithServer(ctx)) return lostWithServer(ctx, closed === undefined ? cause : replaced(endpoint));
+  if (isLostWithServer(ctx)) return lostWithServer(ctx, cause, closed !== undefined);
   const reason = problem === undefined ? "ProviderUnavailable" : readFailureReason(problem);
   const mayReturnSoon = (problem !== undefined || unidentified.length > 0) &&
     now - serversChangedAt < LONG_OUTAGE_MS;
@@ -65,14 +65,12 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   return reason === "ProviderUnavailable" ? no(reason, message) : unknown(reason, message);
 }
 
-function lostWithServer(ctx: Context, cause: string): ConditionValue {
-  return no("AwaitingRecovery", causeThen(normalize(cause), recoveryAdvice(ctx)));
-}
-
-/** The class's condition has the identities, and the fix for a server whose data was carried over. */
-function replaced(endpoint: string | undefined): string {
-  return `The server at ${endpoint} was replaced. Ask an administrator to check that the database was not ` +
-    "carried over to the new one, as the class's Ready condition explains";
+/** For a replaced server, the class's condition has the identities, and the fix if its data was carried over. */
+function lostWithServer(ctx: Context, cause: string, isReplaced: boolean): ConditionValue {
+  const replaced =
+    `The server at ${ctx.object.status?.endpoint} was replaced. Ask an administrator to check ` +
+    "that the database was not carried over to the new one, as the class's Ready condition explains";
+  return no("AwaitingRecovery", causeThen(isReplaced ? replaced : normalize(cause), recoveryAdvice(ctx)));
 }
 
 /** Describes a server that is missing from the list, unless it is one of those that have never responded. */
