@@ -24,7 +24,6 @@ import { backupsIn } from "../../tests/support/points.ts";
 import { printLine } from "../../tools/output.ts";
 import { ROOT } from "../../tools/release/packages.ts";
 import { usageOf } from "../process_usage.ts";
-import { table } from "../report.ts";
 import { applyDefaultClass } from "./default_class.ts";
 import { MemoryS3 } from "./memory_s3.ts";
 import { PostgresRig } from "./rig.ts";
@@ -39,7 +38,7 @@ const keys = await parseKeys(ageIdentity);
 await using s3 = new MemoryS3();
 await takeBackup();
 await multiplyBackup();
-printLine(table(await rebuild()));
+await rebuild();
 
 async function startCluster(stack: AsyncDisposableStack, spec = {}): Promise<PostgresRig> {
   const rig = await PostgresRig.start(stack, { checkout: ROOT, unbundled: false }, 18);
@@ -101,7 +100,7 @@ async function multiplyBackup(): Promise<void> {
   }
 }
 
-async function rebuild(): Promise<string[][]> {
+async function rebuild(): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const rig = await startCluster(stack, { recovery: { previousClusters: [LOST] } });
   const { dir, kubeconfig, kubectlBin } = rig.kube;
@@ -110,18 +109,11 @@ async function rebuild(): Promise<string[][]> {
   s3.requests = 0;
   const start = performance.now();
   stack.use(await rig.startOperator({ flags: ["--local-jobs"] }));
-  const rows = [[
-    `${databases} databases, ${applied} applied`,
-    "Time, s",
-    "Requests",
-    "Peak RSS, MiB",
-    "CPU, s",
-  ]];
   const reach = async (label: string, holds: () => boolean | Promise<boolean>) => {
     await eventually(label, holds, 1_800_000, 200);
     const { peakMiB, cpuSeconds } = usageOf((await backgroundPid(dir, "operator-0"))!);
-    const figures = [(performance.now() - start) / 1_000, s3.requests, peakMiB, cpuSeconds];
-    rows.push([label, ...figures.map((each) => each.toFixed(0))]);
+    const [seconds, memory, cpu] = [(performance.now() - start) / 1_000, peakMiB, cpuSeconds].map(Math.round);
+    printLine(`${label}: ${seconds} s, ${s3.requests} requests, ${memory} MiB peak RSS, ${cpu} s of CPU`);
   };
   const statuses = () => rig.resources.values().map(({ status }) => status);
   await reach("The first resource has a restore point", () => statuses().some((each) => each?.recoveryPoint));
@@ -132,5 +124,4 @@ async function rebuild(): Promise<string[][]> {
   await reach("Everything is read", async () =>
     statuses().every((each) => backupsIn(each)) &&
     (await request(rig.kube, "GET", `${CLASSES}/postgres`)).body.status.backups.complete);
-  return rows;
 }
