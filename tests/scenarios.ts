@@ -10,6 +10,7 @@ import "./scenarios/backups/expiry_test.ts";
 import "./scenarios/backups/failures_test.ts";
 import "./scenarios/backups/fairness_test.ts";
 import "./scenarios/backups/giving_way_test.ts";
+import "./scenarios/backups/outdated_crd_test.ts";
 import "./scenarios/backups/reading_test.ts";
 import "./scenarios/backups/requests_test.ts";
 import "./scenarios/backups/schedule_test.ts";

@@ -6,13 +6,18 @@
 import type { ExternalDatabase } from "../api/schema.ts";
 import { patchStatus } from "../kube/patches.ts";
 import { ignoreNotFound } from "../kube/port.ts";
+import { CONDITION_TYPES } from "../resource/vocabulary.ts";
 import { withFields } from "../telemetry/log.ts";
 import { messageOf } from "../util/text.ts";
 import { keyOf, type OperationEnv, timestamp } from "./env.ts";
 import { withTimes } from "./status/desired_status.ts";
 
+const KEPT_CONDITIONS: readonly string[] = CONDITION_TYPES.filter((type) =>
+  type !== "Ready" && type !== "Synced"
+);
+
 /**
- * Logs an actor crash and sets the reason `ActorFailed` on the resource's conditions. A failed status write
+ * Logs an actor crash and sets the reason `ActorFailed` on `Ready` and `Synced`. A failed status write
  * is not retried, because the actor restarts soon.
  */
 export function reportCrash(
@@ -48,9 +53,9 @@ async function writeCondition(
       "tell an administrator.",
     observedGeneration: object.metadata.generation,
   };
-  const quota = object.status?.conditions?.filter(({ type }) => type === "WithinQuota") ?? [];
-  const own = [{ type: "Ready", ...failed }, { type: "Synced", ...failed }, ...quota];
-  const conditions = withTimes(object.status, own, timestamp(clock));
+  const reported = [{ type: "Ready", ...failed }, { type: "Synced", ...failed }];
+  const others = object.status?.conditions?.filter(({ type }) => KEPT_CONDITIONS.includes(type)) ?? [];
+  const conditions = withTimes(object.status, [...reported, ...others], timestamp(clock));
   const operations = patchStatus(object, { conditions });
   if (operations === undefined) return;
   await cluster.patchStatus(keyOf(object), operations, { signal }).catch(ignoreNotFound);

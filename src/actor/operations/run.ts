@@ -72,7 +72,7 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   stopWriters,
   watchJob,
   writeSecret,
-  writeStatus: (run) => new StatusWriter(run).publish(),
+  writeStatus: (run) => new StatusWriter(run).refresh(),
 };
 
 /**

@@ -5,6 +5,7 @@
  */
 import { ANNOTATION, TAG } from "../../api/constants.ts";
 import { withPoints } from "../../api/listed_points.ts";
+import { outdatedCrdMessage } from "../../api/dropped_fields.ts";
 import type {
   Condition,
   ExternalDatabase,
@@ -15,7 +16,7 @@ import { MAX_USERS } from "../../api/users.ts";
 import { isRecoveryOf } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
 import { backedUp } from "../../resource/conditions/backups.ts";
-import { type ConditionValue, oneLine } from "../../resource/conditions/condition.ts";
+import { type ConditionValue, oneLine, unknown } from "../../resource/conditions/condition.ts";
 import { progressOf } from "../../resource/conditions/progress.ts";
 import { isSameMessage } from "../../resource/conditions/provider_messages.ts";
 import { whyNoRecoveryPoint } from "../../resource/conditions/recovery_advice.ts";
@@ -73,7 +74,8 @@ function recordedDatabase(ctx: Context): Recorded {
 }
 
 /** Returns the desired status for a state. Fields without new data keep their values. */
-export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
+export function statusOf(ctx: Context, stateReport: StateReport): TimelessStatus {
+  const report = withOutdatedCrd(ctx, stateReport);
   const { object } = ctx;
   const before = object.status ?? {};
   const main = {
@@ -127,6 +129,12 @@ export function statusOf(ctx: Context, report: StateReport): TimelessStatus {
   setBindings(status, ctx);
   acknowledgeRequests(status, ctx, report);
   return status;
+}
+
+/** Reports an outdated CRD in `Synced`, unless that has something else to say. */
+function withOutdatedCrd({ resource: { droppedFields } }: Context, report: StateReport): StateReport {
+  if (droppedFields.length === 0 || report.synced.status !== "True") return report;
+  return { ...report, synced: unknown("CrdOutdated", outdatedCrdMessage(droppedFields)) };
 }
 
 /** Updates the operator's own notes about a database: its ownership, its deletion and the updates sent to it. */

@@ -3,10 +3,12 @@
  *
  * @module
  */
-import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
+import { droppedFields, outdatedCrdMessage } from "../../api/dropped_fields.ts";
+import { type ExternalDatabase, type ExternalDatabaseStatus, statusSchema } from "../../api/schema.ts";
 import { mergeStatus } from "../../api/status.ts";
 import { patchStatus, type StatusGuard } from "../../kube/patches.ts";
 import type { Context } from "../../resource/context.ts";
+import { OperationError } from "../../resource/stores/backoff.ts";
 import { equal } from "../../util/equal.ts";
 import { type OperationRun, type StateReport, timestamp } from "../env.ts";
 import { patchResource } from "../requests.ts";
@@ -16,37 +18,52 @@ import { emitStatusEvents } from "./events.ts";
 /** A deletion gets a write that changes only `providerState` once it has lasted this many milliseconds. */
 const SHORT_DELETION_MS = 10_000;
 
+/** How often the status is written while the CRD is outdated, in milliseconds. No watch shows its upgrade. */
+const CRD_RETRY_MS = 30_000;
+
 /**
  * Writes the status on behalf of an operation. A resource runs one operation at a time, so its status writes
- * never overlap.
+ * never overlap. A write fails if the API server drops one of its fields, so that its operation does not go on.
  */
 export class StatusWriter {
   constructor(private readonly run: OperationRun) {}
 
-  /**
-   * Returns whether the status needs a write. Ignores fields that an older CRD dropped from the last write.
-   */
+  /** Returns whether the status needs a write. */
   static isOutdated(ctx: Context, report: StateReport): boolean {
     if (report.synced.transient || ctx.resource.removed) return false;
+    if (ctx.resource.droppedFields.length > 0) return true;
     const status = statusOf(ctx, report);
-    const { object, writtenStatus } = ctx.resource;
+    const { object } = ctx.resource;
     const deletion = ctx.log.sent("delete");
     const endsSoon = deletion?.outcome === "accepted" && ctx.view.now - deletion.at < SHORT_DELETION_MS;
-    return changedStatusFields(object.status, status).some((field) =>
-      !endsSoon || field !== "providerState"
-    ) &&
-      (writtenStatus === object.status || changedStatusFields(writtenStatus, status).length > 0);
+    return changedStatusFields(object.status, status).some((field) => !endsSoon || field !== "providerState");
+  }
+
+  /** Brings the status up to date. Once it has reported an outdated CRD, it fails, and is thus repeated after a delay. */
+  async refresh(): Promise<void> {
+    const { env, stores: { resource } } = this.run;
+    resource.expireDroppedFields(env.clock.monotonic());
+    const reportsCrd = resource.droppedFields.length > 0;
+    await this.#publish({});
+    if (reportsCrd) requireNoneDropped(resource.droppedFields, CRD_RETRY_MS);
   }
 
   /** Writes the conditions of the current state, with any additional fields, and emits Events for what changed. */
   async publish(fields: Omit<ExternalDatabaseStatus, "conditions"> = {}): Promise<void> {
+    requireNoneDropped(await this.#publish(fields));
+  }
+
+  /** Returns the dropped fields. */
+  async #publish(fields: Omit<ExternalDatabaseStatus, "conditions">): Promise<string[]> {
     const { env, stores, ctx, report } = this.run;
+    const status = this.#withTimes(ctx.object, mergeStatus(statusOf(ctx, report), fields));
     // If the resource came only from a list or watch, it may be stale. Test its resourceVersion, so that this
     // write cannot overwrite a newer status.
-    const written = await this.write(ctx.object, mergeStatus(statusOf(ctx, report), fields), {
+    const { written, dropped } = await this.#send(ctx.object, status, {
       resourceVersion: !stores.resource.confirmed,
     });
     if (written !== undefined) emitStatusEvents(env, ctx.object, written);
+    return dropped;
   }
 
   /** Replaces the status of `object`. Returns the result, or `undefined` if the resource no longer exists. */
@@ -55,8 +72,14 @@ export class StatusWriter {
     status: TimelessStatus,
     guard?: StatusGuard,
   ): Promise<ExternalDatabase | undefined> {
-    const conditions = withTimes(object.status, status.conditions, timestamp(this.run.env.clock));
-    return this.patch(object, { ...status, conditions }, guard);
+    return this.patch(object, this.#withTimes(object, status), guard);
+  }
+
+  #withTimes(object: ExternalDatabase, status: TimelessStatus): ExternalDatabaseStatus {
+    return {
+      ...status,
+      conditions: withTimes(object.status, status.conditions, timestamp(this.run.env.clock)),
+    };
   }
 
   /** Changes status fields. The patch fails if `status.providerId` has changed since `object` was read. */
@@ -65,25 +88,36 @@ export class StatusWriter {
     change: ExternalDatabaseStatus,
     guard?: StatusGuard,
   ): Promise<ExternalDatabase | undefined> {
-    const { resource } = this.run.stores;
-    const operations = patchStatus(object, change, guard);
-    if (operations === undefined) return object;
-    resource.beginStatusWrite(change);
-    const written = await patchResource(this.run, "patchStatus", operations);
-    // Remember the fields that the API server dropped, as it does with an older CRD, to avoid rewriting them
-    // forever.
-    const { internal = {}, ...fields } = change;
-    const pruned = unapplied(fields, object.status, written?.status);
-    const prunedInternal = unapplied(internal, object.status?.internal, written?.status?.internal);
-    resource.endStatusWrite(
-      written && (pruned ?? prunedInternal) &&
-        {
-          change: { ...pruned, internal: prunedInternal },
-          resourceVersion: written.metadata.resourceVersion,
-        },
-    );
+    const { written, dropped } = await this.#send(object, change, guard);
+    requireNoneDropped(dropped);
     return written;
   }
+
+  async #send(object: ExternalDatabase, change: ExternalDatabaseStatus, guard?: StatusGuard) {
+    const { env, stores: { resource } } = this.run;
+    const operations = patchStatus(object, change, guard);
+    if (operations === undefined) return { written: object, dropped: [] };
+    resource.beginStatusWrite(change);
+    const written = await patchResource(this.run, "patchStatus", operations);
+    const dropped = written === undefined ? [] : droppedFrom(change, object.status, written.status);
+    resource.endStatusWrite(dropped, env.clock.monotonic());
+    return { written, dropped };
+  }
+}
+
+function requireNoneDropped(paths: readonly string[], retryAfterMs?: number): void {
+  if (paths.length === 0) return;
+  throw new OperationError("kubernetes", outdatedCrdMessage(paths), { code: "CrdOutdated", retryAfterMs });
+}
+
+function droppedFrom(
+  { internal = {}, ...fields }: ExternalDatabaseStatus,
+  before: ExternalDatabaseStatus = {},
+  after: ExternalDatabaseStatus = {},
+): string[] {
+  const outer = unapplied(fields, before, after);
+  const inner = unapplied(internal, before.internal, after.internal);
+  return outer || inner ? droppedFields(statusSchema, { ...outer, internal: inner }, after) : [];
 }
 
 type Fields = Readonly<Record<string, unknown>>;

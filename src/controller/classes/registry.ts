@@ -9,8 +9,14 @@
  *
  * @module
  */
-import type { ClassBounds, ClassSpec, ExternalDatabaseClass } from "../../api/class_schema.ts";
+import {
+  type ClassBounds,
+  type ClassSpec,
+  classStatusSchema,
+  type ExternalDatabaseClass,
+} from "../../api/class_schema.ts";
 import { CLASS_CRD_NAME, IS_DEFAULT_CLASS } from "../../api/constants.ts";
+import { droppedFields } from "../../api/dropped_fields.ts";
 import type { ExternalDatabase, ObjectMeta } from "../../api/schema.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import { rfc3339 } from "../../util/clock.ts";
@@ -76,6 +82,7 @@ export class ClassRegistry {
   readonly #runtimes = new Map<string, ClassRuntime>();
   /** The names of the stored classes. */
   readonly #stored = new Set<string>();
+  readonly #droppedFields = new WeakMap<ClassRuntime, string[]>();
   readonly #finalizers = new WeakMap<ClassRuntime, ClassFinalizer>();
   /**
    * The class name of each resource that was seen with the finalizer but without a class in its status, by
@@ -469,18 +476,22 @@ export class ClassRegistry {
     const { name } = object.metadata;
     if (!this.#synced) return false;
     const now = clock.monotonic();
-    const facts = this.#stateOf(runtime);
-    const patch = classStatusPatch(object, classStatusOf(object, facts, rfc3339(clock.now())));
+    const facts = { ...this.#stateOf(runtime), droppedFields: this.#droppedFields.get(runtime) };
+    const desired = classStatusOf(object, facts, rfc3339(clock.now()));
+    const patch = classStatusPatch(object, desired);
     if (patch === undefined) {
       this.#backoff.upToDate(name, now);
-      return true;
+      // Nothing is missing anymore, so a warning about dropped fields has to go.
+      this.#droppedFields.delete(runtime);
+      return !facts.droppedFields?.length;
     }
     const fingerprint = statusFingerprint(facts);
     if (!this.#backoff.mayWrite(object, fingerprint, now)) return false;
     this.#backoff.sent(name, now);
     try {
       this.#o.fence();
-      await classes.port.patchStatus(name, patch, { signal });
+      const written = await classes.port.patchStatus(name, patch, { signal });
+      this.#droppedFields.set(runtime, droppedFields(classStatusSchema, desired, written.status));
       this.#backoff.stored(object, fingerprint, now);
     } catch (error) {
       if (signal.aborted) return false;

@@ -5,6 +5,7 @@
  */
 import type { BucketReport } from "../../account/backups/keeper.ts";
 import type { ClassStatus, ExternalDatabaseClass } from "../../api/class_schema.ts";
+import { outdatedCrdMessage } from "../../api/dropped_fields.ts";
 import type { Condition } from "../../api/schema.ts";
 import { equal } from "../../util/equal.ts";
 import { testUid } from "../../kube/patches.ts";
@@ -36,6 +37,8 @@ export interface ClassState {
   readonly account: { readonly name: string | undefined } | undefined;
   /** Whether the provider has yet to respond with the current parameters and Secret. */
   readonly unchecked?: boolean | undefined;
+  /** The paths of the fields that the API server dropped from the last write of the status. */
+  readonly droppedFields?: readonly string[] | undefined;
   readonly bucket?: BucketReport | undefined;
   readonly servers?: readonly ServerView[] | undefined;
   /** The servers whose certificates are not verified. Undefined if the provider does not report them. */
@@ -172,10 +175,13 @@ function verified({ insecureServers }: ClassState): ConditionFields[] {
   return [condition("False", "Unverified", message)];
 }
 
-function configured({ warnings: ofProvider, bucket }: ClassState): ConditionFields[] {
+function configured({ warnings: ofProvider, bucket, droppedFields = [] }: ClassState): ConditionFields[] {
+  const type = "Configured";
+  if (droppedFields.length > 0) {
+    return [{ type, status: "False", reason: "CrdOutdated", message: outdatedCrdMessage(droppedFields) }];
+  }
   const warnings = bucket?.warning === undefined ? ofProvider : [...ofProvider ?? [], bucket.warning];
   if (warnings === undefined) return [];
-  const type = "Configured";
   return warnings.length === 0
     ? [{ type, status: "True", reason: "Configured", message: "The provider has no warnings" }]
     : [{ type, status: "False", reason: "Warning", message: warnings.map(normalize).join(" ") }];

@@ -60,6 +60,7 @@ function reasonOfCode(failure: Failure): Reason | undefined {
   switch (failure.code) {
     case "NotAllowed":
       return isRefusal(failure) ? "NotAllowed" : undefined;
+    case "CrdOutdated":
     case "DatabaseExists":
     case "DeletionProtected":
     case "ProvisioningFailed":
@@ -151,6 +152,7 @@ export const TRANSIENT_ERRORS: ReadonlySet<string> = new Set(["retryable", "unkn
 /** Returns the condition for a failed operation. Its message has the error, the retry delay and advice. `user` is the name in `spec.users` that the operation was for. */
 export function failureCondition(failure: Failure, user?: string, usualReason?: Reason): ConditionValue {
   const reason = failureReason(failure, usualReason);
+  if (reason === "CrdOutdated") return unknown(reason, failure.message);
   if ((isRefusal(failure) && failure.operation !== "writeSecret") || failure.code === "DataRemains") {
     return no(reason, oneLine(failure.message));
   }

@@ -271,13 +271,6 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
     user: "Fix the cause at the provider, or choose another deletion policy.",
     commands: [`${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`],
   },
-  SnapshotUnsupported: {
-    actionBy: "user",
-    means: "`deletionPolicy` is `Snapshot`, but the provider does not support snapshots.",
-    operator: "Blocks the deletion.",
-    user: "Choose `Delete` or `Retain`.",
-    commands: [`${PATCH} '{"spec":{"deletionPolicy":"Retain"}}'`],
-  },
   ImmutableFieldChanged: {
     actionBy: "user",
     means:
@@ -305,18 +298,10 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
   Conflict: {
     actionBy: "user",
     means:
-      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, a chosen database name or username is taken, or the credentials are for the wrong cloud account. This reason also appears if the spec and status name different databases or classes.",
+      "The resource cannot use the database or snapshot that it asks for. For example, another resource or cluster owns it, a chosen database name or username is taken, or the credentials are for the wrong cloud account. This reason also appears if the spec and status name different databases or classes, or if the status has no database ID and the databases with the resource's tags may be clones such as replicas.",
     operator: "Changes nothing and rechecks periodically.",
     user:
       "Follow the condition's message. To adopt, observe or restore a database that your namespace did not create, ask an administrator to list it in `spec.adoption` of the class.",
-  },
-  Duplicate: {
-    actionBy: "user",
-    means:
-      "The operator cannot determine which database the resource owns. The status has no database ID, and the databases with the resource's tags may be clones such as replicas.",
-    operator: "Creates, modifies and deletes nothing.",
-    user: "Set `spec.providerId` to the database that the resource should own.",
-    commands: [`${PATCH} '{"spec":{"providerId":"DATABASE-ID"}}'`],
   },
   DatabaseExists: {
     actionBy: "user",
@@ -386,6 +371,12 @@ export const REASON_MEANINGS: Readonly<Record<Reason, ReasonMeaning>> = {
       "Removes the default connection Secret, whose password no longer works, and shows the provider's secret in `status.observed.passwordSecret`.",
     user:
       "Ask an administrator to turn password management off for the database, or to set `managedMasterPassword` in the class.",
+  },
+  CrdOutdated: {
+    actionBy: "user",
+    means: "The API server dropped a status field, because the installed CRD is older than the operator.",
+    operator: "Postpones the work that it cannot record, and writes the status again every 30 seconds.",
+    user: "Ask an administrator to apply the CRDs of the operator's version. No restart is needed.",
   },
   ActorFailed: {
     actionBy: "user",

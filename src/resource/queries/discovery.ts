@@ -51,7 +51,7 @@ export function isTokenError(entry: LogEntry | undefined): boolean {
  */
 export function unprovenOwnership(databases: readonly Database[]): ConditionValue {
   return no(
-    "Duplicate",
+    "Conflict",
     "Cannot determine which database this resource owns. These have its tags, but may be clones such as " +
       `replicas: ${quoteAll(databases.map((d) => d.id))}. Set spec.providerId to select one.`,
   );

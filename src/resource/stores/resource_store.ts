@@ -3,12 +3,15 @@
  *
  * @module
  */
+import { fieldPaths } from "../../api/dropped_fields.ts";
 import { isOlder } from "../../api/resource_version.ts";
 import type { ExternalDatabase, ExternalDatabaseStatus } from "../../api/schema.ts";
-import { mergeStatus } from "../../api/status.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { hasFinalizer, isNew, isTerminating } from "../model/resource.ts";
 import { inheritValidation } from "../model/spec.ts";
+
+/** How long dropped fields are reported, in milliseconds. It outlasts the backoff of the operation that wrote them. */
+const DROPPED_REPORT_MS = 120_000;
 
 /** An unexpected event that makes the actor's state unreliable, so that the actor must restart. */
 export type Discontinuity = "crashed" | "reappeared" | "idChanged" | "finalizerStripped";
@@ -53,11 +56,11 @@ export class ResourceStore {
   namespaceUid: string | undefined;
   /** The namespace's labels. They can be outdated, so they only select the classes that a message suggests. */
   namespaceLabels: Readonly<Record<string, string>> | undefined;
-  /**
-   * The last status change sent to the API server. After a successful write, this keeps only the fields that
-   * the API server dropped because the installed CRD is too old to define them.
-   */
-  lastWrite: { readonly change: ExternalDatabaseStatus; readonly resourceVersion?: string } | undefined;
+  /** The status change that was sent last, until it is known to have succeeded. */
+  #pendingChange: ExternalDatabaseStatus | undefined;
+  /** The paths of the status fields that an outdated CRD has recently dropped. */
+  droppedFields: readonly string[] = [];
+  #droppedAt = LONG_AGO;
   /** When this process sent the last write whose response it stored, in monotonic milliseconds. */
   writtenAt = LONG_AGO;
 
@@ -114,12 +117,20 @@ export class ResourceStore {
 
   /** Records a status change that is about to be sent, so that its watch event is not taken for someone else's edit. */
   beginStatusWrite(change: ExternalDatabaseStatus): void {
-    this.lastWrite = { change };
+    this.#pendingChange = change;
   }
 
-  /** Records the part of that change that the API server dropped, if any. */
-  endStatusWrite(dropped: ResourceStore["lastWrite"]): void {
-    this.lastWrite = dropped;
+  /** Records which fields of that change the API server dropped, and forgets earlier ones that it has now stored. */
+  endStatusWrite(dropped: readonly string[], now: number): void {
+    this.#pendingChange = undefined;
+    const missing = this.droppedFields.filter((path) => !fieldPaths(this.object.status).includes(path));
+    this.droppedFields = [...new Set([...missing, ...dropped])];
+    if (dropped.length > 0) this.#droppedAt = now;
+  }
+
+  /** Forgets the dropped fields if none has been written for a while. The CRD may have been upgraded since. */
+  expireDroppedFields(now: number): void {
+    if (now - this.#droppedAt > DROPPED_REPORT_MS) this.droppedFields = [];
   }
 
   /** See {@linkcode writtenAt}. */
@@ -153,20 +164,12 @@ export class ResourceStore {
     this.discontinuity ??= "reappeared";
   }
 
-  /** The status as it would be if the CRD had pruned no field from the last write. */
-  get writtenStatus(): ExternalDatabaseStatus | undefined {
-    const { lastWrite, object } = this;
-    return lastWrite?.resourceVersion === object.metadata.resourceVersion
-      ? mergeStatus(object.status ?? {}, lastWrite.change)
-      : object.status;
-  }
-
   #discontinuitySince(before: ExternalDatabase): Discontinuity | undefined {
     const { object } = this;
     if (hasFinalizer(before) && !hasFinalizer(object) && !isTerminating(object)) return "finalizerStripped";
     const id = object.status?.providerId;
     if ((before.status?.providerId ?? id) === id) return undefined;
-    const { change = {} } = this.lastWrite ?? {};
+    const change = this.#pendingChange ?? {};
     return "providerId" in change && change.providerId === id ? undefined : "idChanged";
   }
 }

@@ -197,8 +197,8 @@ export function isCreateOutcomeUnknown(ctx: Context): boolean {
 }
 
 /** Provisioning failed too often. A spec edit or a reconcile request allows one more attempt. */
-export function hasExhaustedAttempts({ object, resource }: Context): boolean {
+export function hasExhaustedAttempts({ object }: Context): boolean {
   const { internal, providerId } = object.status ?? {};
   return (internal?.provisioningFailures ?? 0) + 1 >= MAX_PROVISIONING_FAILURES && !reconcileDue(object) &&
-    !isEdited(object) && resource.writtenStatus?.internal?.deletingProviderId !== providerId;
+    !isEdited(object) && object.status?.internal?.deletingProviderId !== providerId;
 }

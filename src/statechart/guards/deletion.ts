@@ -162,12 +162,12 @@ export function isProtected(ctx: Context): boolean {
  * snapshot.
  */
 export function isIntentRecorded(ctx: Context): boolean {
-  const { object, resource, backoff } = ctx;
+  const { object, backoff } = ctx;
   if (leftUnrecordedCreate(ctx)) return true; // The resource is gone, so it has no status to write to.
-  const recorded = resource.writtenStatus?.internal?.deletingProviderId === object.status?.providerId;
+  const recorded = object.status?.internal?.deletingProviderId === object.status?.providerId;
   if (!isTerminating(object)) return recorded;
   const snapshot = snapshotOf(object, databaseOf(ctx));
-  if (snapshot !== undefined && resource.writtenStatus?.finalSnapshot !== snapshot) return false;
+  if (snapshot !== undefined && object.status?.finalSnapshot !== snapshot) return false;
   return recorded || (backoff.failures.recordIntent?.attempt ?? 0) >= MAX_INTENT_ATTEMPTS;
 }
 

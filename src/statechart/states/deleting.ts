@@ -262,7 +262,7 @@ function protection(ctx: Context): ConditionValue {
       `${problem} spec.deletionProtection is true. Set it to false, or set spec.deletionPolicy to Retain.`,
     )
     : no(
-      "SnapshotUnsupported",
+      "InvalidSpec",
       `${problem} the provider does not support final snapshots. Set spec.deletionPolicy to Delete or Retain.`,
     );
 }

@@ -21,7 +21,7 @@ browserTest("one outage is listed before many lesser problems, and none is left 
     "InvalidSpec",
     "NotAllowed",
     "Conflict",
-    "Duplicate",
+    "CopyFailed",
     "ClassMissing",
     "CreateFailed",
     "DatabaseExists",

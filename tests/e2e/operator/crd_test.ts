@@ -1,9 +1,19 @@
 /** Upgrades, deletes and reinstalls the CRD in a dedicated cluster. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { CRD_NAME, FINALIZER, TAG } from "../../../src/api/constants.ts";
+import {
+  ANNOTATION,
+  API_VERSION,
+  CLASS_CRD_NAME,
+  CLASS_KIND,
+  CLASS_PLURAL,
+  CRD_NAME,
+  FINALIZER,
+  TAG,
+} from "../../../src/api/constants.ts";
+import type { ExternalDatabase } from "../../../src/api/schema.ts";
 import { LONG } from "../../support/long.ts";
 import { skipping } from "../../support/skips.ts";
-import { awaitCrdDeletion, installCrd, installLooseCrd, MINIMAL_SPEC } from "../support/crd.ts";
+import { awaitCrdDeletion, CRDS, installCrd, installLooseCrd, MINIMAL_SPEC } from "../support/crd.ts";
 import { startKube } from "../support/kube.ts";
 import { Namespace, request, until } from "../support/namespace.ts";
 import { apply, conditionOf, fastCloud, manifest, messageOf } from "../support/operator.ts";
@@ -34,6 +44,22 @@ const INVALID_RESOURCES = [
   })),
   { name: "no-spec", field: "engine", spec: undefined },
 ];
+
+/** Removes a status field from the CRD of the object at `path`. Returns a function that applies the current CRDs. */
+async function removeStatusField(ns: Namespace, crd: string, field: string, path: string) {
+  const schema = `/spec/versions/0/schema/openAPIV3Schema/properties/status/properties/${field}`;
+  const isDropped = async () => {
+    const change = { status: { [field]: "x" } };
+    const { status, body } = await request(ns.kube, "PATCH", `${path}/status?dryRun=All`, change);
+    return status === 200 && body.status?.[field] === undefined;
+  };
+  await ns.kubectl(`patch crd ${crd} --type=json -p ${JSON.stringify([{ op: "remove", path: schema }])}`);
+  await until("the field is dropped", isDropped);
+  return async () => {
+    await ns.kubectl(`apply --server-side --force-conflicts -f ${CRDS}`);
+    await until("the field is kept", async () => !await isDropped());
+  };
+}
 
 Deno.test("changes to the CRD", async (t) => {
   const step = inOrder(t);
@@ -139,6 +165,36 @@ Deno.test("changes to the CRD", async (t) => {
     const { metadata, status } = await ns.ready("db-1");
     assertEquals([status?.adopted, status?.providerId], [undefined, providerId]);
     assertEquals(cloud.get(providerId)?.tags[TAG.uid], metadata.uid);
+  });
+
+  await step("a deletion waits while the CRD drops the name of its snapshot", async () => {
+    const id = await ns.provision("saved", { deletionPolicy: "Snapshot" });
+    const upgrade = await removeStatusField(ns, CRD_NAME, "finalSnapshot", `${ns.path}/saved`);
+    await ns.delete("saved");
+    const resource = await ns.reaches("saved", "Synced", "Unknown/CrdOutdated");
+    assertStringIncludes(messageOf(resource, "Synced"), "status.finalSnapshot");
+    assertEquals(cloud.get(id)?.state, "Available");
+    await upgrade();
+    await ns.gone("saved");
+    assertEquals(cloud.snapshots().map(({ databaseId }) => databaseId), [id]);
+  });
+
+  await step("a class reports a field that its CRD drops, until the CRD is upgraded", async () => {
+    const classes = `/apis/${API_VERSION}/${CLASS_PLURAL}`;
+    const path = `${classes}/gold`;
+    const reconcile = (value: string) =>
+      request(kube, "PATCH", path, { metadata: { annotations: { [ANNOTATION.reconcile]: value } } });
+    const isReported = async () =>
+      conditionOf((await request(kube, "GET", path)).body as ExternalDatabase, "Configured") ===
+        "False/CrdOutdated";
+    const gold = { metadata: { name: "gold" }, spec: { provider: "simulated" } };
+    await request(kube, "POST", classes, { apiVersion: API_VERSION, kind: CLASS_KIND, ...gold });
+    const upgrade = await removeStatusField(ns, CLASS_CRD_NAME, "lastHandledReconcile", path);
+    await reconcile("1");
+    await until("the class reports its CRD", isReported);
+    await upgrade();
+    await reconcile("2"); // This skips the backoff.
+    await until("the report ends", async () => !await isReported());
   });
 
   await terminate(operator);

@@ -240,7 +240,11 @@ const SCENARIOS = {
     cluster.changes = [];
     await cluster.delete("orders", { wait: false });
     if (!cluster.backend.snapshots) {
-      await cluster.syncReason("orders", "SnapshotUnsupported");
+      await cluster.until(
+        "the deletion",
+        async () => (await cluster.get("orders"))?.status?.state === "Deleting",
+      );
+      await cluster.syncReason("orders", "InvalidSpec");
       await cluster.assertIdle();
       assertEquals((await cluster.databases()).map(({ id }) => id), [status!.providerId!]);
       assertEquals(await cluster.logsIn("orders"), true);

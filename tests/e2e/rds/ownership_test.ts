@@ -51,7 +51,7 @@ Deno.test("RDS: the operator changes only the instance that a resource owns", as
       await server.vanish(original.identifier);
       await cluster.reports("lost", "ExternalMissing", copy.resourceId);
       await cluster.wipeStatus("lost");
-      await cluster.reports("lost", "Duplicate", copy.resourceId);
+      await cluster.reports("lost", "Conflict", copy.resourceId);
       await cluster.delete("lost");
       assertEquals(await admin.tagged("lost"), [copy]);
     },

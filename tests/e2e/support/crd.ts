@@ -15,7 +15,8 @@ import { delay } from "@std/async";
 import type { Kube } from "./kube.ts";
 import type { Output } from "./process.ts";
 
-const CRDS = fileURLToPath(new URL("../../../crds", import.meta.url));
+/** The folder with the current CRDs. */
+export const CRDS = fileURLToPath(new URL("../../../crds", import.meta.url));
 
 /** Applies the CRDs with strict validation and waits until they are served. Safe to call again. */
 export async function installCrd(kube: Kube, folder = CRDS): Promise<void> {

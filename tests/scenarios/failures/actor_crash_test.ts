@@ -9,6 +9,7 @@ import type { ExternalDatabaseStatus } from "../../../src/api/schema.ts";
 import { databaseOf, fleet, MINUTE, provision } from "../../support/fleet.ts";
 import { assertCleanLifecycle } from "../../support/lifecycle.ts";
 import { inWorld, withOperator, type World } from "../../support/world.ts";
+import { backupTest } from "../backups/backup_rig.ts";
 
 /** Specs that the current schema rejects but an older CRD could have stored. */
 const INVALID_SPECS: Readonly<Record<string, unknown>> = {
@@ -133,4 +134,18 @@ Deno.test("an actor that crashes before recording the ID finds its database desp
       await assertCleanLifecycle(world, clientTokens ? "tokens" : "no tokens");
     });
   }
+});
+
+backupTest("a crash keeps the BackedUp condition", {}, async ({ world, process, backedUp }) => {
+  world.waive("operator-bug", "The test crashes an actor");
+  await backedUp();
+  const [runner] = process.operator.supervisor.runners;
+  Object.assign(runner!.stores.backoff, {
+    retryAt() {
+      throw new Error("injected defect");
+    },
+  });
+  world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: "1" });
+  await world.reaches("orders", "Synced", "Unknown/ActorFailed");
+  assertEquals(world.condition("orders", "BackedUp"), "True/BackedUp");
 });

@@ -90,7 +90,8 @@ Deno.test("If the provider has no snapshots, deletion waits until the policy cha
     await sim.reports("a", "False/InvalidSpec");
     const id = sim.id("a");
     sim.remove("a");
-    await sim.reports("a", "False/SnapshotUnsupported");
+    await sim.until("deleting", () => sim.get("a").status?.state === "Deleting", 5 * MINUTE);
+    await sim.reports("a", "False/InvalidSpec");
     const mark = sim.mark();
     const { rv } = sim.world.store;
     await sim.advance(6 * MINUTE);

@@ -80,6 +80,7 @@ Deno.test("a pruned class status is rewritten with increasing backoff, but a new
     const first = await writesWithin(accounts, 60_000);
     const hours = await writesWithin(accounts, 4 * 3_600_000);
     assert(first <= 1 && hours >= 6 && hours <= 16, `${first} in a minute, ${hours} in four hours`);
+    assertEquals(classes.condition("gold", "Configured"), "False/CrdOutdated");
 
     accounts.tokens.set("gold", "another token");
     classes.apply("gold", { ...GOLD, allowed: { engines: ["postgres"] } });

@@ -4,7 +4,8 @@
  * @module
  */
 import { BACKUP_PREFIX } from "../../../api/backups.ts";
-import { isBackup, type OpenTransfer } from "../../../api/transfer.ts";
+import { outdatedCrdMessage } from "../../../api/dropped_fields.ts";
+import { isBackup, isScheduled, type OpenTransfer } from "../../../api/transfer.ts";
 import { newBackupId } from "../../../backups/layout.ts";
 import { ProviderError, type TemporaryLogin } from "../../../providers/provider.ts";
 import { incarnationOf } from "../../../resource/model/resource.ts";
@@ -28,6 +29,7 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
   let transfer = transferOf(ctx);
   let prepared;
   try {
+    requireWholeRecord(run, transfer);
     const ends = await findSameEnds(run, transfer);
     requireUnchanged(run);
     const attempt = nextAttempt(run, transfer);
@@ -68,6 +70,15 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
     notices,
     sourceBytes,
   });
+}
+
+/** An outdated CRD can have stored only a part of the accepted transfer. */
+function requireWholeRecord({ stores }: OperationRun, { kind }: OpenTransfer): void {
+  const prefix = isScheduled(kind) ? "status.internal.scheduledTransfer." : "status.transfer.";
+  const dropped = stores.resource.droppedFields.filter((path) => path.startsWith(prefix));
+  if (dropped.length > 0) {
+    throw new OperationError("rejected", outdatedCrdMessage(dropped), { code: "CrdOutdated" });
+  }
 }
 
 /** The status can be older than the record. */

@@ -250,7 +250,7 @@ function deletionProblem(world: PlannedWorld, object: ExternalDatabase): string 
   if (held) return undefined;
   if (isAmbiguous(world, object) && mine.length > 1) return undefined;
   const { snapshots } = world.cloud.settings;
-  if (exists && !snapshots && synced.endsWith("/SnapshotUnsupported")) return undefined;
+  if (exists && !snapshots && synced.endsWith("/InvalidSpec")) return undefined;
   if (status?.account === undefined && isCreatedElsewhere(world, object)) return undefined;
   // An account mismatch blocks the deletion, and must be reported.
   if (status?.account !== undefined && status.account !== ACCOUNT) return expectReason(object, "Conflict");
@@ -497,11 +497,11 @@ function taggedWith({ cloud }: PlannedWorld, uid: string | undefined): CloudReco
 }
 
 /**
- * Returns whether the resource is right to report Duplicate: databases are tagged with its UID, but the
+ * Returns whether the resource is right to report Conflict: databases are tagged with its UID, but the
  * operator cannot determine which of them is the original.
  */
 function isAmbiguous(world: PlannedWorld, object: ExternalDatabase): boolean {
-  if (object.status?.providerId !== undefined || condition(object, "Synced") !== "False/Duplicate") {
+  if (object.status?.providerId !== undefined || condition(object, "Synced") !== "False/Conflict") {
     return false;
   }
   const tagged = taggedWith(world, object.metadata.uid);

@@ -1,0 +1,52 @@
+/**
+ * No Job starts for a transfer whose record an outdated CRD has dropped.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { HOUR, MINUTE } from "../../support/fleet.ts";
+import type { World } from "../../support/world.ts";
+import { backupTest } from "./backup_rig.ts";
+
+/** Drops the status fields with this name from the operator's writes, until the returned function is called. */
+function dropField({ cluster }: World, name: string): () => void {
+  const { patchStatus } = cluster;
+  cluster.patchStatus = (key, operations, options) => {
+    const kept = operations.filter(({ path }) => !path.endsWith(`/${name}`));
+    const pruned = JSON.stringify(kept, (field, value) => field === name ? undefined : value);
+    return patchStatus(key, JSON.parse(pruned), options);
+  };
+  return () => cluster.patchStatus = patchStatus;
+}
+
+// A trial follows the Job of its backup.
+for (const [field, jobs] of [["scheduledTransfer", 0], ["attempt", 0], ["trial", 1]] as const) {
+  backupTest(`scheduled work waits while the CRD lacks "${field}"`, {}, async (rig) => {
+    const { world } = rig;
+    const upgrade = dropField(world, field);
+    rig.create();
+    await world.reaches("orders", "Synced", "Unknown/CrdOutdated");
+    assertStringIncludes(world.message("orders"), field);
+    await world.run(10 * MINUTE);
+    assertEquals([rig.jobs.started, world.condition("orders", "Ready")], [jobs, "True/Available"]);
+    assert(world.cluster.writes.length < 100, `${world.cluster.writes.length} writes`);
+
+    upgrade();
+    await rig.skip(HOUR);
+    await rig.verified();
+    assertEquals(world.condition("orders", "Synced"), "True/Available");
+  });
+}
+
+backupTest(
+  "the report of a dropped field ends although the field is never written again",
+  {},
+  async (rig) => {
+    await rig.backedUp();
+    const upgrade = dropField(rig.world, "transferHistory");
+    await rig.ask({ kind: "Backup" });
+    await rig.world.reaches("orders", "Synced", "Unknown/CrdOutdated");
+    upgrade();
+    await rig.world.reaches("orders", "Synced", "True/Available", 5 * MINUTE);
+  },
+);
