@@ -9,7 +9,8 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import { type Database, isLeftBehind, isSameDatabase } from "../providers/provider.ts";
 import { expectsDataOf } from "../resource/model/choice.ts";
 import { isSuperseded } from "../resource/model/database.ts";
-import { keepsOldDatabase } from "../resource/model/replaced.ts";
+import { keptUntil, type Successor } from "../resource/model/kept_until.ts";
+import { publishedFacts } from "../resource/model/replaced.ts";
 import { hasFinalizer, isTerminating } from "../resource/model/resource.ts";
 import { isNamed } from "../resource/model/skips.ts";
 import { specOf } from "../resource/model/spec.ts";
@@ -21,8 +22,8 @@ import { leftBehindOf, resourceAsHeir } from "./left_behind.ts";
 /** A database whose purge is due. */
 export interface DuePurge {
   readonly database: Database;
-  /** Set if a move left the database behind, and the one that took its place no longer exists. */
-  readonly isLastData: boolean;
+  /** Set if a move left the database behind. */
+  readonly successor: Successor | undefined;
   /** The namespace in the database's tags, as it is now. */
   readonly tenant: Tenant;
   readonly recovery: ClassRecovery | undefined;
@@ -50,11 +51,20 @@ export function dependsOn(object: ExternalDatabase, purge: DuePurge): boolean {
 }
 
 function needsOldDatabase(object: ExternalDatabase, purge: DuePurge): boolean {
-  const { database: { id }, isLastData, inventory } = purge;
+  const { database, successor } = purge;
   const source = openTransfer(object)?.source;
-  if (source?.providerId === id && source.replaced !== undefined) return true; // It is being restored.
-  if (isSameDatabase(object.status?.providerId, id)) return isLastData || keepsOldDatabase(object);
-  if (!isLastData) return false;
+  if (source?.providerId === database.id && source.replaced !== undefined) return true; // It is being restored.
+  if (!isResourceOf(object, purge)) return false;
+  const { keep } = keptUntil({ database, successor, resource: publishedFacts(object) });
+  // An import is kept whatever the resource does, and its administrator must still be told to drop it.
+  return keep !== undefined && keep !== "imported";
+}
+
+/** Returns whether a resource has an old database's successor or, if that is gone, has a claim to its data. */
+function isResourceOf(object: ExternalDatabase, purge: DuePurge): boolean {
+  const { database: { id }, successor, inventory } = purge;
+  if (isSameDatabase(object.status?.providerId, id)) return true;
+  if (successor !== "gone") return false;
   const heir = resourceAsHeir(object);
   const isRestorePoint = heir !== undefined && leftBehindOf(inventory, heir).some((old) => old.id === id);
   return isRestorePoint || expectsData(object, purge);

@@ -12,9 +12,9 @@ import { type ExternalDatabase, keyText } from "../api/schema.ts";
 import { listAll } from "../kube/list_all.ts";
 import type { Cluster } from "../kube/port.ts";
 import { type Database, isLeftBehind, movedTo, ProviderError } from "../providers/provider.ts";
-import { isReleased, isRetained } from "../resource/model/database.ts";
+import { isReleased } from "../resource/model/database.ts";
+import { type KeepReason, keptUntil, type Successor } from "../resource/model/kept_until.ts";
 import { predatesRecreation } from "../resource/model/replaced.ts";
-import { isOriginal } from "../resource/model/ownership.ts";
 import { taggedPolicies } from "../resource/model/policies_tag.ts";
 import { DEFAULT_WINDOW } from "../resource/model/recovery_window.ts";
 import type { Tenant } from "../resource/model/tenancy.ts";
@@ -75,15 +75,14 @@ interface Purge {
   dependent?: string | undefined;
 }
 
-/**
- * What has become of the database that took an old one's place.
- *
- * - `inService`: it has the data, so the old one may go. This also stands for any database that no move has left.
- * - `released`: its resource was deleted, and the old one goes with its purge.
- * - `gone`: the old one has the last data, and goes only if no resource wants that.
- * - `damaged`: it exists, but may lack the data.
- */
-type Succession = "inService" | "released" | "gone" | "damaged";
+/** The reasons to keep a due database that get a Warning with a fixed text. */
+const OBSTACLES: Partial<Record<KeepReason, string>> = {
+  clone: "It is a clone of a deleted database. Drop it by hand, or adopt it.",
+  retained: "It is tagged as retained. Adopt it to unlock it.",
+  returned: "A recovery has replaced it, and it has the only copy of the writes since its last backup.",
+  successorDamaged:
+    "The database that took its place in a move is not in service, or was created again. See its resource's conditions.",
+};
 
 /** The resources of a namespace at the monotonic time `at`. */
 interface Listing {
@@ -179,32 +178,27 @@ export class Purger {
       purge.checkAt = clock.monotonic() + lock.remainingSeconds * 1_000;
       return undefined;
     }
-    if (isOriginal(database) === false) {
-      return "It is a clone of a deleted database. Drop it by hand, or adopt it.";
-    }
-    if (isRetained(database)) return "It is tagged as retained. Adopt it to unlock it.";
+    const data = { database, hasReturned: hasReturned(account.inventory, database, this.#o.scope) };
+    const { keep } = keptUntil(data);
+    if (keep !== undefined && keep !== "imported") return OBSTACLES[keep];
 
     // The data of a database in the state Deleting is already lost, so only its logins and record remain.
     if (database.state === "Deleting") {
       await this.#endBackups(database, unconditional(signal));
       return void await this.#drop(database, unconditional(signal));
     }
-    if (hasReturned(account.inventory, database, this.#o.scope)) {
-      return "A recovery has replaced it, and it has the only copy of the writes since its last backup.";
-    }
     if (await this.#extendWindow(database, purge, signal)) return undefined;
-    if (database.dropStatement !== undefined) return void await this.#reportDrop(database, purge, signal);
+    if (keep === "imported") return void await this.#reportDrop(database, purge, signal);
     if (await this.#postponeIfOverdue(database, -lock.remainingSeconds * 1_000, purge, signal)) {
       return undefined;
     }
     purge.seenDueAt = clock.monotonic();
 
-    const succession = await this.#successionOf(database, signal);
-    if (succession === "released") return undefined;
-    if (succession === "damaged") {
-      return "The database that took its place in a move is not in service, or was created again. See its resource's conditions.";
-    }
-    const how = this.#ifUnused(database, purge, signal, succession === "gone");
+    // The other facts cost requests: first the successor, and then the resources, just before each change.
+    const successor = await this.#readSuccessor(database, signal);
+    const expiry = keptUntil({ ...data, successor });
+    if (expiry.keep !== undefined) return OBSTACLES[expiry.keep];
+    const how = this.#ifUnused(database, purge, signal, successor);
     await this.#endBackups(database, how);
     await this.#dropLeftBehind(database, how);
     return void await this.#drop(database, how);
@@ -242,9 +236,9 @@ export class Purger {
   }
 
   /** Reads the successor of a move's old database. Throws if its server is unreachable or not listed. */
-  async #successionOf(old: Database, signal: AbortSignal): Promise<Succession> {
+  async #readSuccessor(old: Database, signal: AbortSignal): Promise<Successor | undefined> {
     const { client, account } = this.#o;
-    if (!isLeftBehind(old)) return "inService";
+    if (!isLeftBehind(old)) return undefined;
     const id = successorOf(account.inventory, old)?.id ?? movedTo(lastLeftBehind(account.inventory, old))!;
     const read = await client.get(id, "poll", { signal }).catch((error: unknown) => {
       if (error instanceof ProviderError && error.errorClass === "absent") return undefined;
@@ -261,7 +255,8 @@ export class Purger {
     if (isReleased(successor) && !isLeftBehind(successor)) return "released";
     const isServing = ["Available", "Modifying"].includes(successor.state) &&
       successor.problem?.kind !== "Conflict";
-    return isServing && !predatesRecreation(old, successor) ? "inService" : "damaged";
+    if (!isServing) return "outOfService";
+    return predatesRecreation(old, successor) ? "recreated" : "inService";
   }
 
   /** Postpones a purge that has been due for a long time without the operator seeing that. */
@@ -313,7 +308,7 @@ export class Purger {
   }
 
   /** Returns the options of a request that is sent only if no resource depends on the database. */
-  #ifUnused(database: Database, purge: Purge, signal: AbortSignal, isLastData = false): MutationCall {
+  #ifUnused(database: Database, purge: Purge, signal: AbortSignal, successor?: Successor): MutationCall {
     let listing: Listing;
     return {
       priority: "poll",
@@ -321,11 +316,11 @@ export class Purger {
       prepare: async () => {
         listing = await this.#list(database.tags[TAG.namespace] ?? "", signal);
       },
-      precondition: () => this.#assertUnused(database, purge, listing, isLastData),
+      precondition: () => this.#assertUnused(database, purge, listing, successor),
     };
   }
 
-  #assertUnused(database: Database, purge: Purge, { items, tenant }: Listing, isLastData: boolean): void {
+  #assertUnused(database: Database, purge: Purge, { items, tenant }: Listing, successor?: Successor): void {
     const { account: { breaker, inventory }, scope: { recovery }, resources } = this.#o;
     if (breaker.isOpen) {
       throw new Error(
@@ -333,7 +328,7 @@ export class Purger {
       );
     }
     const user = [...items, ...resources.all()].find((object) =>
-      dependsOn(object, { database, isLastData, tenant, recovery, inventory })
+      dependsOn(object, { database, successor, tenant, recovery, inventory })
     );
     const current = user && keyText(user.metadata);
     // A resource that has gone holds up one more attempt, because its tenant may be about to apply it again.

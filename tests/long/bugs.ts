@@ -32,6 +32,7 @@ const LOST_SERVER = "tests/scenarios/recovery/lost_server_test.ts";
 const RECOVER = "tests/scenarios/recovery/recover_command_test.ts";
 const LOST_CLUSTER = "tests/scenarios/recovery/lost_cluster_test.ts";
 const SAME_SERVER = "tests/e2e/recovery/same_server_test.ts";
+const KEPT_UNTIL = "src/resource/model/kept_until.ts";
 const POINTS = "tests/scenarios/copies/restore_points_test.ts";
 const MOVE_SCENARIOS = "tests/scenarios/copies/move_test.ts";
 
@@ -358,8 +359,8 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/copies/restore_test.ts", "an earlier copy"],
   },
   "replaced data is purged although the resource is retained": {
-    file: "src/resource/model/replaced.ts",
-    edit: ["const current = replacedWindowSeconds(object)", "const current = 0"],
+    file: KEPT_UNTIL,
+    edit: ["resource.windowSeconds === undefined", "false"],
     test: ["tests/scenarios/copies/restore_test.ts", "stays for good"],
   },
   "a deletion cuts the window of replaced data short": {
@@ -378,13 +379,13 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/classes/class_deletion_test.ts", "cannot be listed"],
   },
   "a locked clone is purged": {
-    file: "src/account/purger.ts",
-    edit: ["isOriginal(database) === false", "false"],
+    file: KEPT_UNTIL,
+    edit: ["isOriginal(data.database) === false", "false"],
     test: ["tests/scenarios/recovery/recovery_test.ts", "turns out to be a copy"],
   },
   "a retained database is purged": {
-    file: "src/account/purger.ts",
-    edit: ["if (isRetained(database))", "if (false)"],
+    file: KEPT_UNTIL,
+    edit: ["isRetained(data.database)", "false"],
     test: ["tests/scenarios/recovery/recovery_test.ts", "is tagged as retained"],
   },
   "a purge ignores a resource that waits for the databaseName": {
@@ -704,7 +705,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "a move's old database is purged although its resource is now retained": {
     file: "src/account/purge_dependents.ts",
-    edit: [" || keepsOldDatabase(object)", ""],
+    edit: [", resource: publishedFacts(object)", ""],
     test: [MOVE_SCENARIOS, "not purged while its resource is retained"],
   },
   // The oracle that catches each of the next bugs is in parentheses.
@@ -737,13 +738,13 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [MOVE_SCENARIOS, "a cancellation that comes after the switch"],
   },
   "a move's old database is purged while its resource is not Ready": {
-    file: "src/resource/model/replaced.ts",
-    edit: ["!isReady || ", ""],
+    file: KEPT_UNTIL,
+    edit: ["!resource.isReady", "false"],
     test: [MOVE_SCENARIOS, "while its resource is not Ready"],
   },
   "replaced data is purged within its window (last-copy)": {
-    file: "src/resource/model/replaced.ts",
-    edit: ["Math.max(windowSeconds, current)", "current"],
+    file: KEPT_UNTIL,
+    edit: ["Math.max(promised, ", "Math.max(0, "],
     test: ["tests/scenarios/copies/restore_test.ts", "replaced data stays 7 d"],
   },
   "a transfer goes on after its class has led to another account": {
@@ -761,12 +762,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "an old database is purged although the new one was recreated": {
     file: "src/account/purger.ts",
-    edit: [" && !predatesRecreation(old, successor)", ""],
+    edit: ["predatesRecreation(old, successor)", "false"],
     test: [PLANS, "is recreated"],
   },
   "an old database is purged before its deleted successor": {
-    file: "src/account/purger.ts",
-    edit: ['if (succession === "released") return undefined;', ""],
+    file: KEPT_UNTIL,
+    edit: ['successor === "released"', "false"],
     test: [PLANS, "is deleted"],
   },
   "an old database outlasts its successor's purge": {
@@ -786,7 +787,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   "replaced data is purged although the database was recreated": {
     file: "src/resource/model/replaced.ts",
-    edit: ["if (isBefore(replacedAt, recreatedAt)) return undefined;", ""],
+    edit: ["isBefore(replaced.replacedAt, recreatedAt)", "false"],
     test: [PLANS, "is recreated"],
   },
   "a namesake starts empty beside an old database (start-empty)": {

@@ -6,7 +6,7 @@
 import type { ListedPoint } from "../../api/point_schema.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { TransferRecord } from "../../providers/provider.ts";
-import { purgeAgeOf } from "../../resource/model/replaced.ts";
+import { factsWhenReady, replacedExpiry } from "../../resource/model/replaced.ts";
 import { rfc3339 } from "../../util/clock.ts";
 
 /** Returns the restore points on the database's own server. */
@@ -16,13 +16,12 @@ export function replacedStatus(
 ): ListedPoint[] {
   if (record === undefined) return [];
   return record.replaced.map((each) => {
-    const replacedAt = Date.parse(each.replacedAt);
-    const age = purgeAgeOf(object, record, each);
+    const { expiresAt } = replacedExpiry(record, each, factsWhenReady(object));
     return {
       name: each.point,
       kind: "Replaced",
-      dataTime: rfc3339(replacedAt),
-      ...(age !== undefined && { expiresAt: rfc3339(replacedAt + age * 1_000) }),
+      dataTime: rfc3339(Date.parse(each.replacedAt)),
+      ...(expiresAt !== undefined && { expiresAt: rfc3339(expiresAt) }),
     };
   });
 }

@@ -1,5 +1,5 @@
 /**
- * How long the data that a restore or a move has taken out of service is kept.
+ * The windows of the data that a restore or a move has taken out of service, and the facts that `kept_until.ts` needs.
  *
  * @module
  */
@@ -7,6 +7,7 @@ import { parseDuration } from "../../api/duration.ts";
 import { MIN_REPLACED_WINDOW, replacedWindow } from "../../api/replaced_window.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Database, ReplacedDatabase, TransferRecord } from "../../providers/provider.ts";
+import { type Expiry, keptUntil, type ResourceFacts } from "./kept_until.ts";
 import { deletionPolicyOf } from "./policies.ts";
 import { recoveryWindowOf } from "./recovery_window.ts";
 import { specOf } from "./spec.ts";
@@ -14,22 +15,39 @@ import { specOf } from "./spec.ts";
 /** Returns how long the current policies keep replaced data, in seconds, or `undefined` if they never purge it. */
 export function replacedWindowSeconds(object: ExternalDatabase): number | undefined {
   const policies = { deletionPolicy: deletionPolicyOf(object), recoveryWindow: recoveryWindowOf(object) };
-  const window = replacedWindow(specOf(object), policies);
+  return secondsOf(replacedWindow(specOf(object), policies));
+}
+
+/** Returns a resource as it will be once it is ready. The status shows the expiry that applies then. */
+export function factsWhenReady(object: ExternalDatabase): ResourceFacts {
+  return { windowSeconds: replacedWindowSeconds(object), isReady: true };
+}
+
+/** Returns a resource as its status describes it, for a caller that does not know its class's defaults. */
+export function publishedFacts(object: ExternalDatabase): ResourceFacts {
+  return {
+    windowSeconds: secondsOf(replacedWindow(specOf(object), object.status?.policies)),
+    isReady: isReady(object),
+  };
+}
+
+function secondsOf(window: string | undefined): number | undefined {
   return window === undefined ? undefined : parseDuration(window) / 1_000;
 }
 
-/**
- * Returns the age at which a replaced database is purged, in seconds, or `undefined` if it is kept. A later change
- * of the policies can lengthen the window that the restore promised, but never shortens it.
- */
-export function purgeAgeOf(
-  object: ExternalDatabase,
+function isReady(object: ExternalDatabase): boolean {
+  return object.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") ===
+    true;
+}
+
+/** Returns until when one of a record's replaced databases is kept. */
+export function replacedExpiry(
   { recreatedAt }: TransferRecord,
-  { windowSeconds, replacedAt }: ReplacedDatabase,
-): number | undefined {
-  if (isBefore(replacedAt, recreatedAt)) return undefined;
-  const current = replacedWindowSeconds(object);
-  return windowSeconds === undefined || current === undefined ? undefined : Math.max(windowSeconds, current);
+  replaced: ReplacedDatabase,
+  resource: ResourceFacts,
+): Expiry {
+  const successor = isBefore(replaced.replacedAt, recreatedAt) ? "recreated" : "inService";
+  return keptUntil({ replaced, successor, resource });
 }
 
 /** Returns the oldest replaced database whose window has ended. */
@@ -38,7 +56,9 @@ export function dueReplaced(
   database: Database | undefined,
 ): ReplacedDatabase | undefined {
   const record = database?.transfers;
-  return record?.replaced.find((each) => each.ageSeconds >= (purgeAgeOf(object, record, each) ?? Infinity));
+  if (!record?.replaced.length) return undefined;
+  const resource = { windowSeconds: replacedWindowSeconds(object), isReady: isReady(object) };
+  return record.replaced.find((each) => replacedExpiry(record, each, resource).isDue);
 }
 
 /** Returns whether a move's old database has data from before someone dropped its successor and created it again. */
@@ -64,14 +84,4 @@ export function promisedSeconds(
     transfers?.replaced.length ? lock?.remainingSeconds ?? 0 : 0
   );
   return Math.ceil(Math.max(0, ...remaining, ...listed));
-}
-
-/**
- * Returns whether the database that a move has left behind must outlast its window: the resource has since been
- * retained or protected, or its new database may be lost.
- */
-export function keepsOldDatabase(object: ExternalDatabase): boolean {
-  const { policies, conditions } = object.status ?? {};
-  const isReady = conditions?.some(({ type, status }) => type === "Ready" && status === "True");
-  return !isReady || replacedWindow(specOf(object), policies) === undefined;
 }

@@ -11,8 +11,9 @@ import { isLeftBehind } from "../../providers/database.ts";
 import { type Database, isSameDatabase } from "../../providers/provider.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import type { Context } from "../context.ts";
+import { keptUntil, type Successor } from "../model/kept_until.ts";
 import { belongsTo } from "../model/predecessors.ts";
-import { predatesRecreation, replacedWindowSeconds } from "../model/replaced.ts";
+import { factsWhenReady, predatesRecreation } from "../model/replaced.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import { supportsRecovery } from "../view.ts";
 import { backupsStatus } from "./backups.ts";
@@ -51,13 +52,17 @@ export function leftBehindStatus(ctx: Context): ListedPoint[] {
 
 function pointsIn(ctx: Context, old: Database): ListedPoint[] {
   const { replaced = [], left } = old.transfers ?? {};
-  const purgeAt = isKept(ctx, old) ? undefined : old.lock?.purgeAt;
+  const { expiresAt } = keptUntil({
+    database: old,
+    successor: successorIn(ctx, old),
+    resource: factsWhenReady(ctx.object),
+  });
   const point = (name: string, kind: ListedPoint["kind"], time: string) => ({
     name,
     kind,
     providerId: old.id,
     dataTime: rfc3339(Date.parse(time)),
-    ...(purgeAt !== undefined && { expiresAt: rfc3339(Date.parse(purgeAt)) }),
+    ...(expiresAt !== undefined && { expiresAt: rfc3339(expiresAt) }),
   });
   return [
     ...replaced.map((each) => point(each.point, "Replaced", each.replacedAt)),
@@ -65,12 +70,11 @@ function pointsIn(ctx: Context, old: Database): ListedPoint[] {
   ];
 }
 
-/** Returns whether an old database outlasts its window: the resource is retained or protected, or was recreated. */
-function isKept(ctx: Context, old: Database): boolean {
-  const { object } = ctx;
+/** Returns what has become of an old database's successor, apart from outages. */
+function successorIn(ctx: Context, old: Database): Successor {
+  if (!isSameDatabase(ctx.object.status?.providerId, old.id)) return "gone";
   const database = presentDatabase(ctx);
-  return replacedWindowSeconds(object) === undefined || !isSameDatabase(object.status?.providerId, old.id) ||
-    (database !== undefined && predatesRecreation(old, database));
+  return database !== undefined && predatesRecreation(old, database) ? "recreated" : "inService";
 }
 
 /** Returns whether `kubectl edb restore` works for the resource. Otherwise, applications switch to a copy instead. */

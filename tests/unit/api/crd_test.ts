@@ -43,7 +43,7 @@ Deno.test("the status has only the top-level fields that are meant for users", (
     "providerState",
     "recoveryPoint",
     "recoveryProblem",
-    "replaced",
+    "restorePoints",
     "state",
     "transfer",
     "transferHistory",
