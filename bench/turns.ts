@@ -11,7 +11,7 @@ import { HOUR, MINUTE } from "../tests/support/fleet.ts";
 import { inWorld, type World } from "../tests/support/world.ts";
 import { printLine } from "../tools/output.ts";
 
-const CLOUD = { recovery: true, provisionMs: 100, modifyMs: 100 };
+const CLOUD = { undelete: true, provisionMs: 100, modifyMs: 100 };
 /** Long enough for two polls of the servers and the bucket. */
 const WAIT_MS = 10 * MINUTE;
 const ROUND = { databases: 20, jobMs: 1_200, requestMs: 5 };

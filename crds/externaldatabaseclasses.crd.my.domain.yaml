@@ -634,7 +634,7 @@ spec:
                         description: True if the server's URL has cordoned=true, so that it gets no new databases, except for copies that fit nowhere else.
                         type: boolean
                       databases:
-                        description: Number of managed databases on the server at the last poll, including retained and recoverable ones.
+                        description: Number of managed databases on the server at the last poll, including retained and locked ones.
                         type: integer
                         minimum: 0
                         format: int32
@@ -658,7 +658,7 @@ spec:
                                 - Moved
                                 - Returned
                                 - Unreadable
-                              description: Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Returned if it was recovered while its server was lost. Unreadable if its record is invalid.
+                              description: Live if a resource has it, in any cluster. Deleted if it can still be undeleted. Moved if a move left it behind. Returned if it was recovered while its server was lost. Unreadable if its record is invalid.
                             resource:
                               description: Its last resource, as namespace/name.
                               type: string

@@ -19,22 +19,22 @@ import type { Tracing } from "../telemetry/tracing.ts";
 import { LONG_AGO, NEVER } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import { BackupKeeper } from "./backups/keeper.ts";
-import type { ProviderCall } from "./call_context.ts";
+import type { ProviderCall } from "./calls/call_context.ts";
 import { CircuitBreaker } from "./circuit_breaker.ts";
-import { type ClientAccount, ProviderClient } from "./client.ts";
-import { GrantKeeper } from "./grant_keeper.ts";
+import { type ClientAccount, ProviderClient } from "./calls/client.ts";
+import { GrantKeeper } from "./upkeep/grant_keeper.ts";
 import { AccountIdentity } from "./identity.ts";
-import { Inventory } from "./inventory.ts";
-import { leftBehindOf, resourceAsHeir } from "./left_behind.ts";
-import { OldDatabaseGuard } from "./old_database_guard.ts";
-import { OrphanDetector } from "./orphan_detector.ts";
-import { type ListResult, type PollConsumer, Poller } from "./poller.ts";
-import { Purger } from "./purger.ts";
-import { RateLimiter } from "./rate_limiter.ts";
+import { Inventory } from "./databases/inventory.ts";
+import { leftBehindOf, resourceAsHolder } from "./databases/left_behind.ts";
+import { OldDatabaseGuard } from "./upkeep/old_database_guard.ts";
+import { OrphanDetector } from "./upkeep/orphan_detector.ts";
+import { type ListResult, type PollConsumer, Poller } from "./polling/poller.ts";
+import { Purger } from "./upkeep/purger.ts";
+import { RateLimiter } from "./calls/rate_limiter.ts";
 import type { AccountResources } from "./resources.ts";
 import { ClassScope } from "./scope.ts";
 import { type ServerListener, ServerTracker } from "./server_tracker.ts";
-import { TransferSweeper } from "./transfer_sweeper.ts";
+import { TransferSweeper } from "./upkeep/transfer_sweeper.ts";
 
 /** The operator process, as one provider account sees it. */
 export interface AccountHost {
@@ -184,10 +184,10 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
 
   /** Returns the databases that moves have left behind, and that are a resource's restore points. */
   leftBehind(object: ExternalDatabase): Database[] {
-    const heir = this.inventory.kept.size === 0 ? undefined : resourceAsHeir(object);
-    return heir === undefined
+    const holder = this.inventory.kept.size === 0 ? undefined : resourceAsHolder(object);
+    return holder === undefined
       ? []
-      : leftBehindOf(this.inventory, heir).filter((old) => this.#scope.includes(old));
+      : leftBehindOf(this.inventory, holder).filter((old) => this.#scope.includes(old));
   }
 
   /** Poll interval in milliseconds. */

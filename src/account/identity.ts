@@ -11,10 +11,10 @@ import { LONG_AGO, NOW } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import { jitter } from "../util/random.ts";
 import { sleep } from "../util/wait.ts";
-import { PollTrigger } from "./poll_trigger.ts";
+import { PollTrigger } from "./polling/poll_trigger.ts";
 import { ProviderError, type ProviderInfo } from "../providers/provider.ts";
 import type { ProviderFailure } from "../resource/conditions/provider_failure.ts";
-import type { ProviderClient } from "./client.ts";
+import type { ProviderClient } from "./calls/client.ts";
 import type { ServerTracker } from "./server_tracker.ts";
 
 /** Interval between requests for the provider account ID while they succeed, in milliseconds. */

@@ -5,7 +5,7 @@
  */
 import type { ExternalDatabase } from "../api/schema.ts";
 import type { ProviderError } from "../providers/provider.ts";
-import type { ListResult } from "./poller.ts";
+import type { ListResult } from "./polling/poller.ts";
 
 /** The resources, as one provider account sees them. The controller implements this. */
 export interface AccountResources {

@@ -11,8 +11,8 @@ import type { ServerView } from "../resource/view.ts";
 import type { Services } from "../telemetry/services.ts";
 import { LONG_AGO } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
-import { heldBy } from "./held_databases.ts";
-import type { ListResult } from "./poller.ts";
+import { heldBy } from "./databases/held_databases.ts";
+import type { ListResult } from "./polling/poller.ts";
 import type { AccountResources } from "./resources.ts";
 
 /** Is told what a {@linkcode ServerTracker} has noticed. */

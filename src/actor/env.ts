@@ -4,8 +4,8 @@
  * @module
  */
 import type { BackupKeeper } from "../account/backups/keeper.ts";
-import type { CallContext } from "../account/call_context.ts";
-import { NotSentError, type ProviderClient } from "../account/client.ts";
+import type { CallContext } from "../account/calls/call_context.ts";
+import { NotSentError, type ProviderClient } from "../account/calls/client.ts";
 import type { ClassSpec } from "../api/class_schema.ts";
 import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
 import { BucketError } from "../backups/bucket.ts";

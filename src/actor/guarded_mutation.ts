@@ -7,8 +7,8 @@
  *
  * @module
  */
-import { type MutationCall, NotSentError, type TimedResponse } from "../account/client.ts";
-import type { Priority } from "../account/rate_limiter.ts";
+import { type MutationCall, NotSentError, type TimedResponse } from "../account/calls/client.ts";
+import type { Priority } from "../account/calls/rate_limiter.ts";
 import type { TransferKind } from "../api/transfer.ts";
 import {
   type CallOptions,

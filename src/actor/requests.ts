@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { Priority } from "../account/rate_limiter.ts";
+import type { Priority } from "../account/calls/rate_limiter.ts";
 import { TAG } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { ignoreNotFound, type JsonPatchOperation, KubeError, UNKNOWN_OUTCOME_KINDS } from "../kube/port.ts";

@@ -5,7 +5,7 @@
  * @module
  */
 import { type Actor, createActor, type InspectionEvent, matchesState } from "xstate";
-import type { PollDemand } from "../account/poll_demand.ts";
+import type { PollDemand } from "../account/polling/poll_demand.ts";
 import { PINNED_CLASS } from "../api/constants.ts";
 import type { ExternalDatabase } from "../api/schema.ts";
 import { KubeError } from "../kube/port.ts";
@@ -200,7 +200,7 @@ export class ActorRunner implements Host {
     this.#wake("resync");
   }
 
-  /** Starts a new actor, replacing any running one. This is also how the runner recovers from a crash. */
+  /** Starts a new actor, replacing any running one. This is also how the runner handles a crash. */
   #startActor(): void {
     const { clock, inspect } = this.env;
     this.#stopActor();
@@ -208,7 +208,7 @@ export class ActorRunner implements Host {
     this.#firstStep = !this.hibernating || discontinuity !== undefined;
     if (discontinuity) {
       this.env.history?.restarted(this.object.metadata.uid, discontinuity);
-      this.stores.recover();
+      this.stores.prepareRestart();
     }
     this.hibernating = false;
     this.#startedAt = clock.monotonic();

@@ -157,7 +157,7 @@ export class ActorStores implements Stores {
    * Invalidates cached data before the actor restarts, for example after a crash. The log of sent requests is
    * kept.
    */
-  recover(): void {
+  prepareRestart(): void {
     const { resource, cache, log } = this;
     const now = this.env.clock.monotonic();
     resource.actorRestarted();

@@ -58,7 +58,7 @@ export const SIZE_RANGE: Rule<Range<number>> = {
 };
 
 /** The rule of `allowed.recoveryWindow`. It accepts a malformed duration, which has its own rule. */
-export const RECOVERY_RANGE: Rule<Range<string>> = {
+export const RECOVERY_WINDOW_RANGE: Rule<Range<string>> = {
   cel(range) {
     const [min, max] = [`${range}.min`, `${range}.max`];
     const skipped = [min, max].map((end) => `!has(${end}) || !${celIsDuration(end)}`).join(" || ");

@@ -10,7 +10,7 @@ import {
   KEEP_COVERS_INTERVAL,
   providerRules,
   type ProviderSummary,
-  RECOVERY_RANGE,
+  RECOVERY_WINDOW_RANGE,
   SELECTOR_RULES,
   SIZE_RANGE,
 } from "./class_rules.ts";
@@ -107,7 +107,7 @@ const classSpecSchema = z.object({
           "Longest window. Default: 30d, or defaults.recoveryWindow if that is longer.",
         ),
       }),
-      RECOVERY_RANGE,
+      RECOVERY_WINDOW_RANGE,
     ).optional().describe(
       "Allowed range of recoveryWindow. A resource outside it reports NotAllowed, and the nearest allowed value applies.",
     ),
@@ -189,7 +189,7 @@ const classConditionSchema = conditionSchema.extend({
 const heldDatabaseSchema = z.object({
   id: z.string().max(253).describe("ID of the database."),
   state: z.enum(["Live", "Retained", "Deleted", "Moved", "Returned", "Unreadable"]).describe(
-    "Live if a resource has it, in any cluster. Deleted if it can still be recovered. Moved if a move left it behind. Returned if it was recovered while its server was lost. Unreadable if its record is invalid.",
+    "Live if a resource has it, in any cluster. Deleted if it can still be undeleted. Moved if a move left it behind. Returned if it was recovered while its server was lost. Unreadable if its record is invalid.",
   ),
   resource: z.string().max(320).optional().describe("Its last resource, as namespace/name."),
   purgeAt: z.string().meta({ format: "date-time" }).optional().describe("When its recovery window ends."),
@@ -214,7 +214,7 @@ export const classStatusSchema = z.object({
       "True if the server's URL has cordoned=true, so that it gets no new databases, except for copies that fit nowhere else.",
     ),
     databases: z.int32().min(0).optional().describe(
-      "Number of managed databases on the server at the last poll, including retained and recoverable ones.",
+      "Number of managed databases on the server at the last poll, including retained and locked ones.",
     ),
     held: z.array(heldDatabaseSchema).max(MAX_HELD).optional().describe(
       "For a cordoned server, those databases. A drain uses this list to name what remains.",

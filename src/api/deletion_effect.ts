@@ -71,10 +71,10 @@ function policyEffect(
   );
   if (promisedUntil > now + windowMs) {
     const time = new Date(promisedUntil).toISOString().replace(/\.\d+/, "");
-    return `locks the database, which can be recovered until ${time}, because the data that a restore replaced is kept that long`;
+    return `locks the database, which can be undeleted until ${time}, because the data that a restore replaced is kept that long`;
   }
   return windowMs > 0
-    ? `locks the database, which can be recovered for ${recoveryWindow} before it is dropped`
+    ? `locks the database, which can be undeleted for ${recoveryWindow} before it is dropped`
     : "deletes the database and its data, with no undo";
 }
 

@@ -39,7 +39,7 @@ export function isClusterFolder(id: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(id);
 }
 
-/** Returns the part of a path that tells a database from its namesakes. No transfer changes it, given `firstIdOf`. */
+/** Returns the part of a path that tells a database from others with its name. No transfer changes it, given `firstIdOf`. */
 export function databaseKeyOf(providerId: string): string {
   return checksum(lastingId(providerId)).slice(0, 20);
 }

@@ -6,7 +6,7 @@
 import type { ProviderAccount } from "../account/account.ts";
 import { type CircuitBreaker, isExpected } from "../account/circuit_breaker.ts";
 import type { ActorRunner } from "../actor/runner.ts";
-import { type ListResult, parseErrorFor } from "../account/poller.ts";
+import { type ListResult, parseErrorFor } from "../account/polling/poller.ts";
 import { pointsByPlace } from "../api/listed_points.ts";
 import { type Database, isLeftBehind } from "../providers/provider.ts";
 import { clonesOf, isSuccessor } from "../resource/model/ownership.ts";

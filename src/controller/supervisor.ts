@@ -23,7 +23,7 @@ import { LoginChecker } from "./login_checker.ts";
 import { ReconcileQueue } from "./reconcile_queue.ts";
 import type { History } from "../actor/history/history.ts";
 import { WorkQueue } from "./work_queue.ts";
-import type { ListResult } from "../account/poller.ts";
+import type { ListResult } from "../account/polling/poller.ts";
 import type { ReconcileTracer } from "../actor/reconcile_tracer.ts";
 import { TombstoneVerifier } from "./tombstone_verifier.ts";
 import type { ProviderAccount } from "../account/account.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { FleetRow } from "../dashboard/server/fleet.ts";
+import type { FleetRow } from "../dashboard/model/fleet.ts";
 import type { DemoCloud } from "./cloud.ts";
 import { DEMO_COMMAND } from "./command.ts";
 import { INSTALL_CLIENTS, USUAL_VERSION } from "./postgres/clients.ts";

@@ -6,7 +6,7 @@
 import type { ConnectionBudget } from "../api/connections.ts";
 import { firstIdOf, isSameDatabase } from "../api/provider_id.ts";
 import type { DatabaseAccess } from "./access.ts";
-import type { Arrival, TransferOutcome } from "./capabilities/transfers.ts";
+import type { CompletedMove, TransferOutcome } from "./capabilities/transfers.ts";
 
 /**
  * The state of a database. Each provider maps its own status values to the closest of these. A `Locked`
@@ -14,7 +14,7 @@ import type { Arrival, TransferOutcome } from "./capabilities/transfers.ts";
  */
 export type DatabaseState = "Provisioning" | "Available" | "Modifying" | "Locked" | "Deleting" | "Failed";
 
-/** What `Recovery.lock` recorded for a database. */
+/** What `Undelete.lock` recorded for a database. */
 export interface DatabaseLock {
   /** When the database may be purged, by the server's clock, in RFC 3339 format. */
   readonly purgeAt: string;
@@ -85,7 +85,7 @@ export interface TransferRecord {
     readonly hasReturned?: boolean | undefined;
   } | undefined;
   /** The last few moves and recoveries that brought the database here, oldest first. */
-  readonly arrivals?: readonly Arrival[] | undefined;
+  readonly completedMoves?: readonly CompletedMove[] | undefined;
   /** When someone was found to have dropped the database and created it again, unless a restore has followed. */
   readonly recreatedAt?: string | undefined;
   /** The replaced databases that still exist, oldest first. */
@@ -134,7 +134,7 @@ export interface Database {
   readonly needsGrants?: true | undefined;
   /**
    * Set if the database is `Locked`. Also set, with the state `Deleting`, if its purge was interrupted or
-   * someone dropped it while it was locked. It can then no longer be recovered, and a purge removes the rest.
+   * someone dropped it while it was locked. It can then no longer be undeleted, and a purge removes the rest.
    */
   readonly lock?: DatabaseLock | undefined;
   /**
@@ -205,15 +205,15 @@ export function isLiveSide(database: Database): boolean {
 }
 
 /** Returns the last recovery that the database has come from, if any. */
-export function lastRecovery(database: Database | undefined): Arrival | undefined {
-  return database?.transfers?.arrivals?.findLast(({ isRecovery }) => isRecovery);
+export function lastRecovery(database: Database | undefined): CompletedMove | undefined {
+  return database?.transfers?.completedMoves?.findLast(({ isRecovery }) => isRecovery);
 }
 
 /** Returns whether a recovery has put the database in the place of the one with this ID. */
 export function isRecoveryOf(database: Database | undefined, id: string | undefined): boolean {
-  const arrival = lastRecovery(database);
-  if (database === undefined || arrival === undefined || id === database.id) return false;
-  return arrival.from === id || isSameDatabase(firstIdOf(database), id);
+  const completedMove = lastRecovery(database);
+  if (database === undefined || completedMove === undefined || id === database.id) return false;
+  return completedMove.from === id || isSameDatabase(firstIdOf(database), id);
 }
 
 /** The values, besides the engine, version and size, that are compared with the spec and the class. */

@@ -7,7 +7,7 @@ import type { DatabaseProvider, TransferRef } from "./provider.ts";
 
 type Method = (...args: never[]) => unknown;
 
-/** The members of a provider that group the methods of a capability, such as `recovery`. */
+/** The members of a provider that group the methods of a capability, such as `undelete`. */
 type Capability = {
   [K in keyof DatabaseProvider]-?: NonNullable<DatabaseProvider[K]> extends Method | string ? never : K;
 }[keyof DatabaseProvider];

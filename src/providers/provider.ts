@@ -12,7 +12,7 @@ import type { ProviderField } from "../api/provider_fields.ts";
 import type { Settings } from "../api/settings.ts";
 import type { Usernames } from "../api/users.ts";
 import type { LimitRequest, Logins } from "./capabilities/logins.ts";
-import type { Recovery } from "./capabilities/recovery.ts";
+import type { Undelete } from "./capabilities/undelete.ts";
 import type { ServersInfo, ServerStatus } from "./capabilities/servers.ts";
 import type { Snapshot, Snapshots } from "./capabilities/snapshots.ts";
 import type { Transfers } from "./capabilities/transfers.ts";
@@ -24,7 +24,7 @@ import { messageOf, truncateText, withoutUnsafe } from "../util/text.ts";
 export * from "./access.ts";
 export * from "./call.ts";
 export * from "./capabilities/logins.ts";
-export * from "./capabilities/recovery.ts";
+export * from "./capabilities/undelete.ts";
 export * from "./capabilities/servers.ts";
 export * from "./capabilities/snapshots.ts";
 export * from "./capabilities/transfers.ts";
@@ -237,7 +237,7 @@ export interface DatabaseProvider {
   /** Required of providers that report {@linkcode ProviderInfo.passwords}. */
   readonly logins?: Logins | undefined;
   /** Required of providers that support `spec.recoveryWindow`. */
-  readonly recovery?: Recovery | undefined;
+  readonly undelete?: Undelete | undefined;
   /** Copies, restores and moves. Required of providers that report {@linkcode Database.copy}. */
   readonly transfers?: Transfers | undefined;
   /** Required of providers that support `spec.restoreFrom.snapshot`. */

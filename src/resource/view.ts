@@ -216,7 +216,7 @@ export function consistencyWindowMs(view: Pick<View, "provider">): number {
 }
 
 /** Returns whether the provider can lock a database, so that its deletion can be undone. */
-export function supportsRecovery({ provider }: View): boolean {
+export function supportsUndelete({ provider }: View): boolean {
   return provider?.fields?.includes("recoveryWindow") === true;
 }
 

@@ -15,7 +15,7 @@ export const OPERATIONS = [
   "readNamespace",
   "lookup",
   "adopt",
-  "recover",
+  "undelete",
   "rebuildRecord",
   "repoint",
   "create",

@@ -13,7 +13,7 @@ import { Pending } from "./states/pending.ts";
 import { transferMachine } from "./transfer/machine.ts";
 
 /**
- * The statechart of one resource. Every actor starts in `Pending.recovering`, because its state is never
+ * The statechart of one resource. Every actor starts in `Pending.initializing`, because its state is never
  * persisted.
  */
 export const databaseMachine = chart.createMachine({

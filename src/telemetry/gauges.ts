@@ -221,7 +221,7 @@ function accountGauges(instruments: Instruments, capped: Cap): (accounts: readon
   );
   const recoverable = classGauge(
     "externaldatabase_recoverable_databases",
-    "Deleted databases that can still be recovered.",
+    "Deleted databases that can still be undeleted.",
   );
   const blocked = classGauge(
     "externaldatabase_blocked_purges",

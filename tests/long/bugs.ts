@@ -86,14 +86,14 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: "src/actor/connection_secret/password.ts",
     edit: ['"create", call) === undefined', '"create", call) !== null'],
     test: [
-      "tests/scenarios/recovery/other_cluster_test.ts",
+      "tests/scenarios/undelete/other_cluster_test.ts",
       "not taken if the Secret's password is outdated",
     ],
   },
   "a grant keeps the former tenant's access without a working Secret": {
     file: "src/actor/operations/adopt.ts",
-    edit: ["isNamesake && await hasWorkingSecret(run, database)", "isNamesake"],
-    test: ["tests/scenarios/recovery/other_cluster_test.ts", "ends the former access"],
+    edit: ["isSameName && await hasWorkingSecret(run, database)", "isSameName"],
+    test: ["tests/scenarios/undelete/other_cluster_test.ts", "ends the former access"],
   },
   "a class loses its finalizer while its first resource starts": {
     file: "src/controller/classes/finalizer.ts",
@@ -156,10 +156,10 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "deleting the CRD deletes the databases": {
     file: "src/kube/crd_state_cache.ts",
     edit: ["await this.cluster.crdState({ signal: this.stopped })", '"established"'],
-    test: ["tests/scenarios/recovery/retain_test.ts", "deleting the CRD retains all"],
+    test: ["tests/scenarios/undelete/retain_test.ts", "deleting the CRD retains all"],
   },
   "a former leader keeps calling the provider": {
-    file: "src/account/client.ts",
+    file: "src/account/calls/client.ts",
     edit: ["beforeSending(() => account.fence());", ""],
     test: ["tests/simulation/scenarios/leader_election.ts", "create that takes effect at once"],
   },
@@ -216,22 +216,22 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a stale annotation skips any database": {
     file: "src/resource/model/skips.ts",
     edit: ["entry === database.id", "true"],
-    test: ["tests/scenarios/recovery/skip_test.ts", "a re-created namespace waits"],
+    test: ["tests/scenarios/undelete/skip_test.ts", "a re-created namespace waits"],
   },
   "a stale UID skips the wait": {
     file: "src/api/skip_request.ts",
     edit: [".includes(object.metadata.uid)", ".length > 0"],
-    test: ["tests/scenarios/recovery/skip_test.ts", "the UID only ends"],
+    test: ["tests/scenarios/undelete/skip_test.ts", "the UID only ends"],
   },
   "the UID skips a list that has not failed": {
     file: "src/resource/model/choice.ts",
     edit: ['place === "pending" || ', ""],
-    test: ["tests/scenarios/recovery/skip_test.ts", "the UID skips no database"],
+    test: ["tests/scenarios/undelete/skip_test.ts", "the UID skips no database"],
   },
   "another tenant's skip counts": {
     file: "src/resource/model/choice.ts",
     edit: ["belongsTo(tenant, { recovery, ...chosen })", "true"],
-    test: ["tests/scenarios/recovery/skip_test.ts", "only for the tenant"],
+    test: ["tests/scenarios/undelete/skip_test.ts", "only for the tenant"],
   },
   "another tenant's skip of backups counts": {
     file: "src/resource/model/choice.ts",
@@ -241,7 +241,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a skip never lapses": {
     file: "src/resource/model/skips.ts",
     edit: [' ${database.tags[TAG.uid] ?? ""}', ""],
-    test: ["tests/scenarios/recovery/skip_test.ts", "lapses"],
+    test: ["tests/scenarios/undelete/skip_test.ts", "lapses"],
   },
   "a copy of a backup counts as a skip": {
     file: "src/resource/model/choice.ts",
@@ -259,19 +259,19 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: ["tests/scenarios/backups/tenancy_test.ts", "backups follow"],
   },
   "a skip gives access to another tenant's old database": {
-    file: "src/account/left_behind.ts",
+    file: "src/account/databases/left_behind.ts",
     edit: ["hasTakenPlaceOf", "hasSkipped"],
     test: ["tests/scenarios/copies/restore_points_test.ts", "skipping another tenant"],
   },
   "a skipped database never frees its chosen name": {
-    file: "src/account/purge_dependents.ts",
+    file: "src/account/upkeep/purge_dependents.ts",
     edit: ["!isNamed(object, purge.database)", "true"],
-    test: ["tests/scenarios/recovery/recovery_test.ts", "databaseName skips it"],
+    test: ["tests/scenarios/undelete/undelete_test.ts", "databaseName skips it"],
   },
   "a renamed resource starts empty": {
     file: "src/resource/model/choice.ts",
     edit: ["mayBeRename(object, candidate)", "false"],
-    test: ["tests/scenarios/recovery/rename_test.ts", "a renamed resource waits for"],
+    test: ["tests/scenarios/undelete/rename_test.ts", "a renamed resource waits for"],
   },
   "a copy from a backup is made again": {
     file: "src/api/copy_request.ts",
@@ -289,7 +289,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [MYSQL, "an imported database"],
   },
   "passwords are not redacted from errors": {
-    file: "src/account/redact.ts",
+    file: "src/account/calls/redact.ts",
     edit: ["!error.message.includes(password)", "true"],
     test: ["tests/unit/actor/history_test.ts", "redacts a password"],
   },
@@ -381,47 +381,47 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a locked clone is purged": {
     file: KEPT_UNTIL,
     edit: ["isOriginal(data.database) === false", "false"],
-    test: ["tests/scenarios/recovery/recovery_test.ts", "turns out to be a copy"],
+    test: ["tests/scenarios/undelete/undelete_test.ts", "turns out to be a copy"],
   },
   "a retained database is purged": {
     file: KEPT_UNTIL,
     edit: ["isRetained(data.database)", "false"],
-    test: ["tests/scenarios/recovery/recovery_test.ts", "is tagged as retained"],
+    test: ["tests/scenarios/undelete/undelete_test.ts", "is tagged as retained"],
   },
   "a purge ignores a resource that waits for the databaseName": {
-    file: "src/account/purge_dependents.ts",
+    file: "src/account/upkeep/purge_dependents.ts",
     edit: ["spec.databaseName === databaseName", "false"],
-    test: ["tests/scenarios/recovery/recovery_test.ts", "waits for its databaseName"],
+    test: ["tests/scenarios/undelete/undelete_test.ts", "waits for its databaseName"],
   },
   "a purge ignores the server's clock": {
-    file: "src/account/purger.ts",
+    file: "src/account/upkeep/purger.ts",
     edit: ["lock.remainingSeconds > 0", "false"],
-    test: ["tests/scenarios/recovery/recovery_test.ts", "clock falls behind"],
+    test: ["tests/scenarios/undelete/undelete_test.ts", "clock falls behind"],
   },
   "a deletion ignores the recovery window": {
     file: "src/statechart/guards/deletion.ts",
     edit: ["parseDuration(recoveryWindowOf(ctx.object)) > 0", "false"],
-    test: ["tests/simulation/recovery_oracles_test.ts", "an expired database is purged"],
+    test: ["tests/simulation/undelete_oracles_test.ts", "an expired database is purged"],
   },
   "a purge ignores a resource that records the database": {
-    file: "src/account/purge_dependents.ts",
+    file: "src/account/upkeep/purge_dependents.ts",
     edit: ["status.providerId === id || status.internal?.repointingTo === id", "false"],
-    test: ["tests/simulation/recovery_oracles_test.ts", "a resource that records the database"],
+    test: ["tests/simulation/undelete_oracles_test.ts", "a resource that records the database"],
   },
   "a purge ignores a waiting resource": {
-    file: "src/account/purge_dependents.ts",
+    file: "src/account/upkeep/purge_dependents.ts",
     edit: ["!isSuperseded(purge.database) && expectsData(object, purge)", "false"],
-    test: ["tests/simulation/recovery_oracles_test.ts", "a spec that does not fit"],
+    test: ["tests/simulation/undelete_oracles_test.ts", "a spec that does not fit"],
   },
   "a purge trusts the watch cache": {
-    file: "src/account/purger.ts",
+    file: "src/account/upkeep/purger.ts",
     edit: ["await listAll(cluster, { namespace, signal })", "[]"],
-    test: ["tests/simulation/recovery_oracles_test.ts", "the watch has not delivered"],
+    test: ["tests/simulation/undelete_oracles_test.ts", "the watch has not delivered"],
   },
   "a long overdue purge is not postponed": {
-    file: "src/account/purger.ts",
+    file: "src/account/upkeep/purger.ts",
     edit: ["<= OVERDUE_MS + account.periodMs", "< Infinity"],
-    test: ["tests/simulation/recovery_oracles_test.ts", "purge is postponed"],
+    test: ["tests/simulation/undelete_oracles_test.ts", "purge is postponed"],
   },
   "PostgreSQL's purge takes no mutex": {
     file: "src/providers/postgres/lifecycle/remove.ts",
@@ -429,7 +429,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       "if (!await session.tryMutex(id.name)) throw mutexHeld();\n    const found = await server.read",
       "const found = await server.read",
     ],
-    test: [POSTGRES, "a recovery during a purge"],
+    test: [POSTGRES, "undelete during purge"],
   },
   "PostgreSQL's lock takes no mutex": {
     file: "src/providers/postgres/lifecycle/remove.ts",
@@ -437,7 +437,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       "if (!await session.tryMutex(id.name)) throw mutexHeld();\n    const found = await server.get",
       "const found = await server.get",
     ],
-    test: [POSTGRES, "a password change during a lock"],
+    test: [POSTGRES, "password change during lock"],
   },
   "PostgreSQL's lock is recorded before access ends": {
     file: "src/providers/postgres/lifecycle/remove.ts",
@@ -450,7 +450,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "MySQL's purge takes no mutex": {
     file: "src/providers/mysql/lifecycle.ts",
     edit: ["if (!await this.#tryMutex()) throw this.#busy();", ""],
-    test: [MYSQL, "a recovery during a purge"],
+    test: [MYSQL, "undelete during purge"],
   },
   "MySQL's lock takes no mutex": {
     file: "src/providers/mysql/lifecycle.ts",
@@ -458,7 +458,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       "const hasMutex = await this.#tryMutex();\n    const entry = await this.#read();",
       "const hasMutex = true;\n    const entry = await this.#read();",
     ],
-    test: [MYSQL, "a password change during a lock"],
+    test: [MYSQL, "password change during lock"],
   },
   "MySQL's lock is recorded before access ends": {
     file: "src/providers/mysql/lifecycle.ts",
@@ -466,7 +466,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       "await this.#save(record);\n    const others",
       "await this.#save({ ...record, lock: newLock(record.lock, request, [], entry.now) });\n    const others",
     ],
-    test: [MYSQL, "a password change during a lock"],
+    test: [MYSQL, "password change during lock"],
   },
   "a copy does not check its source's owner tags": {
     file: "src/providers/postgres/transfer/source.ts",
@@ -506,7 +506,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a copy's steps take no mutex": {
     file: "src/providers/postgres/transfer/step.ts",
     edit: ['verb === "modify" && ', "false && "],
-    test: [POSTGRES, "a copy's retry during a copy's completion"],
+    test: [POSTGRES, "copy's retry during copy's completion"],
   },
   "a late request empties a copy": {
     file: "src/providers/postgres/copy/target.ts",
@@ -548,10 +548,10 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["entry.database);\n    await this.#refuseForeignData(entry);", "entry.database);"],
     test: [MYSQL, "to delete content"],
   },
-  "a partly purged database can be recovered": {
-    file: "src/providers/sql/recovery.ts",
+  "a partly purged database can be undeleted": {
+    file: "src/providers/sql/undelete.ts",
     edit: ['checkState(database, "Locked");', ""],
-    test: [POSTGRES, "to recover a partly"],
+    test: [POSTGRES, "to undelete a partly"],
   },
   "a record of a newer format is changed": {
     file: "src/providers/sql/record.ts",
@@ -559,7 +559,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [POSTGRES, "a record of a newer format"],
   },
   "an unreadable database is replaced by an empty one": {
-    file: "src/account/inventory.ts",
+    file: "src/account/databases/inventory.ts",
     edit: ["of unreadable", "of []"],
     test: [POSTGRES, "waits for an upgrade"],
   },
@@ -704,7 +704,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [POINTS, "cannot be adopted"],
   },
   "a move's old database is purged although its resource is now retained": {
-    file: "src/account/purge_dependents.ts",
+    file: "src/account/upkeep/purge_dependents.ts",
     edit: [", resource: publishedFacts(object)", ""],
     test: [MOVE_SCENARIOS, "not purged while its resource is retained"],
   },
@@ -733,7 +733,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [MOVE_SCENARIOS, "a move keeps the rows"],
   },
   "a transfer that has committed is reported as canceled (commit-once)": {
-    file: "src/actor/operations/transfer/end.ts",
+    file: "src/actor/operations/transfer/cleanup.ts",
     edit: ['outcome === "committed"', "false"],
     test: [MOVE_SCENARIOS, "a cancellation that comes after the switch"],
   },
@@ -756,12 +756,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   "an old database is purged although the new one is lost (last-copy)": {
-    file: "src/account/purge_dependents.ts",
+    file: "src/account/upkeep/purge_dependents.ts",
     edit: ["if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);", ""],
     test: [PLANS, "is dropped"],
   },
   "an old database is purged although the new one was recreated": {
-    file: "src/account/purger.ts",
+    file: "src/account/upkeep/purger.ts",
     edit: ["predatesRecreation(old, successor)", "false"],
     test: [PLANS, "is recreated"],
   },
@@ -771,7 +771,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [PLANS, "is deleted"],
   },
   "an old database outlasts its successor's purge": {
-    file: "src/account/purger.ts",
+    file: "src/account/upkeep/purger.ts",
     edit: ["await this.#dropLeftBehind(database, how);", ""],
     test: [POINTS, "10m also erases"],
   },
@@ -790,8 +790,8 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: ["isBefore(replaced.replacedAt, recreatedAt)", "false"],
     test: [PLANS, "is recreated"],
   },
-  "a namesake starts empty beside an old database (start-empty)": {
-    file: "src/account/predecessors.ts",
+  "a same-named resource starts empty beside an old database (start-empty)": {
+    file: "src/account/databases/predecessors.ts",
     edit: ["isLeftBehind(database)) return true", "isLeftBehind(database)) return false"],
     test: [PLANS, "applied again"],
   },
@@ -801,17 +801,17 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [POINTS, "beside replaced data"],
   },
   "a reopened old database stays open": {
-    file: "src/account/old_database_guard.ts",
+    file: "src/account/upkeep/old_database_guard.ts",
     edit: ["await client.transfer(id, (transfers, o) => transfers.retire(id, request, o), how);", ""],
     test: [PLANS, "goes back"],
   },
   "a reopened old database is locked although the new one was recreated": {
-    file: "src/account/old_database_guard.ts",
+    file: "src/account/upkeep/old_database_guard.ts",
     edit: [" || transfers?.recreatedAt", ""],
     test: [POINTS, "Warning if the new one was recreated"],
   },
   "a reopened old database is locked although its resource is paused": {
-    file: "src/account/old_database_guard.ts",
+    file: "src/account/upkeep/old_database_guard.ts",
     edit: ["specOf(resource).paused || ", ""],
     test: [POINTS, "Warning if its resource is paused"],
   },
@@ -936,7 +936,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [BACKUP_PLANS, "deletes a database"],
   },
   "a purge does not end the backups (end-marker)": {
-    file: "src/account/purger.ts",
+    file: "src/account/upkeep/purger.ts",
     edit: ["await this.#endBackups(database, how);", ""],
     test: [BACKUP_PLANS, "purges a database"],
   },
@@ -1046,12 +1046,12 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [LOST_SERVER, "that it names"],
   },
   "a returned database gets a purge time (returned-kept)": {
-    file: "src/account/old_database_guard.ts",
-    edit: ["successor.arrival.isRecovery ? undefined : ", ""],
+    file: "src/account/upkeep/old_database_guard.ts",
+    edit: ["windowSeconds: successor.completedMove.isRecovery", "windowSeconds: false"],
     test: [LOST_SERVER, "only with its successor"],
   },
   "a deleted database is purged after its recovery (returned-kept)": {
-    file: "src/account/purger.ts",
+    file: "src/account/upkeep/purger.ts",
     edit: ["hasReturned(account.inventory, database, this.#o.scope)", "false"],
     test: [LOST_SERVER, "outlasts its window"],
   },
@@ -1061,8 +1061,8 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     test: [LOST_CLUSTER, "last backup"],
   },
   "a returned database stays open": {
-    file: "src/account/left_behind.ts",
-    edit: ["isHeir && each.generation > generation", "false"],
+    file: "src/account/databases/left_behind.ts",
+    edit: ["isSuccessor && each.generation > generation", "false"],
     test: [LOST_SERVER, "only with its successor"],
   },
   "a recovery ignores a server that was never read": {

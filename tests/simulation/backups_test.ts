@@ -50,7 +50,7 @@ for (const [what, [step, ...actions]] of sample(Object.entries(PLANS))) {
     const { violation, coverage } = await runPlan({
       ...EMPTY_PLAN,
       chaosMs: 400_000,
-      cloud: { recovery: true, provisionMs: 100 },
+      cloud: { undelete: true, provisionMs: 100 },
       transfers: { servers: ["one"], faultRate: 0, jobFaultRate: 0, jobMs: 500 },
       backups: { interval: "1m", keep: "3m", verifyInterval: "1h", latencyMs: 50 },
       actions: [{ at: 0, do: "create", name, spec }, ...actions],

@@ -375,7 +375,7 @@ Deno.test("A violation fails a scenario unless that oracle is waived", async () 
 });
 
 Deno.test("A purge is expected once a mass absence has ended, even if another database is missing", () =>
-  runScenario({ minutes: 10, plan: { cloud: { recovery: true } } }, async (sim) => {
+  runScenario({ minutes: 10, plan: { cloud: { undelete: true } } }, async (sim) => {
     const lost = ["a", "b", "c", "d"];
     sim.create([...lost, "missing", "purged"], { onMissing: "Report", recoveryWindow: "5m" });
     await sim.available([...lost, "missing", "purged"]);

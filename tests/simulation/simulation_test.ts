@@ -6,7 +6,7 @@ import { LONG, longTest } from "../support/long.ts";
 import { sample, STRIDE } from "../support/sample.ts";
 import { runSeeds } from "./harness/batch.ts";
 import { groups, runGroup } from "./harness/exhaustive.ts";
-import { drawPlan, drawPlanWithoutRecovery } from "./harness/plans/generate.ts";
+import { drawPlan, drawPlanWithoutUndeletes } from "./harness/plans/generate.ts";
 import { pinned } from "./harness/plans/pins.ts";
 import { type Plan } from "./harness/plans/plan.ts";
 import { runAndCompare, type RunOptions, runPlan } from "./harness/run.ts";
@@ -74,7 +74,7 @@ longTest(
 
 Deno.test("A status write with a lost response is not repeated after a Secret update has read the resource", async () => {
   for (const seed of [2_926, 3_567]) {
-    assertEquals((await runPlan(drawPlanWithoutRecovery(seed))).violation, undefined);
+    assertEquals((await runPlan(drawPlanWithoutUndeletes(seed))).violation, undefined);
   }
 });
 
@@ -121,7 +121,7 @@ for (const [seeds, pins] of [[FALSE_POSITIVES, {}], [WITHOUT_TOKENS, NO_TOKENS]]
   for (const [seed, what] of sample(Object.entries(seeds))) {
     Deno.test(`No false positive when ${what} (seed ${seed})`, async () => {
       assertEquals(
-        (await runAndCompare(pinned(drawPlanWithoutRecovery(Number(seed)), pins))).violation,
+        (await runAndCompare(pinned(drawPlanWithoutUndeletes(Number(seed)), pins))).violation,
         undefined,
       );
     });
@@ -139,7 +139,7 @@ const FIXED_BUGS: readonly [seed: number, clientTokens: boolean, name: string][]
 
 for (const [seed, clientTokens, name] of FIXED_BUGS) {
   Deno.test(`${name} (seed ${seed})`, async () => {
-    const plan = pinned(drawPlanWithoutRecovery(seed), { clientTokens });
+    const plan = pinned(drawPlanWithoutUndeletes(seed), { clientTokens });
     assertEquals((await runAndCompare(plan)).violation, undefined);
   });
 }

@@ -21,7 +21,7 @@ async function run(...actions: TimedAction[]): Promise<string[]> {
   const { violation, coverage } = await runPlan({
     ...EMPTY_PLAN,
     chaosMs: Math.max(...actions.map(({ at }) => at), 110_000) + 10_000,
-    cloud: { recovery: true, provisionMs: 100, modifyMs: 100 },
+    cloud: { undelete: true, provisionMs: 100, modifyMs: 100 },
     transfers: { servers: ["one", "two"], faultRate: 0, jobFaultRate: 0, jobMs: 500 },
     actions: [{ at: 0, do: "create", name: "a", spec }, { at: 0, do: "create", name: "b", spec }, ...actions],
   }, {

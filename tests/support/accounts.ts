@@ -99,10 +99,10 @@ export class Accounts {
       create: guarded(inner.create),
       ...changes,
       delete: guarded(inner.delete),
-      recovery: {
-        ...changes.recovery!,
-        lock: guarded(inner.recovery!.lock),
-        purge: guarded(inner.recovery!.purge),
+      undelete: {
+        ...changes.undelete!,
+        lock: guarded(inner.undelete!.lock),
+        purge: guarded(inner.undelete!.purge),
       },
     };
   }

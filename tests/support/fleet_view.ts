@@ -1,6 +1,6 @@
 /** A {@linkcode FleetView} for tests that need no operator. @module */
 import type { FleetView, OperatorSummary } from "../../src/dashboard/server/api/view.ts";
-import type { FleetRow, OrphanRow } from "../../src/dashboard/server/fleet.ts";
+import type { FleetRow, OrphanRow } from "../../src/dashboard/model/fleet.ts";
 
 const EMPTY_SUMMARY: OperatorSummary = {
   phase: "leading",

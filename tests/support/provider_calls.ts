@@ -107,9 +107,9 @@ interface Change {
 
 /** Returns the members of a provider that make such calls, each wrapped in `around`. */
 export function aroundChanges(
-  { update, tag, logins, recovery }: DatabaseProvider,
+  { update, tag, logins, undelete }: DatabaseProvider,
   around: (send: (options?: CallOptions) => Promise<Database>, change: Change) => Promise<Database>,
-): Pick<DatabaseProvider, "update" | "tag" | "logins" | "recovery"> {
+): Pick<DatabaseProvider, "update" | "tag" | "logins" | "undelete"> {
   const wrap = <R>(
     method: (id: string, request: R, options: CallOptions) => Promise<Database>,
     shown = (request: R) => request as object,
@@ -129,11 +129,11 @@ export function aroundChanges(
         setPassword: wrap(logins.setPassword),
         ...logins.disable && { disable: wrap(logins.disable) },
       },
-    recovery: recovery &&
+    undelete: undelete &&
       {
-        ...recovery,
-        unlock: wrap(recovery.unlock),
-        postpone: wrap(recovery.postpone, (seconds) => ({ seconds })),
+        ...undelete,
+        unlock: wrap(undelete.unlock),
+        postpone: wrap(undelete.postpone, (seconds) => ({ seconds })),
       },
   };
 }

@@ -18,6 +18,7 @@ export const SUITES = {
   scenarios_1: [
     "scenarios/lifecycle/",
     "scenarios/recovery/",
+    "scenarios/undelete/",
     "scenarios/copies/",
     "scenarios/load/",
     "scenarios/cloud_variants",

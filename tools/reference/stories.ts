@@ -146,7 +146,7 @@ export const STORIES: readonly Story[] = [
     async play(stage) {
       const { world, operator, startOperator, tell } = stage;
       operator.crash();
-      world.cloud.configure({ recovery: true });
+      world.cloud.configure({ undelete: true });
       const { transfers, deps } = twoServers(world);
       startOperator(deps);
       await apply(stage);
@@ -191,7 +191,7 @@ async function run({ words, play }: Story): Promise<Step[]> {
   await withAccounts(async (accounts) => {
     const { world } = accounts;
     const cloud = accounts.cloud("gold");
-    cloud.configure({ recovery: true, clientTokens: false, readLagMs: 5_000 });
+    cloud.configure({ undelete: true, clientTokens: false, readLagMs: 5_000 });
     accounts.classes.apply("gold", GOLD, { isDefault: true });
     const startOperator = (deps?: ProcessDeps) => {
       const history = new Recorder(world.clock);

@@ -14,7 +14,7 @@ import { LONG_AGO } from "../../util/clock.ts";
 import type { Random } from "../../util/random.ts";
 import { messageOf, sentence } from "../../util/text.ts";
 import { pause } from "../../util/wait.ts";
-import { PollTrigger } from "../poll_trigger.ts";
+import { PollTrigger } from "../polling/poll_trigger.ts";
 import { guardedBucket } from "./guarded_bucket.ts";
 import { type Lane, type ReadQueue, readQueues } from "./read_queue.ts";
 import { ResourceReader } from "./resource_reader.ts";

@@ -12,7 +12,7 @@ import type { SeriesContents } from "../../backups/series.ts";
 import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import type { Clock } from "../../util/clock.ts";
-import type { Inventory } from "../inventory.ts";
+import type { Inventory } from "../databases/inventory.ts";
 import type { AccountResources } from "../resources.ts";
 import type { ClassScope } from "../scope.ts";
 import { expiryOf, isInUse } from "./expiry.ts";

@@ -6,7 +6,7 @@
  *
  * @module
  */
-import type { Priority } from "../../account/rate_limiter.ts";
+import type { Priority } from "../../account/calls/rate_limiter.ts";
 import { chosenNames } from "../../api/users.ts";
 import {
   type Database,

@@ -292,7 +292,7 @@ async function findSource(
 }
 
 /**
- * Finds the password of a newly adopted or recovered database in a Secret that its previous owner left behind or archived.
+ * Finds the password of a newly adopted or undeleted database in a Secret that its previous owner left behind or archived.
  */
 async function findKept({ client, ctx }: SecretWrite): Promise<StoredSecret | undefined> {
   const { object, secret: { user } } = ctx;

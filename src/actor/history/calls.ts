@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ProviderCall } from "../../account/call_context.ts";
+import type { ProviderCall } from "../../account/calls/call_context.ts";
 import {
   type Cluster,
   type EventRecord,

@@ -17,7 +17,7 @@ const RANK = { routine: 0, detail: 1, news: 2, landmark: 3 } as const;
 
 /** The reasons of the Events that say where the data came from, and where it went. */
 const LANDMARKS: ReadonlySet<string> = new Set([
-  ...["Created", "Recorded", "Adopted", "Recovered", "ExternalMissing"],
+  ...["Created", "Recorded", "Adopted", "Undeleted", "RecordRebuilt", "ExternalMissing"],
   ...["Deleted", "Locked", "Retained", "Abandoned", "Released"],
   ...[TRANSFER_WORDS.Copy, TRANSFER_WORDS.Restore, TRANSFER_WORDS.Move, TRANSFER_WORDS.Recovery]
     .flatMap(({ action, done }) => [`${action}Started`, `${action}Failed`, `${action}Canceled`, done]),

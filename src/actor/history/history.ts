@@ -9,7 +9,7 @@
  */
 import { LRUCache } from "lru-cache";
 import type { InspectionEvent } from "xstate";
-import type { ProviderCall } from "../../account/call_context.ts";
+import type { ProviderCall } from "../../account/calls/call_context.ts";
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Database } from "../../providers/provider.ts";
@@ -278,7 +278,7 @@ export class History {
   #consumeMicrosteps(from: string, to: string): Summary {
     const events: string[] = [];
     const guards: string[] = [];
-    const via = from === "" ? ["Pending.recovering"] : [];
+    const via = from === "" ? ["Pending.initializing"] : [];
     let previous = via[0] ?? from;
     for (const { event, snapshot, _transitions: [transition] } of this.#microsteps.splice(0)) {
       const guard = transition?.guard;

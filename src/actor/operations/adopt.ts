@@ -1,5 +1,5 @@
 /**
- * Adopts or recovers an existing database by writing the resource's tags on it.
+ * Adopts or undeletes an existing database by writing the resource's tags on it.
  *
  * @module
  */
@@ -26,7 +26,7 @@ import { skippedTagOf } from "../../resource/queries/skips.ts";
 import { canUndelete, undeleteTarget } from "../../resource/queries/undelete.ts";
 import { classLimit } from "../../resource/queries/suspension.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
-import { supportsRecovery, type View } from "../../resource/view.ts";
+import { supportsUndelete, type View } from "../../resource/view.ts";
 import { quote } from "../../util/text.ts";
 import { hasWorkingSecret } from "../connection_secret/password.ts";
 import { type OperationRun } from "../env.ts";
@@ -43,7 +43,7 @@ import { readTarget } from "./resolve.ts";
 
 /**
  * Takes over a database: checks that the resource is authorized, writes the ownership tags and verifies them. The
- * resource's own earlier database is recovered, which leaves it as it was. Any other counts as adopted.
+ * resource's own earlier database is undeleted, which leaves it as it was. Any other counts as adopted.
  */
 export function adopt(run: OperationRun): Promise<void> {
   const { env, stores, ctx: { object } } = run;
@@ -67,7 +67,7 @@ export function adopt(run: OperationRun): Promise<void> {
     stores.putObservation(await writeOwnerTags(mutation, { ...adoption, migrates }, returns));
     // The Event is normally emitted when the database ID is written to the status.
     if (!recorded) return;
-    const [reason, action] = returns ? ["Recovered", "Recover"] : ["Adopted", "Adopt"];
+    const [reason, action] = returns ? ["Undeleted", "Undelete"] : ["Adopted", "Adopt"];
     emit(env, object, { type: "Normal", reason, action, note: `${reason} database ${quote(id)}.` });
   };
   return exclusively(env, id, object, () => guardedMutation(run, { priority: "create", isWanted }, takeOver));
@@ -81,9 +81,9 @@ async function isMigration(run: OperationRun, database: Database): Promise<boole
   const { object: { metadata }, view } = run.ctx;
   const { tags } = database;
   if (tags[TAG.cluster] === view.clusterId || !isRetained(database)) return false;
-  const isNamesake = tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
+  const isSameName = tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name &&
     tags[TAG.className] === view.class.name;
-  return isNamesake && await hasWorkingSecret(run, database);
+  return isSameName && await hasWorkingSecret(run, database);
 }
 
 /** An authorized adoption whose tags may not be written yet. */
@@ -244,7 +244,7 @@ export function ownerTags(
     ...tagsOf(object, env.clusterId(), namespaceUid),
     ...lostByTag(before, env.clusterId(), inherited),
     // Other providers have no backups, and can limit the number of tags.
-    ...(supportsRecovery(ctx.view) && undeletedFromTag(before, namespaceUid, returns)),
+    ...(supportsUndelete(ctx.view) && undeletedFromTag(before, namespaceUid, returns)),
     [TAG.original]: originalTag(database),
     [TAG.retained]: null,
     ...(skipped && { [TAG.skipped]: skipped }),

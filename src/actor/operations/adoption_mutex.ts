@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ProviderClient } from "../../account/client.ts";
+import type { ProviderClient } from "../../account/calls/client.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { ProviderError } from "../../providers/provider.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";

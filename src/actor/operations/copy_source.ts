@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ProviderClient } from "../../account/client.ts";
+import type { ProviderClient } from "../../account/calls/client.ts";
 import { TAG } from "../../api/constants.ts";
 import { pointsByPlace } from "../../api/listed_points.ts";
 import { backupIdOf } from "../../api/point_names.ts";

@@ -25,7 +25,7 @@ import { takesPassword } from "../../resource/queries/connection_secret.ts";
 import { consistentAt } from "../../resource/queries/deadlines.ts";
 import { refusalOf, versionFallback } from "../../resource/queries/servers.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
-import { supportsRecovery } from "../../resource/view.ts";
+import { supportsUndelete } from "../../resource/view.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { messageOf, quote } from "../../util/text.ts";
 import { readPassword } from "../connection_secret/password.ts";
@@ -60,7 +60,7 @@ export async function create(run: OperationRun): Promise<void> {
     // A restored or copied database gets the password from the Secret later, once it is available.
     const password = takesPassword(ctx) && restore === undefined ? await readPassword(run) : undefined;
     if (!provenNew) await checkEarlierCreates(run);
-    const request = createRequestOf(object, env.clusterId(), namespace.uid, supportsRecovery(ctx.view));
+    const request = createRequestOf(object, env.clusterId(), namespace.uid, supportsUndelete(ctx.view));
     const skipped = skippedTagOf(stores.context());
     const earlier = log.sent("create");
     const database = await mutation.create({
@@ -193,9 +193,9 @@ export function createRequestOf(
   object: ExternalDatabase,
   clusterId: string,
   namespaceUid: string,
-  recoverable = false,
+  hasUndelete = false,
 ) {
-  const policies = policiesTag(object, recoverable);
+  const policies = policiesTag(object, hasUndelete);
   const copyRequest = copyRequestOf(object);
   const spec = desiredSpec(object);
   const { engine, version, sizeGb, databaseName, username, extensions, tags: userTags, restoreFrom } = spec;

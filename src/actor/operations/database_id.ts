@@ -39,7 +39,7 @@ import { lookUp, mayHaveSucceeded, readById } from "../requests.ts";
 import { statusOf } from "../status/desired_status.ts";
 import { emit, emitRecorded } from "../status/events.ts";
 import { StatusWriter } from "../status/status_writer.ts";
-import { findNamesake, lookup } from "./reads.ts";
+import { findNameHolder, lookup } from "./reads.ts";
 
 type Present = Observation & { readonly kind: "present" };
 
@@ -271,7 +271,7 @@ export async function clearId(run: OperationRun): Promise<void> {
   }
   const failed = isDeleteRequested(ctx);
   const lost = failed ? undefined : object.status?.providerId;
-  if (lost !== undefined) precondition("nameUnchanged", await findNamesake(run) === undefined);
+  if (lost !== undefined) precondition("nameUnchanged", await findNameHolder(run) === undefined);
   const written = await new StatusWriter(run).write(object, {
     state: "Pending",
     incarnation: incarnationOf(object) + 1,

@@ -70,7 +70,7 @@ export async function confirm(run: OperationRun): Promise<void> {
   if (id === undefined) return await lookup(run);
   if (isNotFound(ctx)) await checkAccount(run);
   if (await readRecorded(run) !== undefined) return;
-  if (!isTerminating(ctx.object)) await findNamesake(run);
+  if (!isTerminating(ctx.object)) await findNameHolder(run);
   await checkAccount(run);
   const { found } = await lookUp(run);
   stores.cache.putClones(clonesOf(id, found.filter((d) => !belongsToOther(ctx, d))));
@@ -84,15 +84,15 @@ export async function confirm(run: OperationRun): Promise<void> {
  * Finds and caches the database that took over a name of the resource's missing database. Someone may have
  * restored it as the replacement, with other tags, so that a lookup does not find it.
  */
-export async function findNamesake(run: OperationRun): Promise<Database | undefined> {
+export async function findNameHolder(run: OperationRun): Promise<Database | undefined> {
   const { providerId, identifier, internal } = run.ctx.object.status ?? {};
   for (const name of [identifier, internal?.previousIdentifier]) {
     const read = name === undefined ? undefined : await readById(run, name);
     if (read?.kind === "present" && read.database.id !== providerId && read.database.state !== "Deleting") {
-      run.stores.cache.putNamesake(read.database);
+      run.stores.cache.putNameHolder(read.database);
       return read.database;
     }
   }
-  run.stores.cache.putNamesake(undefined);
+  run.stores.cache.putNameHolder(undefined);
   return undefined;
 }

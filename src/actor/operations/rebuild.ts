@@ -36,6 +36,6 @@ export function rebuildRecord(run: OperationRun): Promise<void> {
     await mutation.tag("adopt", database, tags, undefined, { sameTenant: true });
     await readRecorded(run);
     const note = `Rebuilt the operator's record of database ${quote(database.id)}.`;
-    emit(env, object, { type: "Normal", reason: "Recovered", action: "Recover", note });
+    emit(env, object, { type: "Normal", reason: "RecordRebuilt", action: "Rebuild", note });
   });
 }

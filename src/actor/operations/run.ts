@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { CallContext } from "../../account/call_context.ts";
+import type { CallContext } from "../../account/calls/call_context.ts";
 import { OperationError } from "../../resource/stores/backoff.ts";
 import type { Operation } from "../../resource/vocabulary.ts";
 import type { Random } from "../../util/random.ts";
@@ -28,7 +28,7 @@ import { retain } from "./retain.ts";
 import { recordSkips } from "./skips.ts";
 import { acceptTransfer, checkTransfer, refuseTransfer } from "./transfer/answer.ts";
 import { commitTransfer, finishTransfer } from "./transfer/commit.ts";
-import { abortTransfer, cleanUpTransfer } from "./transfer/end.ts";
+import { abortTransfer, cleanUpTransfer } from "./transfer/cleanup.ts";
 import { stopWriters, watchJob } from "./transfer/fill.ts";
 import { prepareTransfer } from "./transfer/prepare.ts";
 
@@ -61,7 +61,7 @@ const IMPLEMENTATIONS: Readonly<Record<Operation, (run: OperationRun) => Promise
   recordIntent,
   recordPolicies,
   recordSkips,
-  recover: adopt,
+  undelete: adopt,
   refuseTransfer,
   removeFinalizer,
   repoint,

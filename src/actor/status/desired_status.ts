@@ -36,7 +36,7 @@ import { bindingStatus } from "../../resource/queries/connection_secret.ts";
 import { isReadDue, mayBeShown, presentDatabase } from "../../resource/queries/observation.ts";
 import { newestData } from "../../resource/queries/recovery_point.ts";
 import { leftBehindStatus } from "../../resource/queries/restore_points.ts";
-import { supportsRecovery } from "../../resource/view.ts";
+import { supportsUndelete } from "../../resource/view.ts";
 import { CONDITION_TYPES, type ConditionType } from "../../resource/vocabulary.ts";
 import { equal } from "../../util/equal.ts";
 import type { StateReport } from "../env.ts";
@@ -214,7 +214,7 @@ function rememberChoices(status: Draft, { object, view }: Context): void {
     return;
   }
   drop(internal, "server");
-  internal.rememberedPolicies = rememberedPolicies(object, supportsRecovery(view));
+  internal.rememberedPolicies = rememberedPolicies(object, supportsUndelete(view));
   if (requestedId(object) === providerId) {
     // After a blue/green switchover, this field marks `spec.providerId` as outdated, which it no longer is.
     drop(internal, "supersededProviderId");
@@ -277,7 +277,7 @@ function acknowledgeRequests(status: Draft, ctx: Context, report: StateReport): 
 function publishedPolicies({ object, view }: Context): Draft["policies"] {
   const { metadata, status } = object;
   if (view.provider !== undefined && view.class?.missing === undefined) {
-    return policiesInEffect(object, supportsRecovery(view));
+    return policiesInEffect(object, supportsUndelete(view));
   }
   return status?.observedGeneration === metadata.generation ? status.policies : undefined;
 }

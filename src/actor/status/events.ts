@@ -49,7 +49,7 @@ export function emit(
 const RECORDED = {
   Observing: "Observe",
   Adopted: "Adopt",
-  Recovered: "Recover",
+  Undeleted: "Undelete",
   Created: "Create",
   Recorded: "Record",
 } as const;
@@ -87,7 +87,7 @@ export function emitRecorded(
     note: `${reason} database ${quote(id)} (${engine} ${version}, ${sizeGb} GiB)${found}.`,
   });
   if (requestedId(after) !== undefined) return;
-  if (reason !== "Recovered" && specProblem(after) === undefined && isServerNewer(after.spec, database)) {
+  if (reason !== "Undeleted" && specProblem(after) === undefined && isServerNewer(after.spec, database)) {
     emit(env, after, {
       type: "Normal",
       reason: "NewerVersion",
@@ -114,11 +114,11 @@ function howRecorded(
 ): keyof typeof RECORDED {
   if (after.status?.internal?.observeOnly === true) return "Observing";
   if (wasAdopted(object, database)) return "Adopted";
-  if (log.sent("adopt", database.id)) return "Recovered";
+  if (log.sent("adopt", database.id)) return "Undeleted";
   return created ? "Created" : "Recorded";
 }
 
-/** Emits Events for the problems and recoveries in a status change. */
+/** Emits Events for the problems that start or end in a status change. */
 export function emitStatusEvents(env: OperationEnv, before: ExternalDatabase, after: ExternalDatabase): void {
   emitQuotaEvent(env, before, after);
   emitRelatedEvent(env, before, after);

@@ -1,5 +1,5 @@
 /**
- * Says how to recover from lost records without a backup. That depends on the resources, which a provider cannot see.
+ * Says how to rebuild lost records without a backup. That depends on the resources, which a provider cannot see.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { ServerView } from "../../resource/view.ts";
 import { quote } from "../../util/text.ts";
 
 /** Adds the next step to the fault of a server that has lost records. `resources` returns those of all classes. */
-export function withRecoveryAdvice(
+export function withRebuildAdvice(
   server: ServerView,
   className: string,
   resources: () => ExternalDatabase[],

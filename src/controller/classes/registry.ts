@@ -28,11 +28,11 @@ import { Reflector } from "../../kube/reflector/reflector.ts";
 import type { ClassView } from "../../resource/view.ts";
 import { fenced } from "../fenced_cluster.ts";
 import { ClassFinalizer, type ClassUsers } from "./finalizer.ts";
-import { withRecoveryAdvice } from "./lost_records.ts";
+import { withRebuildAdvice } from "./lost_records.ts";
 import { accountState, ClassRuntime, doesNotExist, type SharedClassOptions } from "./runtime.ts";
 import { type ClassState, classStatusOf, classStatusPatch, statusFingerprint } from "./status.ts";
 import { StatusBackoff } from "./status_backoff.ts";
-import { PollTrigger } from "../../account/poll_trigger.ts";
+import { PollTrigger } from "../../account/polling/poll_trigger.ts";
 import type { ProviderAccount } from "../../account/account.ts";
 import {
   classNameOf,
@@ -194,7 +194,7 @@ export class ClassRegistry {
     const unlisted = unlistedServerWarnings(name, state.servers, this.#o.resourcesOf(runtime.account));
     return {
       ...state,
-      servers: state.servers.map((server) => withRecoveryAdvice(server, name, resources)),
+      servers: state.servers.map((server) => withRebuildAdvice(server, name, resources)),
       warnings: unlisted.length === 0 ? state.warnings : [...unlisted, ...state.warnings ?? []],
     };
   }
@@ -354,7 +354,7 @@ export class ClassRegistry {
 
   #apply(name: string, object: ExternalDatabaseClass | undefined): void {
     if (object === undefined) {
-      this.#warnOfRecoverable(name);
+      this.#warnOfLocked(name);
       this.#stored.delete(name);
       const runtime = this.#runtimes.get(name);
       if (runtime?.object !== undefined) runtime.apply(undefined);
@@ -367,13 +367,13 @@ export class ClassRegistry {
     this.#trigger.request();
   }
 
-  /** Recoverable databases do not delay the deletion of their class, but nothing purges them without it. */
-  #warnOfRecoverable(name: string): void {
+  /** Locked databases do not delay the deletion of their class, but nothing purges them without it. */
+  #warnOfLocked(name: string): void {
     const { account, object } = this.#runtimes.get(name) ?? {};
     const ids = account?.kept().flatMap(({ id, lock }) => lock ? [quote(id)] : []) ?? [];
     if (account === undefined || object === undefined || ids.length === 0) return;
     const note = (named: string[]) =>
-      "The class was deleted, so its recoverable databases are not purged. Create a class with the same " +
+      "The class was deleted, so its locked databases are not purged. Create a class with the same " +
       `name to resume their purge. ${ids.length} remain, including ${named.join(", ")}.`;
     this.#o.log.log("warn", note(ids), { code: "PurgeSuspended", databaseClass: name });
     account.resources.warn("PurgeSuspended", note(ids.slice(0, MAX_NAMED)));

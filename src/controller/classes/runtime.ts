@@ -30,7 +30,7 @@ import type { AccountSettings, ProviderAccount } from "../../account/account.ts"
 import { PROVIDERS } from "../../providers/index.ts";
 import { type ReflectorOptions, type ReflectorTuning } from "../../kube/reflector/options.ts";
 
-const NO_RECOVERY = "The provider has no recovery window, so a deletion cannot be undone. " +
+const NO_UNDELETE = "The provider has no recovery window, so a deletion cannot be undone. " +
   "Remove recoveryWindow from the class, and protect data with defaults.deletionPolicy.";
 
 /** The dependencies that class support needs. */
@@ -208,7 +208,7 @@ export class ClassRuntime {
       credentials: this.#secret?.problem,
       observedSecret: this.#observedSecret(),
       handledReconcile: this.refresh.handled,
-      warnings: ignored ? [NO_RECOVERY, ...info.warnings ?? []] : info?.warnings,
+      warnings: ignored ? [NO_UNDELETE, ...info.warnings ?? []] : info?.warnings,
       unchecked:
         this.account.identity.checkedAt < Math.max(this.account.identity.replacedAt, this.#referencedAt),
     };

@@ -55,7 +55,7 @@ export class WaitingResources implements RunnerObserver {
     // The list may show the earlier database of a resource in any class.
     for (const runner of runners) {
       const { object, report } = runner;
-      const hasEarlier = account.inventory.namesakes(object.metadata).length > 0 ||
+      const hasEarlier = account.inventory.othersNamed(object.metadata).length > 0 ||
         (object.status?.className === account.name && account.backups.view(object)?.unended?.length);
       if (hasEarlier && report?.synced.status === "True" && hasUnsettledData(runner.context())) {
         runner.resync();

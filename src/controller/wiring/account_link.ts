@@ -4,8 +4,8 @@
  * @module
  */
 import type { AccountHost, ProviderAccount } from "../../account/account.ts";
-import type { ProviderCall } from "../../account/call_context.ts";
-import type { ListResult } from "../../account/poller.ts";
+import type { ProviderCall } from "../../account/calls/call_context.ts";
+import type { ListResult } from "../../account/polling/poller.ts";
 import type { AccountResources } from "../../account/resources.ts";
 import { API_VERSION, CLASS_KIND, KIND } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import type { ProviderAccount } from "../../account/account.ts";
-import { findPredecessors } from "../../account/predecessors.ts";
+import { findPredecessors } from "../../account/databases/predecessors.ts";
 import { parseDuration } from "../../api/duration.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";

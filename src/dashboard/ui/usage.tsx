@@ -1,7 +1,7 @@
 /** Storage use against the requested size. @module */
 import type { JSX } from "preact";
 import { GIB, parseQuantity } from "../../api/quantity.ts";
-import type { FleetRow } from "../server/fleet.ts";
+import type { FleetRow } from "../model/fleet.ts";
 import { displayText } from "./text/safe.ts";
 
 /** Shows a meter, or only the size if the provider does not measure usage. */

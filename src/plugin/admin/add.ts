@@ -81,9 +81,9 @@ function obstacleIn({ servers = [], conditions }: ClassStatus, address: string):
     return ready?.message ?? "The class does not list it";
   }
   if (!server.reachable || server.message === undefined) return server.message;
-  const twin = servers.find((each) =>
+  const duplicate = servers.find((each) =>
     each !== server && each.identity === server.identity && each.message !== undefined
   );
-  return twin &&
-    `${address} has the identity of ${twin.address}, which is already listed. It is the same server or a clone of it`;
+  return duplicate &&
+    `${address} has the identity of ${duplicate.address}, which is already listed. It is the same server or a clone of it`;
 }

@@ -55,7 +55,7 @@ function adviceFor({ state, purgeAt }: HeldDatabase): string {
     case "Retained":
       return `It is retained, so applications may still use it. ${toMove} If nobody needs it, drop it.`;
     case "Deleted":
-      return `It was deleted, and can be recovered until at least ${purgeAt}. ${toMove} If nobody needs it, wait until then, or drop it.`;
+      return `It was deleted, and can be undeleted until at least ${purgeAt}. ${toMove} If nobody needs it, wait until then, or drop it.`;
     case "Live":
       return `Its resource was just deleted, or is in another cluster. ${toMove} For another cluster, run the drain there.`;
     case "Unreadable":

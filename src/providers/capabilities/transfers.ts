@@ -91,7 +91,7 @@ export function reopens({ kind, source, target }: TransferRef): boolean {
 }
 
 /** Returns the ID of the database whose record decides a transfer. */
-export function deciderOf({ kind, source, target }: TransferRef): string {
+export function decidingDatabaseOf({ kind, source, target }: TransferRef): string {
   return kind === "Move" ? source.id : target;
 }
 
@@ -222,7 +222,7 @@ export interface Target<Described = unknown, Opened = Described> {
   /**
    * Makes sure that the attempt never commits, unless it already has, and returns the request's outcome. The request
    * stays `open` for another attempt only with `mayRetry`, and only if no writers were stopped. The transaction that
-   * ends it lets the writers back in. It needs only the server of {@linkcode deciderOf}, and works with the last
+   * ends it lets the writers back in. It needs only the server of {@linkcode decidingDatabaseOf}, and works with the last
    * usable list of servers. Fails as `absent` if the record is gone.
    */
   abort(mayRetry: boolean, options: CallOptions): Promise<TransferOutcome>;
@@ -239,7 +239,7 @@ export interface Target<Described = unknown, Opened = Described> {
 }
 
 /** A complete move or recovery, as the new database's record has it. It still counts if the old server forgets the move. */
-export interface Arrival {
+export interface CompletedMove {
   /** The ID of the old database. */
   readonly from: string;
   readonly request: string;
@@ -256,7 +256,7 @@ export interface RetireRequest {
   /** The UID in the database's owner tag. */
   readonly owner: string;
   /** The move, according to the record of the database `to`, whose server has the `address`. */
-  readonly arrival: Arrival;
+  readonly completedMove: CompletedMove;
   readonly to: string;
   readonly address: string | undefined;
   /** How long the database is kept. Without it, the database is retained. */
@@ -280,7 +280,7 @@ export interface Transfers {
   ): Promise<void>;
   /**
    * Drops what a move has left behind, even if it is retained or not due, because its successor is being erased.
-   * Otherwise, it fails like `Recovery.purge`. Fails as `absent` if it is already gone.
+   * Otherwise, it fails like `Undelete.purge`. Fails as `absent` if it is already gone.
    */
   purgeLeftBehind(id: string, request: { readonly owner: string }, options: CallOptions): Promise<void>;
   /**

@@ -37,6 +37,6 @@ export const mysql: ProviderDefinition<z.output<typeof parameters>> = {
   open(request, options) {
     const all = { ...options, keepsConnections: true, ...request.parameters, ...serverListOf(request) };
     const load = async () => (await import("./provider.ts")).createMysqlProvider(all);
-    return createLazyProvider("mysql", load, ["logins", "recovery"]);
+    return createLazyProvider("mysql", load, ["logins", "undelete"]);
   },
 };

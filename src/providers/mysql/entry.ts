@@ -9,7 +9,7 @@ import { printable } from "../classify.ts";
 import type { Database, Problem } from "../provider.ts";
 import { configurationOf, describeLogins } from "../sql/logins.ts";
 import { type DatabaseId, formatId, isDerivedFrom } from "../sql/names.ts";
-import { describeLock } from "../sql/recovery.ts";
+import { describeLock } from "../sql/undelete.ts";
 import { immutableSettings } from "../sql/settings.ts";
 import { type DatabaseRecord, isCreated, MARKER_COLLATION, SCHEMA, userOf } from "./record.ts";
 import { identifier } from "./session.ts";

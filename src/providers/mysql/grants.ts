@@ -7,7 +7,7 @@
  * @module
  */
 import { tryParseJson } from "../../util/json.ts";
-import type { Writer } from "../sql/recovery.ts";
+import type { Writer } from "../sql/undelete.ts";
 import { isError, isStatementError } from "./errors.ts";
 import type { Engine } from "./passwords.ts";
 import { grantPattern, SCHEMA, usersOf, usersSchema } from "./record.ts";

@@ -43,7 +43,7 @@ import {
   replacedByHand,
   shownLogins,
   unlockedByHand,
-} from "../sql/recovery.ts";
+} from "../sql/undelete.ts";
 import { mayStandIn } from "../sql/releases.ts";
 import {
   addsTags,

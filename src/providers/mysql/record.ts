@@ -9,7 +9,7 @@ import { hash, randomBytes } from "node:crypto";
 import * as z from "zod";
 import { allLogins, LOGIN_FIELDS } from "../sql/logins.ts";
 import { type DatabaseId, databaseName, type NameParts } from "../sql/names.ts";
-import { lockSchema } from "../sql/recovery.ts";
+import { lockSchema } from "../sql/undelete.ts";
 import { literal } from "./session.ts";
 
 /**

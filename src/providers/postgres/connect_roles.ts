@@ -15,7 +15,7 @@ import { among, asRole, identifier, literal, STORE, STORES } from "./statements.
 import { REACHES_TENANT } from "./usernames.ts";
 
 /** Returns SQL that selects the OID `role` and those of the roles that inherit its privileges. */
-export const HEIRS = (role: string) =>
+export const INHERITORS = (role: string) =>
   `WITH RECURSIVE below (id) AS (SELECT ${role} UNION SELECT member FROM below JOIN pg_auth_members ON roleid = id)
   SELECT id FROM below WHERE pg_has_role(id, ${role}, 'USAGE')`;
 
@@ -26,14 +26,14 @@ const PINNED = `'{"search_path=pg_catalog", "search_path=pg_catalog, pg_temp"}':
  * decides which functions the role calls. A login inherits a group's grant but not its settings, and a role's
  * setting for one database overrides its general one. The operator sets its own path when it connects.
  */
-const PATH_FIXES = `SELECT fix FROM pg_roles heir, LATERAL (
-    SELECT format('ALTER ROLE %I SET search_path = pg_catalog', heir.rolname) AS fix
-    WHERE (heir.rolconfig && ${PINNED}) IS NOT TRUE
-    UNION ALL SELECT format('ALTER ROLE %I IN DATABASE %I RESET search_path', heir.rolname, db.datname)
+const PATH_FIXES = `SELECT fix FROM pg_roles inheritor, LATERAL (
+    SELECT format('ALTER ROLE %I SET search_path = pg_catalog', inheritor.rolname) AS fix
+    WHERE (inheritor.rolconfig && ${PINNED}) IS NOT TRUE
+    UNION ALL SELECT format('ALTER ROLE %I IN DATABASE %I RESET search_path', inheritor.rolname, db.datname)
     FROM pg_db_role_setting JOIN pg_database db ON db.oid = setdatabase, unnest(setconfig) setting
-    WHERE setrole = heir.oid AND starts_with(setting, 'search_path=') AND setting <> ALL(${PINNED})) fixes
-  WHERE heir.oid = ANY(array(${HEIRS("r.oid")}))
-    AND (heir.oid = r.oid OR heir.rolcanlogin AND NOT heir.rolsuper AND heir.rolname <> session_user)`;
+    WHERE setrole = inheritor.oid AND starts_with(setting, 'search_path=') AND setting <> ALL(${PINNED})) fixes
+  WHERE inheritor.oid = ANY(array(${INHERITORS("r.oid")}))
+    AND (inheritor.oid = r.oid OR inheritor.rolcanlogin AND NOT inheritor.rolsuper AND inheritor.rolname <> session_user)`;
 
 /**
  * Returns the end of a query for those of the `roles` that exist and are neither the operator's nor a tenant's.

@@ -53,6 +53,6 @@ export const postgres: ProviderDefinition<z.output<typeof parameters>> = {
       classId: request.classId,
     };
     const load = async () => (await import("./provider.ts")).createPostgresProvider(all);
-    return createLazyProvider("postgres", load, ["logins", "recovery", "transfers"]);
+    return createLazyProvider("postgres", load, ["logins", "undelete", "transfers"]);
   },
 };

@@ -7,7 +7,7 @@
 import * as z from "zod";
 import { MOVE_STAGES } from "../provider.ts";
 import { LOGIN_FIELDS } from "../sql/logins.ts";
-import { lockSchema } from "../sql/recovery.ts";
+import { lockSchema } from "../sql/undelete.ts";
 import { localeSchema } from "./settings.ts";
 
 const settingsSchema = z.record(z.string(), z.string());
@@ -112,7 +112,7 @@ export const recordSchema = z.looseObject({
         }),
       }).optional(),
     }).optional(),
-    arrivals: z.array(
+    completedMoves: z.array(
       z.looseObject({
         from: z.string(),
         request: z.string(),

@@ -17,7 +17,7 @@ import { type CloudResponse, ConnectionLostError, type DatabaseView } from "../h
 import { API_ERRORS, type Fault, type FaultContext, Faults } from "./faults.ts";
 import { type CallEntry, Ledger } from "./ledger.ts";
 import { type Applied, CloudModel } from "./model.ts";
-import { apiVerb, type SimulatedCall } from "./recovery.ts";
+import { apiVerb, type SimulatedCall } from "./undelete.ts";
 import { type CloudSettings, parseSettings } from "./settings.ts";
 import { dumpState, loadState } from "./state.ts";
 import { view } from "./store.ts";

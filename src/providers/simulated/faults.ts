@@ -7,7 +7,7 @@ import { NEVER } from "../../util/clock.ts";
 import type { Random } from "../../util/random.ts";
 import { mutates } from "../classify.ts";
 import type { ErrorResponse } from "../http/protocol.ts";
-import { apiVerb, type SimulatedCall } from "./recovery.ts";
+import { apiVerb, type SimulatedCall } from "./undelete.ts";
 import type { CloudSettings } from "./settings.ts";
 
 type Verb = SimulatedCall["verb"];

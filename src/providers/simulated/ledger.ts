@@ -4,7 +4,7 @@
  * @module
  */
 import { mutates } from "../classify.ts";
-import { apiVerb, type SimulatedCall } from "./recovery.ts";
+import { apiVerb, type SimulatedCall } from "./undelete.ts";
 
 /** The log entry of one API call. Its times are in milliseconds on the cloud's monotonic clock. */
 export interface CallEntry {

@@ -26,9 +26,9 @@ import {
   changesLock,
   checkRemoval,
   type LockChange,
-  type RecoveryCall,
   type SimulatedCall,
-} from "./recovery.ts";
+  type UndeleteCall,
+} from "./undelete.ts";
 import type { CloudSettings } from "./settings.ts";
 import { listPage, Store, view } from "./store.ts";
 import type { Job, Timeline } from "./timeline.ts";
@@ -102,7 +102,7 @@ export class CloudModel {
         case "create":
           return this.#create(checkBody(createBody, call.body), context);
         case "modify": {
-          const { unlock, postponePurgeSeconds } = this.parts.settings.recovery
+          const { unlock, postponePurgeSeconds } = this.parts.settings.undelete
             ? call.body as LockChange
             : {};
           const body = { ...checkBody(modifyBody, call.body), unlock, postponePurgeSeconds };
@@ -131,7 +131,7 @@ export class CloudModel {
       passwords: s.passwords,
       snapshots: s.snapshots,
       ...(s.protectable ? { deletionProtection: true as const } : {}),
-      ...(s.recovery ? { fields: ["recoveryWindow"] } : {}),
+      ...(s.undelete ? { fields: ["recoveryWindow"] } : {}),
     };
   }
 
@@ -296,8 +296,8 @@ export class CloudModel {
     return this.#success(202, record, "done", at);
   }
 
-  #lockOrPurge(call: RecoveryCall, { account, at, caller }: CallContext): Applied {
-    if (!this.parts.settings.recovery) throw invalid("Recoverable deletion is not supported");
+  #lockOrPurge(call: UndeleteCall, { account, at, caller }: CallContext): Applied {
+    if (!this.parts.settings.undelete) throw invalid("Reversible deletion is not supported");
     if (call.verb === "purge" && this.store.get(call.id)?.account !== account) {
       return { response: { status: 200, body: {} }, effect: "replayed" };
     }

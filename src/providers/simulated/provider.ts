@@ -26,7 +26,7 @@ import {
 } from "../provider.ts";
 import { toState } from "../states.ts";
 import type { SimulatedCloud } from "./cloud.ts";
-import { apiVerb, type LockChange, type SimulatedCall } from "./recovery.ts";
+import { apiVerb, type LockChange, type SimulatedCall } from "./undelete.ts";
 
 /** Options for {@linkcode createSimulatedProvider}. */
 export interface SimulatedProviderOptions {
@@ -94,7 +94,7 @@ export function createSimulatedProvider(
       await send<DatabaseView>({ verb: "delete", id, finalSnapshot: call.finalSnapshot }, call);
     },
     logins: { setPassword: (id, { password }, call) => modify(id, { masterPassword: password }, call) },
-    recovery: {
+    undelete: {
       lock: async (id, request, call) => toDatabase(await send({ verb: "lock", id, request }, call)),
       unlock: (id, { lock, tags }, call) => modify(id, { unlock: { purgeAt: lock.purgeAt }, tags }, call),
       postpone: (id, seconds, call) =>

@@ -59,8 +59,8 @@ const schema = z.strictObject({
   /** Whether the API exposes deletion protection. If false, only manual edits can change it. */
   protectable: z.boolean().default(false),
   deletionProtection: z.boolean().default(false),
-  /** Whether databases can be locked, recovered and purged. Only the `simulated` provider can use this. */
-  recovery: z.boolean().default(false),
+  /** Whether databases can be locked, undeleted and purged. Only the `simulated` provider can use this. */
+  undelete: z.boolean().default(false),
   /** The fields that a modify call fails to change, even though the call reports success. */
   stubborn: z.array(z.enum(["sizeGb", "version"])).default([]),
   /** Whether responses report accepted changes in `pending`. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import type { SimulatedCall } from "./recovery.ts";
+import type { SimulatedCall } from "./undelete.ts";
 
 /** A job that is due at monotonic time `at`. */
 export type Job =

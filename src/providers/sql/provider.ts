@@ -56,7 +56,7 @@ export type SqlProvider =
   & Required<Pick<api.DatabaseProvider, "finishCreate" | "close">>
   & {
     readonly logins: Required<api.Logins>;
-    readonly recovery: api.Recovery;
+    readonly undelete: api.Undelete;
   };
 
 /** Returns the provider, and `method`, which makes further methods. Neither performs I/O until the first call. */
@@ -120,7 +120,7 @@ export function sqlProvider<S extends SqlServer>(servers: ServerSet<S>, engine: 
       test: method("get", engine.testLogin),
       inspectImport: method("get", engine.inspectImport),
     },
-    recovery: {
+    undelete: {
       lock: method("delete", engine.lock),
       unlock: method("modify", engine.unlock),
       postpone: (id, seconds, options) =>

@@ -13,7 +13,7 @@ const OPERATION_LABELS = {
   readNamespace: "Reading the namespace",
   lookup: "Looking up the database by tag",
   adopt: "Adopting the database",
-  recover: "Recovering the database",
+  undelete: "Undeleting the database",
   rebuildRecord: "Rebuilding the database's record",
   repoint: "Switching to the database in spec.providerId",
   create: "Creating the database",
@@ -100,7 +100,7 @@ function reasonOfOperation({ operation, errorClass }: Failure): Reason {
     case "create":
     case "finishCreate":
     case "adopt":
-    case "recover":
+    case "undelete":
     case "rebuildRecord":
     case "repoint":
       return isDelayed ? "Pending" : "CreateFailed";

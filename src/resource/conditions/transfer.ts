@@ -9,7 +9,7 @@ import { type AcceptedTransfer, isBackup, type OpenTransfer, type TransferKind }
 import type { Context } from "../context.ts";
 import { isUnanswered, MAX_ATTEMPTS, openTransfer, requestOf } from "../model/transfer.ts";
 import { endpointOf } from "../queries/servers.ts";
-import { strayTransfer, transferOf } from "../queries/transfer.ts";
+import { transferOf, untrackedTransfer } from "../queries/transfer.ts";
 import type { View } from "../view.ts";
 import type { Reason } from "../vocabulary.ts";
 import { type ConditionValue, no } from "./condition.ts";
@@ -36,7 +36,7 @@ export function headline(view: View, transfer: Pick<AcceptedTransfer, "kind" | "
 
 /** Returns the kind of the transfer or request that the actor is working on. */
 export function kindOf(ctx: Context): TransferKind {
-  const transfer = openTransfer(ctx.object) ?? strayTransfer(ctx);
+  const transfer = openTransfer(ctx.object) ?? untrackedTransfer(ctx);
   if (transfer !== undefined) return transfer.kind;
   if (isUnanswered(ctx.object)) return requestOf(ctx.object)?.kind ?? "Restore";
   return ctx.object.status?.endpoint === undefined ? "Copy" : "ScheduledBackup";

@@ -3,7 +3,7 @@
  * Backups have their own rules, in `account/backups/expiry.ts`.
  *
  * A time is the earliest one. A due purge still waits while a resource records the database, names it, waits for it or
- * is restoring it (`account/purge_dependents.ts`), and while many databases are missing. The purger extends the lock of
+ * is restoring it (`account/upkeep/purge_dependents.ts`), and while many databases are missing. The purger extends the lock of
  * a long overdue database, and of a previous cluster's. The provider refuses to drop a database that is in use.
  *
  * One event overrides every answer about replaced and left-behind data: when a deleted resource's own database is

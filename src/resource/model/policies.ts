@@ -51,18 +51,18 @@ export function deletionPolicyOf(object: ExternalDatabase, id?: string): Policie
 
 /**
  * Returns `status.policies`, or `undefined` if the stored spec has a policy that this operator does not know.
- * `recoverable` is whether the provider supports a recovery window.
+ * `hasUndelete` is whether the provider supports a recovery window.
  */
 export function policiesInEffect(
   object: ExternalDatabase,
-  recoverable: boolean,
+  hasUndelete: boolean,
 ): ExternalDatabaseStatus["policies"] {
   if (!isManagementKnown(object)) return undefined;
   if (isObserveOnly(object)) return { deletionPolicy: "Retain", onMissing: "Report", driftPolicy: "Report" };
   const { deletion, drift, missing } = policiesOf(object);
   const policies = {
     deletionPolicy: deletion,
-    ...(recoverable && deletion === "Delete" && { recoveryWindow: recoveryWindowOf(object) }),
+    ...(hasUndelete && deletion === "Delete" && { recoveryWindow: recoveryWindowOf(object) }),
     onMissing: missing,
     driftPolicy: drift,
   };
@@ -95,7 +95,7 @@ export function wasAdopted(object: ExternalDatabase, database: Database): boolea
     (isAdopted(object, id) && !wasTakenOver(object, database));
 }
 
-/** Returns whether the resource has tagged an existing database as its own, by a recovery or an adoption. */
+/** Returns whether the resource has tagged an existing database as its own, by an undelete or an adoption. */
 export function wasTakenOver({ metadata }: ExternalDatabase, { id, identifier, tags }: Database): boolean {
   return tags[TAG.uid] === metadata.uid && tags[TAG.original] === (identifier ?? id);
 }
@@ -130,11 +130,11 @@ function defaultOnMissing({ class: inherited, status }: ExternalDatabase): Polic
 
 /**
  * Returns the policies to remember for a resource that has a database: the protection that a later edit of its
- * class must not take away. `recoverable` is whether the provider supports a recovery window.
+ * class must not take away. `hasUndelete` is whether the provider supports a recovery window.
  */
 export function rememberedPolicies(
   object: ExternalDatabase,
-  recoverable: boolean,
+  hasUndelete: boolean,
 ): InternalStatus["rememberedPolicies"] {
   const deletion = defaultDeletionPolicy(object);
   const policies = { ...object.status?.internal?.rememberedPolicies };
@@ -142,7 +142,7 @@ export function rememberedPolicies(
     policies.deletionPolicy = deletion;
   }
   if (defaultOnMissing(object) === "Report") policies.onMissing = "Report";
-  if (recoverable) {
+  if (hasUndelete) {
     policies.recoveryWindow = recoveryWindowOf(object);
     policies.requestedRecoveryWindow = requestedWindow(object);
   }

@@ -12,7 +12,7 @@ import { defaultSecretName } from "../../api/users.ts";
 import type { Database, TagPatch } from "../../providers/provider.ts";
 import { shortChecksum } from "../../util/checksum.ts";
 import type { Context } from "../context.ts";
-import { supportsRecovery } from "../view.ts";
+import { supportsUndelete } from "../view.ts";
 import { deletionPolicyOf, isAdopted, policiesOf } from "./policies.ts";
 import { recoveryWindowOf } from "./recovery_window.ts";
 import { specOf } from "./spec.ts";
@@ -20,12 +20,12 @@ import { secretNames } from "./users.ts";
 
 type Tagged = Pick<Database, "tags">;
 
-/** Returns the tag's value for a resource. `recoverable` is whether the provider supports a recovery window. */
-export function policiesTag(object: ExternalDatabase, recoverable: boolean): string | undefined {
+/** Returns the tag's value for a resource. `hasUndelete` is whether the provider supports a recovery window. */
+export function policiesTag(object: ExternalDatabase, hasUndelete: boolean): string | undefined {
   const entries = Object.entries({
     // An adopted database stays adopted, which gives it the safest defaults anyway.
     ...(!isAdopted(object) && protectivePolicies(object)),
-    recoveryWindow: recoverable && recoveryWindowOf(object),
+    recoveryWindow: hasUndelete && recoveryWindowOf(object),
     secrets: secretsEntry(object),
   });
   return entries.filter(([, value]) => value).map((entry) => entry.join("=")).join(" ") || undefined;
@@ -52,7 +52,7 @@ function secretsEntry(object: ExternalDatabase): string | undefined {
 
 /** Returns the change that brings the tag of a resource's database up to date, if it needs one. */
 export function outdatedPolicies({ object, view }: Context, { tags }: Tagged): TagPatch | undefined {
-  const policies = policiesTag(object, supportsRecovery(view));
+  const policies = policiesTag(object, supportsUndelete(view));
   return policies === tags[TAG.policies] ? undefined : { [TAG.policies]: policies ?? null };
 }
 

@@ -57,7 +57,7 @@ export function whyUnwanted(object: ExternalDatabase): string | undefined {
 }
 
 /**
- * Returns the tenant's backups of the resource's database and of its namesakes, newest first. Returns `undefined`
+ * Returns the tenant's backups of the resource's database and of others with its name, newest first. Returns `undefined`
  * until both the bucket and the tenant are known.
  */
 export function backupsOf(ctx: Context): Backup[] | undefined {

@@ -15,7 +15,7 @@ import { keptUntil, type Successor } from "../model/kept_until.ts";
 import { belongsTo } from "../model/predecessors.ts";
 import { factsWhenReady, predatesRecreation } from "../model/replaced.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { supportsRecovery } from "../view.ts";
+import { supportsUndelete } from "../view.ts";
 import { backupsStatus } from "./backups.ts";
 import { tenantOf } from "./choice.ts";
 import { lostBackups } from "./loss.ts";
@@ -80,7 +80,7 @@ function successorIn(ctx: Context, old: Database): Successor {
 /** Returns whether `kubectl edb restore` works for the resource. Otherwise, applications switch to a copy instead. */
 export function restoresInPlace({ object, view }: Pick<Context, "object" | "view">): boolean {
   const hasCopies = view.provider?.fields?.includes("restoreFrom.database") === true;
-  return hasCopies && supportsRecovery(view) && !isObserveOnly(object);
+  return hasCopies && supportsUndelete(view) && !isObserveOnly(object);
 }
 
 /** Returns a sentence with the command that restores the suggested point, if there is one. */

@@ -72,7 +72,7 @@ export function transferOf({ object }: Pick<Context, "object">): OpenTransfer {
  * it must end. Otherwise, it takes its steps while the actor waits.
  */
 export function needsTransferStep(ctx: Context): boolean {
-  const transfer = openTransfer(ctx.object) ?? strayTransfer(ctx);
+  const transfer = openTransfer(ctx.object) ?? untrackedTransfer(ctx);
   if (transfer === undefined) return isUnanswered(ctx.object) && !suspensionOf(ctx)?.transient;
   if (isScheduled(transfer.kind) && cancellationOf(ctx, transfer) === undefined) return false;
   return canCallProvider(ctx) || mustRecordAbort(ctx, transfer);
@@ -99,13 +99,13 @@ export function asSource({ metadata, status = {} }: ExternalDatabase, providerId
  * Returns the unfinished transfer that only the database's record shows, as after the status was lost. It is aborted,
  * which finishes it instead if it has committed.
  */
-export function strayTransfer(ctx: Context): OpenTransfer | undefined {
+export function untrackedTransfer(ctx: Context): OpenTransfer | undefined {
   const { object, view } = ctx;
   const database = presentDatabase(ctx);
   const { last, move } = database?.transfers ?? {};
   if (database === undefined || last === undefined || isGone(view, database.id)) return undefined;
   const isUnfinished = last.outcome === "open" || move !== undefined;
-  if (!isUnfinished || !mayEndStray(ctx, database) || awaitsAnswer(ctx, last)) return undefined;
+  if (!isUnfinished || !mayEndUntracked(ctx, database) || awaitsAnswer(ctx, last)) return undefined;
   return {
     phase: "Aborting",
     next: "Failed",
@@ -121,7 +121,7 @@ export function strayTransfer(ctx: Context): OpenTransfer | undefined {
 }
 
 /** Only its owner ends a transfer. A resource from an older backup only learns the ID that a move has given. */
-function mayEndStray(ctx: Context, database: Database): boolean {
+function mayEndUntracked(ctx: Context, database: Database): boolean {
   const { object, cache } = ctx;
   const { providerId, internal } = object.status ?? {};
   if (

@@ -25,7 +25,7 @@ export class ExternalStateCache {
   /** The last search for databases that are tagged with the resource's UID. */
   lookup: Lookup | undefined;
   /** Another database that has, according to the last check, a name that the missing database had. */
-  namesake: Database | undefined;
+  nameHolder: Database | undefined;
   /** Why the last poll failed. The next successful read clears it. */
   error: PollError | undefined;
   /**
@@ -105,8 +105,8 @@ export class ExternalStateCache {
     this.clones = ids;
   }
 
-  putNamesake(database: Database | undefined): void {
-    this.namesake = database;
+  putNameHolder(database: Database | undefined): void {
+    this.nameHolder = database;
   }
 
   /** Records why a poll could not read the database. The cached data stays. */
@@ -144,7 +144,7 @@ export class ExternalStateCache {
   clear(now: number): void {
     this.observation = undefined;
     this.lookup = undefined;
-    this.namesake = undefined;
+    this.nameHolder = undefined;
     this.phaseSince = now;
     this.#mutatedAt = now;
     this.unlistedAt = LONG_AGO;

@@ -139,7 +139,7 @@ export function mayAdopt(ctx: Context): boolean {
 }
 
 /** An earlier resource of this tenant with the same name left exactly one database, and it fits the spec. */
-export function mayRecover(ctx: Context): boolean {
+export function mayUndelete(ctx: Context): boolean {
   return undeleteTarget(ctx) !== undefined && (hasNoId(ctx) ? mayAdopt(ctx) : classLimit(ctx) === undefined);
 }
 

@@ -34,7 +34,7 @@ import {
   taggedDatabases,
 } from "../../resource/queries/observation.ts";
 import { deletionSuspensionOf } from "../../resource/queries/suspension.ts";
-import { supportsRecovery } from "../../resource/view.ts";
+import { supportsUndelete } from "../../resource/view.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import { isNotFound, mayRecreate } from "./drift.ts";
 
@@ -203,7 +203,7 @@ export function hasLeftovers(ctx: Context): boolean {
   const removed = log.last((e) =>
     ["delete", "purge"].includes(e.kind) && e.outcome === "accepted" && e.id === id
   );
-  return id !== undefined && supportsRecovery(view) && removed === undefined &&
+  return id !== undefined && supportsUndelete(view) && removed === undefined &&
     (isTerminating(object) ? isAbsenceConfirmed(ctx) : mayRecreate(ctx));
 }
 
@@ -221,7 +221,7 @@ function hasRecoveryWindow(ctx: Context): boolean {
   const promised = promisedSeconds(erasesReplaced(ctx.object) ? undefined : database, ctx.view.leftBehind);
   if (database.dropStatement !== undefined || promised > 0) return true;
   const mustWait = parseDuration(recoveryWindowOf(ctx.object)) > 0 || awaitsEndMarker(ctx);
-  return supportsRecovery(ctx.view) && mustWait &&
+  return supportsUndelete(ctx.view) && mustWait &&
     everAvailable(ctx) &&
     !leftUnrecordedCreate(ctx) && !(isDeleteRequested(ctx) && databaseOf(ctx).state === "Failed");
 }

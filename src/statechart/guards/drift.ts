@@ -133,7 +133,7 @@ export function isMassAbsence(ctx: Context): boolean {
  */
 export function hasClones(ctx: Context): boolean {
   return !isObserveOnly(ctx.object) && doubtOf(ctx)?.kind !== "unchecked" &&
-    (ctx.cache.namesake !== undefined ||
+    (ctx.cache.nameHolder !== undefined ||
       blockingDatabases(ctx).some((d) => d.id !== ctx.object.status?.providerId));
 }
 

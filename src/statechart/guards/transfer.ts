@@ -12,7 +12,7 @@ import { suspensionOf } from "../../resource/queries/suspension.ts";
 import {
   canCallProvider,
   isRetryRequested,
-  strayTransfer,
+  untrackedTransfer,
   wantsCopy,
 } from "../../resource/queries/transfer.ts";
 import { isAbandoned } from "./deletion.ts";
@@ -33,7 +33,8 @@ export function hasExhaustedCopies({ object }: Context): boolean {
 /** The resource is being deleted during a transfer, which must end first. A deletion applies to the live database. */
 export function mustEndTransfer(ctx: Context): boolean {
   if (isAbandoned(ctx)) return openTransfer(ctx.object) !== undefined;
-  return (openTransfer(ctx.object) !== undefined || strayTransfer(ctx) !== undefined) && canCallProvider(ctx);
+  return (openTransfer(ctx.object) !== undefined || untrackedTransfer(ctx) !== undefined) &&
+    canCallProvider(ctx);
 }
 
 /** The database is in service, and the resource is not suspended, so its Secrets are kept up during the transfer. */

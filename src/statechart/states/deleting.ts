@@ -130,7 +130,7 @@ export const Deleting: StateConfig = {
     }),
     locking: operation("lock", {
       description:
-        "Disables the database's logins and records when to purge it. Until then, applying the resource again recovers it in Pending.unlocking. If the CRD is being deleted, changes nothing, and retaining follows.",
+        "Disables the database's logins and records when to purge it. Until then, applying the resource again undeletes it in Pending.unlocking. If the CRD is being deleted, changes nothing, and retaining follows.",
       timing:
         `The purge is due after ${DEFAULT_WINDOW} (spec.recoveryWindow). The resource does not wait for it.`,
       synced: deleting,

@@ -228,7 +228,7 @@ export const Drifted: StateConfig = {
     "database.modifying": ".spec.awaitingUpdate",
     "database.notFound": ".missing",
     "database.notOwned": ".notOwned",
-    "database.locked": [{ guard: "mayRecover", target: ".unlocking" }, { target: ".notOwned" }],
+    "database.locked": [{ guard: "mayUndelete", target: ".unlocking" }, { target: ".notOwned" }],
     "database.renamed": ".renamed",
     "database.failed": ".unhealthy",
     "database.deleting": ".unhealthy",
@@ -391,14 +391,16 @@ function lossAdvice(ctx: Context): string {
 }
 
 function cloneFound(ctx: Context): ConditionValue {
-  const { namesake } = ctx.cache;
-  if (namesake !== undefined) {
+  const { nameHolder } = ctx.cache;
+  if (nameHolder !== undefined) {
     // Do not reveal the ID of another resource's database.
-    const holder = belongsToOther(ctx, namesake) ? "another database" : `database ${quote(namesake.id)}`;
+    const holder = belongsToOther(ctx, nameHolder) ? "another database" : `database ${quote(nameHolder.id)}`;
     return no(
       "ExternalMissing",
       `Database ${quotedId(ctx)} is missing. The operator does not recreate it, because ${holder} now has ` +
-        `the name ${quote(namesake.identifier ?? "")}. To adopt that database, set spec.providerId to its ` +
+        `the name ${
+          quote(nameHolder.identifier ?? "")
+        }. To adopt that database, set spec.providerId to its ` +
         "ID, and ask an administrator to allow the adoption in the class's spec.adoption. If it is " +
         "unrelated, rename it.",
     );
@@ -419,7 +421,7 @@ function conflict(ctx: Context): ConditionValue {
   if (ownership(ctx, database) === "otherCluster") return otherCluster(database);
   if (database.problem?.kind === "Conflict") return no("Conflict", database.problem.message);
   if (database.state === "Locked") {
-    return lockedCondition(database, `It is not recovered because ${whyNotUndeleted(ctx, database)}.`);
+    return lockedCondition(database, `It is not undeleted because ${whyNotUndeleted(ctx, database)}.`);
   }
   const id = quote(database.id);
   const reclaimable = mayReclaim(ctx.object, database);

@@ -59,7 +59,7 @@ export const Pending: StateConfig = {
   id: "Pending",
   description:
     "Adds the finalizer and looks for an existing database. Takes back one that an earlier resource left. After a restart, resumes the state that the status names.",
-  initial: "recovering",
+  initial: "initializing",
   on: {
     "resource.deleting": "Deleting",
     "resource.needsFinalizer": ".addingFinalizer",
@@ -81,7 +81,7 @@ export const Pending: StateConfig = {
     "secret.outdated": IGNORE,
   },
   states: {
-    recovering: classifying(
+    initializing: classifying(
       "Every actor starts here. Raises the first event below that applies, in order of priority.",
     ),
     addingFinalizer: operation("addFinalizer", {
@@ -97,7 +97,7 @@ export const Pending: StateConfig = {
         { guard: "needsNamespaceUid", target: "identifyingTenant" },
         { guard: "hasLostDatabase", target: "awaitingRecovery" },
         { guard: "isTokenSpent", target: "renewingToken" },
-        { guard: "mayRecover", target: "unlocking" },
+        { guard: "mayUndelete", target: "unlocking" },
         { guard: "mayAdopt", target: "adopting" },
         { guard: "foundTagged", target: "checkingTagged" },
         { guard: "hasPredecessor", target: "databaseExists" },

@@ -169,13 +169,13 @@ export const recordingPolicies: StateConfig = operation("recordPolicies", {
 });
 
 /** The state that takes back an earlier resource's database. */
-export const unlocking: StateConfig = operation("recover", {
+export const unlocking: StateConfig = operation("undelete", {
   description:
     "Tags an earlier resource's database as this one's and, if it is locked, cancels its purge. A login whose Secret is gone then gets a new password.",
-  synced: () => no("Pending", "Recovering the database of an earlier resource with this name."),
+  synced: () => no("Pending", "Undeleting the database of an earlier resource with this name."),
 });
 
-/** Returns the condition for a locked database that the resource records but cannot recover. */
+/** Returns the condition for a locked database that the resource records but cannot undelete. */
 export function lockedCondition({ id, lock }: Database, advice: string): ConditionValue {
   return no(
     "Conflict",

@@ -13,7 +13,7 @@ import {
   interruptionOf,
   mustWaitForTurn,
   refusalOf,
-  strayTransfer,
+  untrackedTransfer,
 } from "../../resource/queries/transfer.ts";
 import { NEVER } from "../../util/clock.ts";
 import { classifyDatabase, classifyResource } from "../events.ts";
@@ -51,7 +51,7 @@ export function classifyTransfer(ctx: Context): TransferEventType {
   if (!isActive) return "transfer.none";
   const transfer = openTransfer(ctx.object);
   if (transfer !== undefined) return classifyOpen(ctx, transfer);
-  if (strayTransfer(ctx) !== undefined) return "transfer.interrupted";
+  if (untrackedTransfer(ctx) !== undefined) return "transfer.interrupted";
   if (refusalOf(ctx) !== undefined) return "request.refused";
   const request = requestOf(ctx.object);
   return request?.generation === undefined && request?.kind !== "Backup" ? "request.check" : "request.new";

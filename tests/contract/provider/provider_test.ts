@@ -6,7 +6,7 @@ import type { Database, DatabaseProvider } from "../../../src/providers/provider
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { API_ERRORS } from "../../../src/providers/simulated/faults.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import { apiVerb } from "../../../src/providers/simulated/recovery.ts";
+import { apiVerb } from "../../../src/providers/simulated/undelete.ts";
 import { createCloudHandler, serveCloud } from "../../../src/providers/simulated/server.ts";
 import { createTransport, type Fetch } from "../../../src/providers/transport.ts";
 import { seededRandom } from "../../../src/util/random.ts";
@@ -64,7 +64,7 @@ function onSimulatedCloud(name: string, connect: Connect): void {
 }
 
 onSimulatedCloud("simulated", ({ cloud, clock, sent }) => {
-  cloud.configure({ recovery: true });
+  cloud.configure({ undelete: true });
   const call = cloud.call.bind(cloud);
   cloud.call = (request, options) => {
     if (mutates(apiVerb(request.verb))) sent();

@@ -7,7 +7,7 @@ import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { assertRejected, CALL, classOf, listAll } from "../../support/provider_calls.ts";
 import { loginsContract } from "./capabilities/logins.ts";
-import { recoveryContract } from "./capabilities/recovery.ts";
+import { undeleteContract } from "./capabilities/undelete.ts";
 import { serversContract } from "./capabilities/servers.ts";
 import { snapshotsContract } from "./capabilities/snapshots.ts";
 import { type ContractFixture, contractOf } from "./fixture.ts";
@@ -268,7 +268,7 @@ async function runContract(t: Deno.TestContext, fixture: ContractFixture): Promi
 
   const info = await provider.info(CALL);
   if (info.passwords !== undefined) await loginsContract(t, contract);
-  if (info.fields?.includes("recoveryWindow")) await recoveryContract(t, contract);
+  if (info.fields?.includes("recoveryWindow")) await undeleteContract(t, contract);
   if (info.servers !== undefined) await serversContract(t, contract);
   await snapshotsContract(t, contract);
 

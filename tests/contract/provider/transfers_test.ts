@@ -6,7 +6,7 @@ import { World } from "../../support/world.ts";
 import { transfersContract } from "./capabilities/transfers.ts";
 
 transfersContract("the simulated cloud", () => {
-  const world = new World({ recovery: true, latencyMs: 0, provisionMs: 0 }, { fail: () => {} });
+  const world = new World({ undelete: true, latencyMs: 0, provisionMs: 0 }, { fail: () => {} });
   // The oracles judge an operator, and the contract makes the calls that one must not make.
   const transfers = new SimulatedTransfers(world, {
     random: seededRandom(1),

@@ -374,8 +374,8 @@ withLive(
     });
     for (const ended of undisturbed) await succeeds(ended);
     const stopped = await during(async () => {
-      await provider.recovery.lock(db.id, { owner: db.owner, windowSeconds: 0 }, CALL);
-      await provider.recovery.purge(db.id, { owner: db.owner }, CALL);
+      await provider.undelete.lock(db.id, { owner: db.owner, windowSeconds: 0 }, CALL);
+      await provider.undelete.purge(db.id, { owner: db.owner }, CALL);
     });
     for (const ended of stopped) assertEquals((await ended()).code, 1);
   },

@@ -13,8 +13,8 @@ import type { Operator } from "../../../src/controller/manager.ts";
 import { createProvider } from "../../../src/providers/index.ts";
 import { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { createSimulatedProvider } from "../../../src/providers/simulated/provider.ts";
-import type { DatabaseDetail } from "../../../src/dashboard/server/api/types.ts";
-import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
+import type { DatabaseDetail } from "../../../src/dashboard/model/responses.ts";
+import type { FleetRow } from "../../../src/dashboard/model/fleet.ts";
 import { eventually } from "../../support/eventually.ts";
 import { TestCluster } from "../providers/cluster.ts";
 

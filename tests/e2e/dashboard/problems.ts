@@ -1,7 +1,7 @@
 /** Tests that the dashboard shows every problem with its cause, and invents none. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { ANNOTATION } from "../../../src/api/constants.ts";
-import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
+import type { FleetRow } from "../../../src/dashboard/model/fleet.ts";
 import { eventually } from "../../support/eventually.ts";
 import { sampleDetail } from "../../unit/dashboard/ui/sample_database.ts";
 import { sampleRow, sampleSummary } from "../../unit/dashboard/ui/samples.ts";
@@ -139,7 +139,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
     await waitForText(page, "21", ".lead.tone-warning");
   });
 
-  await step("a class lists its servers, and its recoverable and retained databases", async () => {
+  await step("a class lists its servers, and its locked and retained databases", async () => {
     for (const name of ["undo", "archive"]) await operator.kube("DELETE", `${DATABASES}/${name}`);
     await until("both are gone", (rows) => rows.length === 5);
     await page.click('.bar a[href="/classes"]');
@@ -149,7 +149,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
     assertEquals(await page.$$eval(".recoverable li, .retained li", (all) => all.length), 2);
   });
 
-  await step("a deleted database is found by a search, and its manifest recovers it", async () => {
+  await step("a deleted database is found by a search, and its manifest undeletes it", async () => {
     for (const [query, found] of [["q=undo", 1], ["q=archive", 0], ["namespace=other", 0]] as const) {
       await page.goto(`${operator.url}/?${query}`);
       await page.waitForSelector(".no-results");
@@ -165,7 +165,7 @@ browserTest("the dashboard reports classes and databases on a PostgreSQL server"
 
   await step("the history reads as a timeline, with the detail folded and nothing red", async () => {
     await operator.patch("undo", { metadata: { annotations: { [ANNOTATION.rotatePassword]: "1" } } });
-    for (const text of ["Created", "Deleted, and kept", "Recovered after deletion", "Password rotated"]) {
+    for (const text of ["Created", "Deleted, and kept", "Undeleted", "Password rotated"]) {
       await waitForText(page, text, ".timeline");
     }
     assertNotMatch(

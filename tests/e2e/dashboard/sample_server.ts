@@ -1,7 +1,7 @@
 /** Runs the real HTTP server and dashboard on sample data. @module */
 import { fileURLToPath } from "node:url";
-import type { DatabaseDetail } from "../../../src/dashboard/server/api/types.ts";
-import type { FleetRow } from "../../../src/dashboard/server/fleet.ts";
+import type { DatabaseDetail } from "../../../src/dashboard/model/responses.ts";
+import type { FleetRow } from "../../../src/dashboard/model/fleet.ts";
 import type { FleetView } from "../../../src/dashboard/server/api/view.ts";
 import { viewOf } from "../../support/fleet_view.ts";
 import { serveView } from "../../support/operator_server.ts";

@@ -9,7 +9,7 @@ import { startKube } from "../support/kube.ts";
 import { classManifest, Namespace, until } from "../support/namespace.ts";
 import { fastCloud, manifest } from "../support/operator.ts";
 import { httpProvider, startOperator } from "../../support/operator_process.ts";
-import { recoveryScenarios } from "./recovery.ts";
+import { undeleteScenarios } from "./undelete.ts";
 import { client } from "./support.ts";
 
 const SPEC = { className: "delete-only" };
@@ -159,5 +159,5 @@ Deno.test("the finalizer policy", async (t) => {
     },
   );
 
-  await t.step("deletions on PostgreSQL are recoverable", (t) => recoveryScenarios(t, kube));
+  await t.step("deletions on PostgreSQL can be undone", (t) => undeleteScenarios(t, kube));
 });

@@ -285,13 +285,13 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
       }
       const before = (await app.ns.get(app.name))!;
 
-      // This database has no session, and its namesake in the new cluster asks for it.
+      // This database has no session, and a resource with its name in the new cluster asks for it.
       const staying = await new App(old, server, "staying", { className }).create();
       const { spec: stayingSpec, status: stayingStatus } = (await staying.ns.get("staying"))!;
-      const namesakes = new Namespace(next, staying.ns.name);
-      await next.kubectl("create", "namespace", namesakes.name);
+      const sameNamespace = new Namespace(next, staying.ns.name);
+      await next.kubectl("create", "namespace", sameNamespace.name);
       await applyAll(next, [
-        manifest(namesakes.name, "staying", { ...stayingSpec, providerId: stayingStatus!.providerId }),
+        manifest(sameNamespace.name, "staying", { ...stayingSpec, providerId: stayingStatus!.providerId }),
       ]);
       const adoption = ["another", app.ns.name].map((namespace) => ({ namespace, providerIds: ["legacy"] }));
       await request(next, "PATCH", `${CLASSES}/${className}`, { spec: { adoption } });
@@ -318,7 +318,7 @@ Deno.test("applying the manifests again brings the data back", async (t) => {
       }
       assertEquals(await classIn(next), classBefore);
       assertEquals((await classIn(old)).adoption, [{ namespace: app.ns.name, providerIds: [] }]);
-      await namesakes.reaches("staying", "Synced", "False/Conflict");
+      await sameNamespace.reaches("staying", "Synced", "False/Conflict");
       await staying.assertHasData();
     },
 

@@ -16,7 +16,7 @@ import { runDocumented, SLOW_USER_TESTS, USER_TESTS } from "../providers/users.t
 import { dropImport } from "../support/imports.ts";
 import { connect } from "../support/mysql.ts";
 import { assertRefused } from "../support/refusals.ts";
-import { lock, purge, temporarily } from "./recovery.ts";
+import { lock, purge, temporarily } from "./undelete.ts";
 import { fixture, type MysqlFixture, objectsOn, onEachEngine, onFastEngine, REFUSED } from "./support.ts";
 
 function shared({ server, provider, proxy, create }: MysqlFixture): SqlFixture {

@@ -73,7 +73,7 @@ for (const [name, profile] of Object.entries(PROFILES).slice(0, LONG ? undefined
       const literally = profile.flags?.includes("--partial-revokes=ON");
       const pattern = literally ? access!.database : grantPattern(access!.database!);
       await server.sql(`GRANT SELECT ON \`${pattern}\`.* TO ${other.username}`);
-      await provider.recovery!.lock(id, { owner: request.tags[TAG.uid]!, windowSeconds: 60 }, CALL);
+      await provider.undelete!.lock(id, { owner: request.tags[TAG.uid]!, windowSeconds: 60 }, CALL);
       await assertRefused(tenant.sql("SELECT 1"), "session ended");
       await assertRejects(
         () => login(server, { ...other, database: access!.database }, PASSWORD),

@@ -4,7 +4,7 @@ import "./faults.ts";
 import "./isolation.ts";
 import "./names.ts";
 import "./logins.ts";
-import "./recovery.ts";
+import "./undelete.ts";
 import "./ownership.ts";
 import "./servers.ts";
 import "./managed.ts";

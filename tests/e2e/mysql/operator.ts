@@ -103,7 +103,7 @@ Deno.test("mysql2 needs only the Secret on a TLS-only server", { ignore: !LONG }
   await assertRejects(() => write(kube.dir, last), Error, "Access denied");
   await applyAll(kube, mysqlExample);
   await ns.ready("shop");
-  await ns.events("shop", "Recovered");
+  await ns.events("shop", "Undeleted");
   assertEquals(await server.sql("SELECT * FROM db_shop.t"), []);
   await write(kube.dir, (await ns.secret("shop-connection"))!);
   await assertRejects(() => write(kube.dir, last), Error, "Access denied");

@@ -8,7 +8,7 @@ import { readServerList } from "../../../src/providers/sql/server_list.ts";
 import { systemClock } from "../../../src/util/clock.ts";
 import { assertRejected, CALL, classOf, failure, listAll, waitFor } from "../../support/provider_calls.ts";
 import { assertRefused } from "../support/refusals.ts";
-import { optionalGrants, purge, run, temporarily, twoEventRuns } from "./recovery.ts";
+import { optionalGrants, purge, run, temporarily, twoEventRuns } from "./undelete.ts";
 import { objectsOn, onEachEngine } from "./support.ts";
 
 const databaseName = "db_shop";

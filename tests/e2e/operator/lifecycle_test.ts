@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { delay } from "@std/async";
 import { ANNOTATION } from "../../../src/api/constants.ts";
-import type { DatabaseDetail } from "../../../src/dashboard/server/api/types.ts";
+import type { DatabaseDetail } from "../../../src/dashboard/model/responses.ts";
 import type { SimulatedCloud } from "../../../src/providers/simulated/cloud.ts";
 import { LONG } from "../../support/long.ts";
 import { applyResource, installCrd } from "../support/crd.ts";

@@ -107,7 +107,7 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
       async () => !JSON.stringify(await cluster.request("GET", CLASSES)).includes("default/orders"),
     );
   });
-  await step("a server stays while it has a recoverable database, or cannot be read", async () => {
+  await step("a server stays while it has a locked database, or cannot be read", async () => {
     await cluster.delete("orders");
     await refused(`server remove production ${one}`, "default/orders");
     await refused(`drain production ${one}`, "not cordoned");

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import type { Database } from "../../../src/providers/provider.ts";
-import { adopt, after, recover, unmanaged } from "../../contract/provider/sql/refusals.ts";
+import { adopt, after, undelete, unmanaged } from "../../contract/provider/sql/refusals.ts";
 import {
   create,
   lock,
@@ -63,7 +63,7 @@ const TESTS: Tests = {
       await enable(f.provider, id, WRITER, OLD);
       const locked = await despiteRevoke(() => lock(f, database));
       assertEquals(await f.users(), []);
-      await despiteRevoke(() => recover(f, locked));
+      await despiteRevoke(() => undelete(f, locked));
       if (given === imported) continue;
       if (given === chosen) await lock(f, database);
       await despiteRevoke(() => given === chosen ? purge(f, database) : f.provider.delete(id, CALL));

@@ -219,8 +219,8 @@ test("what the owner revoked stays revoked until a user is added", async (f, ser
   );
   for (const login of [READER, other(READER)]) assertEquals(await readable(login), ["t"]);
 
-  const { lock } = await f.provider.recovery!.lock(id, { owner: tags[TAG.uid]!, windowSeconds: 60 }, CALL);
-  await f.provider.recovery!.unlock(id, { lock: lock! }, CALL);
+  const { lock } = await f.provider.undelete!.lock(id, { owner: tags[TAG.uid]!, windowSeconds: 60 }, CALL);
+  await f.provider.undelete!.unlock(id, { lock: lock! }, CALL);
   for (const login of [MAIN, WRITER, READER]) await readable(login);
   await asOwner("CREATE TABLE later ()");
   assertEquals(await readable(READER), ["t"]);

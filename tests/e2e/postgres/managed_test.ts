@@ -190,12 +190,12 @@ Deno.test("an owner that cannot create tables cannot log in, and its database ca
   const { id, state, endpoint, problem, databaseName } = await provider.create(request, CALL);
   assertEquals([state, endpoint], ["Provisioning", undefined]);
   await assertRejects(() => logsIn(server, databaseName!, password), Error, "not permitted to log in");
-  const { lock } = await provider.recovery.lock(
+  const { lock } = await provider.undelete.lock(
     id,
     { owner: request.tags[TAG.uid]!, windowSeconds: 60 },
     CALL,
   );
-  await provider.recovery.unlock(id, { lock: lock! }, CALL);
+  await provider.undelete.unlock(id, { lock: lock! }, CALL);
   assertEquals((await provider.get(id, CALL)).problem, problem);
 
   for (
@@ -227,7 +227,7 @@ Deno.test("resources report a closed schema and a spec that does not fit their l
     { provider: "postgres", parameters: { locale: "C.utf8" }, allowed },
     { host: "127.0.0.1", port: `${server.port}`, username: OPERATOR.user, password: OPERATOR.password },
   );
-  await t.step("a change of the class is no drift, and recovery needs the same collation", async () => {
+  await t.step("a change of the class is no drift, and undelete needs the same collation", async () => {
     await cluster.create("plain");
     const id = await cluster.create("synapse", { parameters: { collation: "C" } });
     await cluster.request("PATCH", `${CLASSES}/production`, { spec: { parameters: { locale: "C" } } });

@@ -33,7 +33,7 @@ Deno.test("a chosen name has one winner, and a new id each time that it is used"
   // If a database is dropped by hand, its role still reserves the name, so that the database can be restored.
   await sql(server, `DROP DATABASE ${databaseName}`);
   assertEquals((await failure(create())).code, "NameTaken");
-  await provider.recovery.purge(first!.id, { owner: first!.tags[TAG.uid]! }, CALL);
+  await provider.undelete.purge(first!.id, { owner: first!.tags[TAG.uid]! }, CALL);
 
   const request = requestFor(server, { databaseName });
   const second = await provider.create(request, CALL);

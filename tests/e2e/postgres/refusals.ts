@@ -13,12 +13,12 @@ import {
   named,
   ofAnother,
   outdated,
-  recover,
   refusals,
   remove,
   removeFromClone,
   type Send,
   tag,
+  undelete,
   unmanaged,
 } from "../../contract/provider/sql/refusals.ts";
 import {
@@ -127,7 +127,7 @@ const ROWS = refusals({
     purge,
     "Unlocked",
   ],
-  "to recover a database with another owner role": [reowned(due), recover, "Conflict"],
+  "to undelete a database with another owner role": [reowned(due), undelete, "Conflict"],
   "to adopt a database whose owner role was not granted": [
     after(unmanaged, "CREATE ROLE legacy", "ALTER DATABASE $db OWNER TO legacy"),
     adopt,

@@ -133,7 +133,7 @@ export function restoring(server: PostgresServer, provider: PostgresProvider, li
     },
     async [Symbol.asyncDispose]() {
       await sql(server, `DROP DATABASE IF EXISTS ${login.database} WITH (FORCE)`);
-      await provider.recovery.purge(id, { owner }, CALL);
+      await provider.undelete.purge(id, { owner }, CALL);
       for (const copy of copies) await copy[Symbol.asyncDispose]();
     },
   };

@@ -51,11 +51,11 @@ for (const major of [14, 18] as const) {
 
     await t.step("a locked database that another role has adopted is not purged", async () => {
       const { id, owner } = await newTenant(server, staging, { databaseName: "shop" });
-      await staging.recovery.lock(id, { owner, windowSeconds: 0 }, CALL);
+      await staging.undelete.lock(id, { owner, windowSeconds: 0 }, CALL);
       const adopted = first.id.replace(first.database, "shop");
       await superuser.tag(adopted, { [TAG.uid]: "next" }, CALL);
       await superuser.logins.setPassword(adopted, { password: PASSWORD }, CALL);
-      assertEquals((await failure(staging.recovery.purge(id, { owner }, CALL))).code, "Unlocked");
+      assertEquals((await failure(staging.undelete.purge(id, { owner }, CALL))).code, "Unlocked");
     });
 
     await t.step("a member of the former role takes over its databases", async () => {
@@ -67,8 +67,8 @@ for (const major of [14, 18] as const) {
       await sql(server, fixIn((await findings(successor)).closed)[0]!);
       const { id, owner, login } = third;
       assertEquals(await idsOf(successor), [id]);
-      const { lock } = await successor.recovery.lock(id, { owner, windowSeconds: 60 }, CALL);
-      await successor.recovery.unlock(id, { lock: lock! }, CALL);
+      const { lock } = await successor.undelete.lock(id, { owner, windowSeconds: 60 }, CALL);
+      await successor.undelete.unlock(id, { lock: lock! }, CALL);
       await successor.logins.setPassword(id, { password: "renewed" }, CALL);
       assertEquals(await outcome(server, { ...login, password: "renewed" }, "TABLE t"), "ok");
       await successor.logins.setPassword(id, { login: READER, password: PASSWORD }, CALL);

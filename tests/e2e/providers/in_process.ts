@@ -129,9 +129,9 @@ export class InProcessCluster extends TestCluster {
       logins: {
         setPassword: (id, request, call) => record("modify password").logins!.setPassword(id, request, call),
       },
-      recovery: this.#account.recovery && {
-        ...this.#account.recovery,
-        purge: (id, request, call) => record("purge").recovery!.purge(id, request, call),
+      undelete: this.#account.undelete && {
+        ...this.#account.undelete,
+        purge: (id, request, call) => record("purge").undelete!.purge(id, request, call),
       },
     };
   }

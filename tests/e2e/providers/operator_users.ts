@@ -10,7 +10,7 @@ const APP = { name: "app", access: "ReadWrite" };
 const MIGRATOR = { name: "migrator", access: "Owner" };
 const REPORTS = { name: "reports", access: "ReadOnly" };
 
-/** Adds, rotates, repairs, downgrades and removes users, and then deletes and recovers their database. */
+/** Adds, rotates, repairs, downgrades and removes users, and then deletes and undeletes their database. */
 export async function managesUsers(f: SqlFixture): Promise<void> {
   await using cluster = await startOperator(f);
   const read = async (user: string) => await cluster.secret("orders", `-${user}`) as Credentials;
@@ -71,9 +71,9 @@ export async function managesUsers(f: SqlFixture): Promise<void> {
   assertEquals([await working(second), await secretNames()], [Array(4).fill(false), []]);
   await cluster.create("orders", { ...f.spec, users, recoveryWindow: "0s" });
   assertNotEquals((await read("app")).password, second[1]!.password);
-  using recovered = (await f.connect(await read("app")))!;
-  await recovered.sql("INSERT INTO t VALUES (3)");
-  assertEquals((await recovered.sql("SELECT * FROM t")).length, 3);
+  using undeleted = (await f.connect(await read("app")))!;
+  await undeleted.sql("INSERT INTO t VALUES (3)");
+  assertEquals((await undeleted.sql("SELECT * FROM t")).length, 3);
   assert(await works(f, await read("migrator")));
   assertEquals(await working(second), Array(4).fill(false));
 

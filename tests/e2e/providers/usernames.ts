@@ -257,7 +257,7 @@ export const USERNAME_TESTS = withGrants({
       await name(f, database, { ...READER, access }, "db_job");
       assert(await opens(f, database, "db_job"));
       const { lock } = await sql.lock(f, database);
-      await f.provider.recovery!.unlock(database.id, { lock: lock! }, CALL);
+      await f.provider.undelete!.unlock(database.id, { lock: lock! }, CALL);
     }
   },
 

@@ -114,13 +114,13 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
     for (
       const end of [
         async () =>
-          f.provider.recovery!.unlock(
+          f.provider.undelete!.unlock(
             id,
-            { lock: (await f.provider.recovery!.lock(id, owned, CALL)).lock! },
+            { lock: (await f.provider.undelete!.lock(id, owned, CALL)).lock! },
             CALL,
           ),
         () => f.provider.tag(id, { [TAG.namespaceUid]: "b" }, CALL),
-        () => f.provider.recovery!.lock(id, owned, CALL),
+        () => f.provider.undelete!.lock(id, owned, CALL),
       ]
     ) {
       using stack = new DisposableStack();
@@ -135,7 +135,7 @@ export const USER_TESTS: Readonly<Record<string, (f: SqlFixture) => Promise<void
         assert(!await works(f, client));
       }
     }
-    await f.provider.recovery!.purge(id, owned, CALL);
+    await f.provider.undelete!.purge(id, owned, CALL);
     assertEquals(await f.leftovers(), []);
   },
 };

@@ -55,8 +55,8 @@ Deno.test("a recovery", async (t) => {
       users: [writer("app")],
     });
     await site.query("moved", FILL);
-    await using twin = await newServer(15);
-    await site.rig.configure(undefined, {}, [old, next, twin]);
+    await using sameVersion = await newServer(15);
+    await site.rig.configure(undefined, {}, [old, next, sameVersion]);
     await site.edb("move moved --yes");
     await site.refused("move moved --yes");
     await site.query("moved", "INSERT INTO orders VALUES (2)");

@@ -39,15 +39,15 @@ Deno.test("a backup", async (t) => {
   await step("is recovered beside what a move left behind, which it keeps", async () => {
     await ns.provision("shop", { ...SHOP, users: [APP] });
     await site.query("shop", `CREATE TABLE orders AS SELECT 1 AS n; ${GATE}`);
-    await using twin = await newServer(18);
-    await site.rig.configure(undefined, {}, [home, twin]);
+    await using sameVersion = await newServer(18);
+    await site.rig.configure(undefined, {}, [home, sameVersion]);
     await site.edb("move shop --yes");
     await ns.provision("shop", SHOP);
     await site.query("shop/app", "UPDATE orders SET n = 2");
     await site.query("shop", "CREATE TABLE salaries ()");
     const [readers] = await site.query("shop", selectGroupOf((await site.secret("shop/late")).username!));
     await site.query("shop", `REVOKE ALL ON salaries FROM ${readers!.name}`);
-    await site.list([home, twin]);
+    await site.list([home, sameVersion]);
     await ns.reaches("shop", "BackedUp", "True");
     const secret = { ...await site.secret("shop/app"), port: `${home.port}` };
     await site.list([home]);
@@ -138,11 +138,11 @@ Deno.test("a retained database with 300 tables is recovered beside its old one, 
   await site.query("shop", inEach("CREATE TABLE # (id serial PRIMARY KEY)"));
   const insert = () => site.query("shop/app", inEach("INSERT INTO # DEFAULT VALUES"));
   await insert();
-  const twin = stack.use(await newServer(18));
-  await site.rig.configure(undefined, {}, [home, twin]);
+  const sameVersion = stack.use(await newServer(18));
+  await site.rig.configure(undefined, {}, [home, sameVersion]);
   await site.edb("move shop --yes");
   await insert();
-  await site.list([home, twin]);
+  await site.list([home, sameVersion]);
   await ns.reaches("shop", "BackedUp", "True");
   await site.list([home]);
   await site.awaitsRecovery("shop");
@@ -169,12 +169,12 @@ Deno.test("a returned database is replaced only after it was reopened, and never
   await site.list([home]);
   await ns.reaches("shop", "BackedUp", "True");
   await write(2); // No backup has this row.
-  const twin = stack.use(await newServer(18));
-  await site.list([twin]);
+  const sameVersion = stack.use(await newServer(18));
+  await site.list([sameVersion]);
   await site.followAdvice("shop");
   await write(3);
   await site.edb("backup shop");
-  await site.list([home, twin]);
+  await site.list([home, sameVersion]);
   const { status } = await ns.waitFor("shop", ({ status }) => leftBehindIn(status) !== undefined);
   const point = leftBehindIn(status)![0]!.name;
   await site.list([home]);

@@ -11,7 +11,7 @@ export async function dropImport(
 ): Promise<void> {
   const owner = "last-owner";
   await provider.tag(id, { [TAG.uid]: owner }, CALL);
-  const { dropStatement } = await provider.recovery!.lock(id, { owner, windowSeconds: 0 }, CALL);
+  const { dropStatement } = await provider.undelete!.lock(id, { owner, windowSeconds: 0 }, CALL);
   await admin(dropStatement!);
-  await provider.recovery!.purge(id, { owner }, CALL);
+  await provider.undelete!.purge(id, { owner }, CALL);
 }

@@ -488,7 +488,7 @@ withSource(
     assertEquals(await sql(server, `SELECT 1 FROM pg_roles WHERE rolname = '${reader.user}'`), []);
 
     await copy.open(2);
-    await provider.recovery.lock(source.id, { owner: source.owner, windowSeconds: 60 }, CALL);
+    await provider.undelete.lock(source.id, { owner: source.owner, windowSeconds: 60 }, CALL);
     assertEquals(await outcome(server, reader), "28P01");
     assertEquals(await classOf(copy.open(3)), "busy");
     await provider.delete(source.id, CALL);

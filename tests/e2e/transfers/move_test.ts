@@ -317,8 +317,8 @@ test("does not lock an old database that has had another transfer since its serv
   const move = await f.request();
   await move.target().abort(false, CALL);
   await (await f.request()).target().abort(false, CALL);
-  const arrival = { from: id, request: "forgotten", generation: 1, time: new Date().toISOString() };
-  const request = { owner, arrival, to: move.newId, address: undefined, windowSeconds: 0 };
+  const completedMove = { from: id, request: "forgotten", generation: 1, time: new Date().toISOString() };
+  const request = { owner, completedMove, to: move.newId, address: undefined, windowSeconds: 0 };
   await assertFails(f.provider.transfers.retire(id, request, CALL), "changed since");
   await assertFails(f.provider.transfers.purgeLeftBehind(id, { owner }, CALL), "No move");
   assertEquals(await f.isWritable(), true);

@@ -315,11 +315,11 @@ withLive(
   "a swap excludes a delete, a rotation and a purge, in either order",
   async (db, server, provider) => {
     const { id, owner } = db;
-    const { transfers, recovery } = provider;
+    const { transfers, undelete } = provider;
     const copy = await db.copy();
     await db.restore(copy);
     const purge = async () => transfers.purgeReplaced(id, { owner, name: (await db.replaced())[0]! }, CALL);
-    const lock = () => recovery.lock(id, { owner, windowSeconds: 0 }, CALL);
+    const lock = () => undelete.lock(id, { owner, windowSeconds: 0 }, CALL);
     const request = await db.stage(copy);
     const rotated = await db.addLogin(ALTERNATE);
     let rivals: Promise<string>[] = [];
@@ -340,10 +340,10 @@ withLive(
     assert(await client.isOpen());
 
     const late = await db.stage(copy);
-    await recovery.unlock(id, { lock: (await lock()).lock!, tags: {} }, CALL);
+    await undelete.unlock(id, { lock: (await lock()).lock!, tags: {} }, CALL);
     await refusal(db.swap(late));
     await lock();
-    await recovery.purge(id, { owner }, CALL);
+    await undelete.purge(id, { owner }, CALL);
     assertEquals(await classOf(db.swap(late)), "absent");
   },
 );
@@ -373,7 +373,7 @@ withLive("replaced data is bounded, and outlasts a dropped database", async (db,
 
   const dropAndPurge = async () => {
     await sql(server, `DROP DATABASE ${db.login.database} WITH (FORCE)`);
-    return await refusal(provider.recovery.purge(id, { owner }, CALL));
+    return await refusal(provider.undelete.purge(id, { owner }, CALL));
   };
   await sql(server, /GRANT.*?;.*?;/.exec(await dropAndPurge())![0]);
   assertEquals([await db.rows(), (await provider.get(id, CALL)).state], [[2], "Available"]);
@@ -463,7 +463,7 @@ withLive(
       await provider.tag(id, { [TAG.uid]: owner }, CALL);
       await provider.logins.setPassword(id, { password: PASSWORD }, CALL);
     };
-    for (const close of [handOver, () => provider.recovery.lock(id, { owner, windowSeconds: 0 }, CALL)]) {
+    for (const close of [handOver, () => provider.undelete.lock(id, { owner, windowSeconds: 0 }, CALL)]) {
       await db.sql(`GRANT CONNECT ON DATABASE ${guest.database} TO PUBLIC, ${guest.user};
       ALTER DATABASE ${guest.database} IS_TEMPLATE true`);
       await using session = await hold(server, guest);

@@ -143,7 +143,7 @@ export function backupTest(name: string, settings: Settings, body: (rig: BackupR
     name,
     () =>
       inWorld(
-        { recovery: true, provisionMs: 100, modifyMs: 100 },
+        { undelete: true, provisionMs: 100, modifyMs: 100 },
         (world) => body(setUpBackups(world, settings)),
       ),
   );

@@ -173,7 +173,7 @@ for (const recoveryWindow of ["0s", "1m"]) {
   }
 }
 
-backupTest("a database that is recovered after its end marker was written loses that", {}, async (rig) => {
+backupTest("a database that is undeleted after its end marker was written loses that", {}, async (rig) => {
   const { world, bucket } = rig;
   await rig.backedUp("orders", { recoveryWindow: "1m" });
   const { providerId } = rig.status();

@@ -102,7 +102,7 @@ backupTest(
 );
 
 backupTest(
-  "an empty namesake can restore the earlier database's backup, and never expires it",
+  "an empty same-named resource can restore the earlier database's backup, and never expires it",
   {},
   async (rig) => {
     const { backup, providerId } = await retained(rig);

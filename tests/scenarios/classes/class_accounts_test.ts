@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { NotSentError } from "../../../src/account/client.ts";
+import { NotSentError } from "../../../src/account/calls/client.ts";
 import { ANNOTATION, PINNED_CLASS } from "../../../src/api/constants.ts";
 import { noBuckets } from "../../../src/backups/open_bucket.ts";
 import { readOperator } from "../../../src/cli/runtime/metrics.ts";

@@ -87,7 +87,7 @@ test("a terminating class serves its resources across a restart, and accepts no 
 });
 
 test("a terminating class is not Ready, and undoes a deletion but creates nothing", async ({ accounts, world, classes }) => {
-  accounts.cloud("gold").configure({ recovery: true });
+  accounts.cloud("gold").configure({ undelete: true });
   await ordersInGold(accounts);
   for (const name of ["undone", "fresh"]) {
     await provision(world, name, IN_GOLD);
@@ -244,9 +244,9 @@ test("deleting both CRDs retains the databases and releases the class", async ({
 });
 
 for (const together of [true, false]) {
-  test(`a Warning names the recoverable databases of a class deleted ${together ? "with" : "after"} them`, async ({ accounts, world, classes }) => {
+  test(`a Warning names the locked databases of a class deleted ${together ? "with" : "after"} them`, async ({ accounts, world, classes }) => {
     const cloud = accounts.cloud("gold");
-    cloud.configure({ recovery: true });
+    cloud.configure({ undelete: true });
     classes.apply("gold", GOLD);
     accounts.start();
     const id = await provision(world, "orders", { ...IN_GOLD, recoveryWindow: "10m" });

@@ -25,7 +25,7 @@ import { inWorld, type World } from "../../support/world.ts";
 import { accepted, FROM_SOURCE, setUp } from "./copy_rig.ts";
 
 function test(name: string, body: (setup: Awaited<ReturnType<typeof setUp>>) => Promise<void>): void {
-  Deno.test(name, () => inWorld({ recovery: true }, async (world) => await body(await setUp(world))));
+  Deno.test(name, () => inWorld({ undelete: true }, async (world) => await body(await setUp(world))));
 }
 
 /** Copies `source`, and returns the new resource. */

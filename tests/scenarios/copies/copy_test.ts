@@ -109,7 +109,7 @@ test("a failure that a fast clock recorded does not delay the next attempt", asy
 });
 
 Deno.test("deleting the new resource midway removes its Job, logins and database", () =>
-  inWorld({ recovery: true }, async (world) => {
+  inWorld({ undelete: true }, async (world) => {
     const { transfers, copy, untilRunning } = await setUp(world);
     world.waive("purge-early", "The cloud does not know that this database never held a tenant's data");
     copy();

@@ -316,7 +316,7 @@ for (const [what, change] of Object.entries(KEEPING)) {
 
 Deno.test("after a crash at any request, a move commits once, and only the new database is open", async () => {
   for (let call = 0, crashed = true; crashed; call += STRIDE) {
-    await inWorld({ recovery: true }, async (world) => {
+    await inWorld({ undelete: true }, async (world) => {
       const { process, start, begin, transfer, commits, writable, transfers, jobs } = await setUpTransfer(
         world,
         "Move",

@@ -71,7 +71,7 @@ async function setUp(world: World) {
 type Rig = Awaited<ReturnType<typeof setUp>>;
 
 function pointsTest(name: string, body: (rig: Rig) => Promise<void>): void {
-  Deno.test(name, () => inWorld({ recovery: true }, async (world) => await body(await setUp(world))));
+  Deno.test(name, () => inWorld({ undelete: true }, async (world) => await body(await setUp(world))));
 }
 
 function warningsOf({ world }: Rig): number {
@@ -172,7 +172,7 @@ pointsTest("an old database stays, and can be restored, after onMissing has star
 });
 
 pointsTest(
-  "the database that onMissing made is recovered after a deletion, with the old one as a restore point",
+  "the database that onMissing made is undeleted after a deletion, with the old one as a restore point",
   async (rig) => {
     const { world } = rig;
     const hasRow = rig.mark();
@@ -265,26 +265,29 @@ pointsTest("a deletion keeps replaced data that a move has left without an expir
   assertEquals(rig.transfers.storage.read(old).replaced.length, 1);
 });
 
-pointsTest("an old database keeps a namesake from starting empty, until that is asked for", async (rig) => {
-  const { world } = rig;
-  const hasRow = rig.mark();
-  const old = await rig.move();
-  await rig.drop();
-  await world.delete("orders");
-  world.cluster.create("default", "orders", SPEC);
-  await rig.expire();
-  assertEquals([world.condition("orders", "Ready"), world.cloud.get(old)?.state], [
-    "False/DatabaseExists",
-    "Locked",
-  ]);
-  const message = world.message("orders", "Ready");
-  assertStringIncludes(message, "b.db.example:5432");
-  await followSkipAdvice(world);
-  await world.available("orders");
-  await rig.expire();
-  await rig.follow(message);
-  assert(hasRow());
-});
+pointsTest(
+  "an old database keeps a same-named resource from starting empty, until that is asked for",
+  async (rig) => {
+    const { world } = rig;
+    const hasRow = rig.mark();
+    const old = await rig.move();
+    await rig.drop();
+    await world.delete("orders");
+    world.cluster.create("default", "orders", SPEC);
+    await rig.expire();
+    assertEquals([world.condition("orders", "Ready"), world.cloud.get(old)?.state], [
+      "False/DatabaseExists",
+      "Locked",
+    ]);
+    const message = world.message("orders", "Ready");
+    assertStringIncludes(message, "b.db.example:5432");
+    await followSkipAdvice(world);
+    await world.available("orders");
+    await rig.expire();
+    await rig.follow(message);
+    assert(hasRow());
+  },
+);
 
 pointsTest("skipping another tenant's old database does not make it a restore point", async (rig) => {
   const { world } = rig;
@@ -369,7 +372,7 @@ pointsTest(
 );
 
 pointsTest(
-  "a namesake does not start empty because another class still lists the lost database",
+  "a same-named resource does not start empty because another class still lists the lost database",
   async (rig) => {
     const { world } = rig;
     await rig.move();

@@ -49,7 +49,7 @@ async function setUpRestore(world: World) {
 type RestoreRig = Awaited<ReturnType<typeof setUpRestore>>;
 
 function restoreTest(name: string, body: (rig: RestoreRig) => Promise<void>): void {
-  Deno.test(name, () => inWorld({ recovery: true }, async (world) => await body(await setUpRestore(world))));
+  Deno.test(name, () => inWorld({ undelete: true }, async (world) => await body(await setUpRestore(world))));
 }
 
 /** Restarts only the actor of `source`, which then finds its provider ready. */
@@ -367,7 +367,7 @@ restoreTest(
 
 Deno.test("a restore finishes after a crash at any request, and swaps once", async () => {
   for (let call = 0, crashed = true; crashed; call += STRIDE) {
-    await inWorld({ recovery: true }, async (world) => {
+    await inWorld({ undelete: true }, async (world) => {
       const { transfers, jobs, request, start, process, phase, reach, data } = await setUpRestore(world);
       jobs.fate = () => ["succeeds", 1_000];
       await process.stop();

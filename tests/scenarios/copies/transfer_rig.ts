@@ -65,6 +65,6 @@ export function transferTest(
 ): void {
   Deno.test(
     name,
-    () => inWorld({ recovery: true }, async (world) => await body(await setUpTransfer(world, kind))),
+    () => inWorld({ undelete: true }, async (world) => await body(await setUpTransfer(world, kind))),
   );
 }

@@ -20,7 +20,7 @@ async function pauseAfterBackup(world: World): Promise<number> {
 
 for (const cause of ["a restore", "a stale list"] as const) {
   Deno.test(`nothing changes until a read shows that ${cause} took a resource back in time`, () =>
-    inWorld({ recovery: true }, async (world) => {
+    inWorld({ undelete: true }, async (world) => {
       let stale: Awaited<ReturnType<World["cluster"]["list"]>> | undefined;
       const list: World["cluster"]["list"] = async (request) => stale ?? await world.cluster.list(request);
       const process = world.start({ cluster: { ...world.cluster, list } });

@@ -99,7 +99,7 @@ async function throttle(world: World): Promise<void> {
 for (const [mutation, [verb, steps, changes]] of Object.entries(MUTATIONS)) {
   for (const [name, change] of Object.entries<Step | undefined>({ none: undefined, ...COMMON, ...changes })) {
     Deno.test(`a queued ${mutation} is ${change ? `canceled (${name})` : "sent if nothing changes"}`, () =>
-      inWorld({ provisionMs: 100, snapshots: false, recovery: mutation.endsWith("lock") }, async (world) => {
+      inWorld({ provisionMs: 100, snapshots: false, undelete: mutation.endsWith("lock") }, async (world) => {
         const { faults, ledger } = world.cloud;
         world.start({ allowAdoption: true });
         await provision(world, "other");

@@ -70,16 +70,16 @@ for (const hibernating of [false, true]) {
         await provision(world);
         const { id, tags } = databaseOf(world, "orders");
         await world.run(60_000);
-        // Transfer the database to `heir` by editing its owner tags, as an administrator would. The operator
+        // Transfer the database to `successor` by editing its owner tags, as an administrator would. The operator
         // refuses to adopt a database whose resource still exists.
-        world.cluster.create("default", "heir", { providerId: id, driftPolicy: "Report" });
-        const { uid } = world.get("heir")!.metadata;
-        world.cloud.edit(id, { tags: { ...tags, [TAG.uid]: uid, [TAG.crName]: "heir" } });
+        world.cluster.create("default", "successor", { providerId: id, driftPolicy: "Report" });
+        const { uid } = world.get("successor")!.metadata;
+        world.cloud.edit(id, { tags: { ...tags, [TAG.uid]: uid, [TAG.crName]: "successor" } });
         world.cluster.writes.length = 0;
         world.cluster.setStatus("default", "orders", {});
         await world.available("orders");
         assert(!recordedIds(world).includes(id), `recorded IDs: ${recordedIds(world)}`);
-        await world.waitFor(() => world.get("heir")?.status?.providerId === id, 2 * POLL_INTERVAL);
+        await world.waitFor(() => world.get("successor")?.status?.providerId === id, 2 * POLL_INTERVAL);
         assertEquals(world.cloud.ledger.createEffects().length, 2);
       }),
   );

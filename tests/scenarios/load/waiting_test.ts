@@ -10,7 +10,7 @@ import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import type { World } from "../../support/world.ts";
 import { type BackupRig, backupTest, SWEEP } from "../backups/backup_rig.ts";
-import { recoveryTest } from "../recovery/recovery_rig.ts";
+import { undeleteTest } from "../undelete/undelete_rig.ts";
 
 /** How long a reaction may take, in milliseconds. It is shorter than any periodic check. */
 const AT_ONCE_MS = 1_000;
@@ -79,7 +79,7 @@ backupTest("a backup that gets no turn becomes overdue", { ...NO_TRIALS, interva
   await rig.world.reaches("orders", "BackedUp", "False/BackupOverdue", HOUR + 5 * MINUTE, MINUTE);
 });
 
-recoveryTest("a resource that waits for another's Secret name wakes when that is free", {
+undeleteTest("a resource that waits for another's Secret name wakes when that is free", {
   connectionSecretRef: { name: "shared" },
 }, async ({ world }) => {
   world.cluster.create("default", "sales", { connectionSecretRef: { name: "shared" } });
@@ -90,7 +90,7 @@ recoveryTest("a resource that waits for another's Secret name wakes when that is
   await world.reaches("sales", "Synced", "False/DatabaseExists", AT_ONCE_MS);
 });
 
-recoveryTest("the poll of another class wakes a resource that its database has blocked", {}, async (rig) => {
+undeleteTest("the poll of another class wakes a resource that its database has blocked", {}, async (rig) => {
   const { world, cloud, accounts } = rig;
   await world.delete("orders");
   accounts.classes.apply("silver", { ...SILVER, defaults: { pollInterval: "1h" } });

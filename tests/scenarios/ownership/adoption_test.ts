@@ -28,7 +28,7 @@ Deno.test("taking a retained database by its ID takes one tag write and emits on
     assertEquals(calls.map((c) => [c.verb, c.id]), [["modify", id]]);
     const { tags, sizeGb, version } = databaseOf(world, "orders");
     assertEquals([tags[TAG.uid], tags[TAG.retained], sizeGb, version], [uid, undefined, 20, "14.2"]);
-    assertEquals(world.events.slice(events).filter((e) => e.reason === "Recovered").length, 1);
+    assertEquals(world.events.slice(events).filter((e) => e.reason === "Undeleted").length, 1);
     assertEquals(world.get("orders")?.status?.adopted, undefined);
     await assertQuiet(world, 5 * POLL_INTERVAL);
     world.cluster.delete("default", "orders"); // The database has kept its policy.

@@ -141,11 +141,11 @@ Deno.test("a delayed retained tag does not let a third resource take the databas
 Deno.test("another namespace can adopt a database after its owner releases it", () =>
   withOperator({ operator: { allowAdoption: true } }, async (world) => {
     const id = await provision(world, "team-db", { deletionPolicy: "Retain" });
-    world.cluster.create("heirs", "heir", { providerId: id });
-    await world.reaches("heirs/heir", "Synced", "False/Conflict");
+    world.cluster.create("successors", "successor", { providerId: id });
+    await world.reaches("successors/successor", "Synced", "False/Conflict");
     world.cluster.delete("default", "team-db");
-    await world.reaches("heirs/heir", "Synced", "True/Available", 2 * POLL_INTERVAL);
-    assertEquals(world.cluster.read("heirs", "heir")?.status?.providerId, id);
+    await world.reaches("successors/successor", "Synced", "True/Available", 2 * POLL_INTERVAL);
+    assertEquals(world.cluster.read("successors", "successor")?.status?.providerId, id);
   }));
 
 Deno.test("concurrent adoptions do not overwrite each other's tags", () =>

@@ -1,5 +1,5 @@
 /**
- * An adoption, a recovery or a switch changes no database if its last checks fail.
+ * An adoption, an undelete or a switch changes no database if its last checks fail.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import { skipping } from "../../support/skips.ts";
 async function setUp(accounts: Accounts) {
   const { world, classes, fields } = accounts;
   const cloud = accounts.cloud("gold");
-  cloud.configure({ recovery: true, clientTokens: false });
+  cloud.configure({ undelete: true, clientTokens: false });
   classes.apply("gold", GOLD, { isDefault: true });
   accounts.start();
   await provision(world);
@@ -42,7 +42,7 @@ function test(name: string, body: (setup: Setup) => Promise<void>): void {
 const TAKEOVERS = {
   adoption: ({ adopt, spare }) => adopt(spare),
   switch: ({ world, spare }) => world.cluster.edit("default", "orders", { providerId: spare }),
-  recovery: async ({ world }) => {
+  undelete: async ({ world }) => {
     await world.delete("orders");
     world.cluster.create("default", "orders");
   },
@@ -78,14 +78,14 @@ const RACES: [keyof typeof TAKEOVERS, string, Step | undefined][] = [
   ["switch", "its engine", (s) => s.cloud.edit(s.spare, { engine: "mysql" })],
   ["switch", "the recorded intent", (s) => editStatus(s, { repointingTo: undefined })],
   ["switch", "the superseded ID", (s) => editStatus(s, { supersededProviderId: s.spare })],
-  ["recovery", "nothing", undefined],
+  ["undelete", "nothing", undefined],
   [
-    "recovery",
+    "undelete",
     "what it skips",
     (s) => s.world.store.annotate(s.world.get("orders")!.metadata, skipping(s.id).annotations),
   ],
-  ["recovery", "the class's limits", overLimit],
-  ["recovery", "its cluster", (s) => s.retag(s.id, OTHER_OWNER)],
+  ["undelete", "the class's limits", overLimit],
+  ["undelete", "its cluster", (s) => s.retag(s.id, OTHER_OWNER)],
   ["repair", "nothing", undefined],
   ["repair", "its owner", (s) => s.retag(s.id, OTHER_OWNER)],
 ];

@@ -70,7 +70,7 @@ export type LossRig = ReturnType<typeof setUpLoss>;
 
 /** Runs `body` in a new world. */
 export function withLossRig(body: (rig: LossRig) => Promise<void>): Promise<void> {
-  return inWorld({ recovery: true, provisionMs: 100, modifyMs: 100 }, (world) => body(setUpLoss(world)));
+  return inWorld({ undelete: true, provisionMs: 100, modifyMs: 100 }, (world) => body(setUpLoss(world)));
 }
 
 /** Defines a test that starts with the resource `orders` on the server `a`, and the ID of its verified backup. */

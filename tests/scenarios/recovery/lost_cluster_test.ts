@@ -167,14 +167,17 @@ lossTest("a preview's namespace that is created again does not wait", async ({ w
   assertEquals(world.transitions.filter(({ reason }) => reason === "AwaitingRecovery"), []);
 });
 
-lossTest("a purged database does not return, but its namesake can restore it", async (rig, backup) => {
-  rig.edit({ recoveryWindow: "0s" });
-  await rig.world.delete("orders");
-  await rig.backedUp();
-  assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
-});
+lossTest(
+  "a purged database does not return, but a resource with its name can restore it",
+  async (rig, backup) => {
+    rig.edit({ recoveryWindow: "0s" });
+    await rig.world.delete("orders");
+    await rig.backedUp();
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
+  },
+);
 
-lossTest("a namesake recovers a database that was dropped by hand", async (rig) => {
+lossTest("a same-named resource recovers a database that was dropped by hand", async (rig) => {
   rig.edit({ onMissing: "Report" });
   rig.world.cloud.remove(rig.status().providerId!);
   await rig.world.run(2 * SWEEP);

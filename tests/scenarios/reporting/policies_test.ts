@@ -13,7 +13,7 @@ import { MINUTE } from "../../support/fleet.ts";
 type Policies = NonNullable<ExternalDatabaseStatus["policies"]>;
 
 interface Case {
-  readonly recovery?: boolean;
+  readonly undelete?: boolean;
   readonly class?: Partial<ClassSpec>;
   readonly spec?: Partial<ExternalDatabaseSpec>;
   /** Whether the resource names an existing database. */
@@ -30,21 +30,21 @@ const UNTOUCHED: Policies = { deletionPolicy: "Retain", onMissing: "Report", dri
 const CASES: Record<string, Case> = {
   "a provider without undo": { policies: {}, says: /no undo/, outcome: "gone" },
   "a window that the class shortens": {
-    recovery: true,
+    undelete: true,
     class: { allowed: { recoveryWindow: { max: "2d" } } },
     policies: { recoveryWindow: "2d" },
     says: /locks .* 2d/,
     outcome: "Locked",
   },
   "a window of zero": {
-    recovery: true,
+    undelete: true,
     spec: { recoveryWindow: "0s" },
     policies: { recoveryWindow: "0s" },
     says: /no undo/,
     outcome: "gone",
   },
   "the class's defaults": {
-    recovery: true,
+    undelete: true,
     class: { defaults: UNTOUCHED },
     policies: UNTOUCHED,
     says: /keeps/,
@@ -75,7 +75,7 @@ const CASES: Record<string, Case> = {
 async function provision(accounts: Accounts, given: Partial<Case>) {
   const { world, classes } = accounts;
   const cloud = accounts.cloud("gold");
-  cloud.configure({ recovery: given.recovery ?? false });
+  cloud.configure({ undelete: given.undelete ?? false });
   const providerId = given.existing ? cloud.insert({ name: "legacy", sizeGb: 20 }).id : undefined;
   const grant = providerId && { adoption: [{ namespace: "default", providerIds: [providerId] }] };
   classes.apply("gold", { ...GOLD, ...grant, ...given.class }, { isDefault: true });

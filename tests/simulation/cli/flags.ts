@@ -59,7 +59,7 @@ export function parseFlags(args: readonly string[]): Flags {
     .option("--coverage", "print the actions, states, transitions and reasons that occurred")
     .option(
       "--strict",
-      "also fail if a top-level state, a common reason or a recovery step never occurred",
+      "also fail if a top-level state, a common reason or an undelete step never occurred",
     )
     .option("--digests", "print a hash of each seed's trace")
     .exitOverride();

@@ -7,7 +7,7 @@ const KINDS = [
   "states",
   "transitions",
   "reasons",
-  "recovery",
+  "undelete",
   "transfers",
   "exemptions",
   "compared",
@@ -42,8 +42,8 @@ const COMMON_REASONS: readonly Reason[] = [
   "UpdateFailed",
 ];
 
-/** Steps of recoverable deletion that should occur as often. */
-const RECOVERY_STEPS = ["lock", "recovery", "blocked purge", "postponement", "purge"];
+/** Steps of reversible deletion that should occur as often. */
+const UNDELETE_STEPS = ["lock", "undelete", "blocked purge", "postponement", "purge"];
 
 /** What should happen as often in transfers. */
 const TRANSFER_STEPS = [
@@ -77,12 +77,12 @@ export class Coverage {
   }
 }
 
-/** Returns the top-level states, common reasons, and steps of recoveries and transfers that never occurred. */
-export function coverageGaps({ states, reasons, recovery, transfers }: Coverage["counts"]): string[] {
+/** Returns the top-level states, common reasons, and steps of undeletes and transfers that never occurred. */
+export function coverageGaps({ states, reasons, undelete, transfers }: Coverage["counts"]): string[] {
   return [
     ...TOP_STATES.filter((state) => !(state in states)),
     ...COMMON_REASONS.filter((reason) => !(reason in reasons)),
-    ...RECOVERY_STEPS.filter((step) => !(step in recovery)),
+    ...UNDELETE_STEPS.filter((step) => !(step in undelete)),
     ...TRANSFER_STEPS.filter((step) => !(step in transfers)),
   ];
 }

@@ -167,7 +167,7 @@ function basePlan(
     missingGraceMs: 5_000,
     ...(hasTransfers && { transfers: { servers: ["a", "b"], faultRate: 0, jobFaultRate: 0, jobMs: 500 } }),
     cloud: {
-      ...(hasTransfers && { recovery: true, snapshots: false }),
+      ...(hasTransfers && { undelete: true, snapshots: false }),
       clientTokens,
       readLagMs,
       tokenMemoryMs: 3_000,

@@ -85,7 +85,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
     log: (p, level, message, fields) => {
       if (trace.on) trace.add(world.time, p.name, `${level} ${message} ${JSON.stringify(fields ?? {})}`);
       retries.onLog(fields);
-      if (fields?.code === "PurgeBlocked") coverage.add("recovery", "blocked purge");
+      if (fields?.code === "PurgeBlocked") coverage.add("undelete", "blocked purge");
     },
     event: (p, e) =>
       trace.add(world.time, p.name, `Event ${e.reason} ${e.regarding.metadata.name}: ${e.note}`),

@@ -96,7 +96,7 @@ function moving(name: string, fires: string[], fate: JobFate, jobMinutes: number
     name,
     fires,
     minutes: 75,
-    cloud: { recovery: true },
+    cloud: { undelete: true },
     fleet: 1,
     deps(world) {
       const servers = twoServers(world);
@@ -129,7 +129,7 @@ function backingUp(
     name,
     fires,
     minutes: 85,
-    cloud: { recovery: true },
+    cloud: { undelete: true },
     fleet: 1,
     deps(world) {
       const { transfers, deps } = twoServers(world, { provider: "postgres", backups });
@@ -356,7 +356,7 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "another login's session blocks a purge",
     fires: ["ExternalDatabasePurgeBlocked"],
     minutes: 60,
-    cloud: { recovery: true },
+    cloud: { undelete: true },
     minute({ world }, minute) {
       if (minute === 1) world.cluster.create("default", "orders", { recoveryWindow: "1m" });
       if (minute !== 5) return;

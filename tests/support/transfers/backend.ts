@@ -128,7 +128,7 @@ export function accept(
     throw rejected("Another restore or move was accepted after this one was requested.");
   }
   (kind === "Move" ? requireInService(stored) : requireRestorable(stored)).ledger = {
-    arrivals: stored.ledger?.arrivals,
+    completedMoves: stored.ledger?.completedMoves,
     recreatedAt: stored.ledger?.recreatedAt,
     generation: generation + 1,
     last: { request, outcome: "open", attempt: 0 },

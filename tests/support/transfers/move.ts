@@ -5,7 +5,7 @@
  */
 import { TAG } from "../../../src/api/constants.ts";
 import {
-  type Arrival,
+  type CompletedMove,
   type MoveStage,
   ProviderError,
   type Source,
@@ -232,12 +232,12 @@ function open(backend: Backend, id: string, old?: Stored): void {
 }
 
 /** Records that the last request has brought the database here. */
-export function arrive(stored: Stored, arrival: Omit<Arrival, "request" | "generation">): void {
+export function arrive(stored: Stored, completedMove: Omit<CompletedMove, "request" | "generation">): void {
   const ledger = stored.ledger!;
-  const { generation, last, arrivals = [] } = ledger;
+  const { generation, last, completedMoves = [] } = ledger;
   ledger.last = { ...last, outcome: "committed" };
-  ledger.arrivals = [...arrivals.filter((each) => each.from !== arrival.from), {
-    ...arrival,
+  ledger.completedMoves = [...completedMoves.filter((each) => each.from !== completedMove.from), {
+    ...completedMove,
     request: last.request,
     generation,
   }];
@@ -247,7 +247,7 @@ export function retire(backend: Backend): Transfers["retire"] {
   const { storage, world, oracle, step } = backend;
   return (
     id,
-    { owner, arrival: { from, request, generation, time, isRecovery }, to, address, windowSeconds },
+    { owner, completedMove: { from, request, generation, time, isRecovery }, to, address, windowSeconds },
     options,
   ) =>
     step("retire", id, options, () => {

@@ -34,7 +34,7 @@ export function startNeighbor(first: SimulatedTransfers, clock: World["clock"], 
   };
   const kube = new FakeKube(new KubeStore(clock, 500_000), clock);
   kube.firstClusterId = NEIGHBOR;
-  const world = new World({ recovery: true, provisionMs: 100, modifyMs: 100, random: seededRandom(8) }, {
+  const world = new World({ undelete: true, provisionMs: 100, modifyMs: 100, random: seededRandom(8) }, {
     clock,
     kube,
     fail,

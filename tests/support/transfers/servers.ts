@@ -136,11 +136,11 @@ export class Servers {
         return await call(id, ...rest);
       };
     const changes = aroundChanges(inner, (send, { id }) => reaching(() => send())(id));
-    const { lock, purge } = inner.recovery!;
+    const { lock, purge } = inner.undelete!;
     return {
       ...inner,
       ...changes,
-      recovery: { ...changes.recovery!, lock: reaching(lock), purge: reaching(purge) },
+      undelete: { ...changes.undelete!, lock: reaching(lock), purge: reaching(purge) },
       get: reaching(inner.get),
       delete: reaching(inner.delete),
       info: async (options) => {

@@ -7,7 +7,7 @@
 import { TAG } from "../../../src/api/constants.ts";
 import { pointName } from "../../../src/api/point_names.ts";
 import {
-  type Arrival,
+  type CompletedMove,
   type Database,
   type MoveStage,
   ProviderError,
@@ -44,7 +44,7 @@ export interface Ledger {
     /** The attempt of a recovery that may reopen the database. */
     reopening?: TransferRef | undefined;
   } | undefined;
-  arrivals?: readonly Arrival[] | undefined;
+  completedMoves?: readonly CompletedMove[] | undefined;
   recreatedAt?: string | undefined;
 }
 
@@ -188,7 +188,7 @@ export class Storage {
       };
     }
     if (ledger === undefined && staging === undefined) return database;
-    const { generation = 0, last, move, arrivals, recreatedAt } = ledger ?? {};
+    const { generation = 0, last, move, completedMoves, recreatedAt } = ledger ?? {};
     const left = leftOf(stored);
     const transfers: TransferRecord = {
       generation,
@@ -196,7 +196,7 @@ export class Storage {
       hasStaging: staging && true,
       move: move && { to: move.to, stage: move.stage, address: move.switched?.address },
       left: left && { ...left, isOpen: false, ...(move?.switched?.hasReturned && { hasReturned: true }) },
-      arrivals,
+      completedMoves,
       recreatedAt,
       replaced: this.replacedOf(stored),
     };

@@ -192,9 +192,9 @@ export class SimulatedTransfers implements Backend {
         };
         return inner.delete(id, { ...options, beforeSend });
       },
-      recovery: {
-        ...changes.recovery!,
-        lock: async (...args) => storage.show(await inner.recovery!.lock(...args)),
+      undelete: {
+        ...changes.undelete!,
+        lock: async (...args) => storage.show(await inner.undelete!.lock(...args)),
         purge: async (id, request, options) => {
           const stored = storage.find(id);
           if (request.isReplacement && stored?.replaced.length && !storage.exists(stored)) {
@@ -208,7 +208,7 @@ export class SimulatedTransfers implements Backend {
             oracle.purging(id);
             this.backupOracle.purging(id);
           };
-          await inner.recovery!.purge(id, request, { ...options, beforeSend });
+          await inner.undelete!.purge(id, request, { ...options, beforeSend });
           storage.forget(id);
         },
       },

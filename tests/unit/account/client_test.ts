@@ -3,8 +3,8 @@ import type { Clock } from "../../../src/util/clock.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { type Cluster, KubeError } from "../../../src/kube/port.ts";
 import { fencedCluster } from "../../../src/controller/fenced_cluster.ts";
-import { NotSentError, ProviderClient } from "../../../src/account/client.ts";
-import { RateLimiter } from "../../../src/account/rate_limiter.ts";
+import { NotSentError, ProviderClient } from "../../../src/account/calls/client.ts";
+import { RateLimiter } from "../../../src/account/calls/rate_limiter.ts";
 import {
   type CallOptions,
   type DatabasePage,

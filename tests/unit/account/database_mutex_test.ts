@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { DatabaseMutex, type MutationKind } from "../../../src/account/database_mutex.ts";
+import { DatabaseMutex, type MutationKind } from "../../../src/account/calls/database_mutex.ts";
 import { ProviderError } from "../../../src/providers/provider.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 

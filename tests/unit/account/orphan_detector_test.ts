@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
 import { type Cluster, KubeError } from "../../../src/kube/port.ts";
-import type { ListResult } from "../../../src/account/poller.ts";
-import { OrphanDetector } from "../../../src/account/orphan_detector.ts";
+import type { ListResult } from "../../../src/account/polling/poller.ts";
+import { OrphanDetector } from "../../../src/account/upkeep/orphan_detector.ts";
 import type { Database } from "../../../src/providers/provider.ts";
 import { buildDatabase } from "../../support/builders.ts";
 

@@ -3,7 +3,7 @@ import { OPERATOR_NAME, TAG } from "../../../src/api/constants.ts";
 import { sleep } from "../../../src/util/wait.ts";
 import { type DatabasePage, ProviderError } from "../../../src/providers/provider.ts";
 import { AccountFixture, database, PERIOD, withFixture } from "./support.ts";
-import { PollTrigger } from "../../../src/account/poll_trigger.ts";
+import { PollTrigger } from "../../../src/account/polling/poll_trigger.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 Deno.test("the poller lists managed databases at startup, then at jittered intervals", () =>

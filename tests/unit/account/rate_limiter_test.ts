@@ -6,7 +6,7 @@ import {
   QueueFullError,
   RateLimiter,
   type RateLimiterOptions,
-} from "../../../src/account/rate_limiter.ts";
+} from "../../../src/account/calls/rate_limiter.ts";
 import { ManualClock, settle } from "../../support/manual_clock.ts";
 
 const never = { signal: new AbortController().signal };

@@ -8,9 +8,9 @@ import { TAG } from "../../../src/api/constants.ts";
 import { noMetrics } from "../../../src/telemetry/metrics.ts";
 import { seededRandom } from "../../../src/util/random.ts";
 import { AccountIdentity } from "../../../src/account/identity.ts";
-import { ProviderClient } from "../../../src/account/client.ts";
-import { type ListResult, Poller } from "../../../src/account/poller.ts";
-import { RateLimiter } from "../../../src/account/rate_limiter.ts";
+import { ProviderClient } from "../../../src/account/calls/client.ts";
+import { type ListResult, Poller } from "../../../src/account/polling/poller.ts";
+import { RateLimiter } from "../../../src/account/calls/rate_limiter.ts";
 import {
   type Database,
   type DatabasePage,

@@ -91,7 +91,7 @@ Deno.test("history records a failure with its retry delay, and merges repeated a
   }));
 
 Deno.test("history records each step of a move, and merges the polls of its Job", () =>
-  inWorld({ recovery: true }, async (world) => {
+  inWorld({ undelete: true }, async (world) => {
     const { transfers, deps } = twoServers(world);
     const { of, history } = withHistory(world, deps);
     await provision(world);
@@ -188,7 +188,7 @@ Deno.test("history describes any value of any annotation in a short sentence", (
 });
 
 Deno.test("frequent steps do not push a crash, drift or a move out of the history", () =>
-  inWorld({ recovery: true }, async (world) => {
+  inWorld({ undelete: true }, async (world) => {
     const { transfers, deps } = twoServers(world);
     const { of, history } = withHistory(world, deps, { maxTotalSteps: 16 });
     await provision(world);

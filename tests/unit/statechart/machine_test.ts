@@ -120,8 +120,8 @@ Deno.test("a delete runs only through mayDelete, in Deleting", () => {
   assertEquals([statesRunning("delete"), waysToRun("delete")], [["Deleting.requesting"], ["mayDelete"]]);
 });
 
-Deno.test("a lock runs only through mayLock, and a recovery only through mayRecover", () => {
-  assertEquals([waysToRun("lock"), waysToRun("recover")], [["mayLock"], ["mayRecover"]]);
+Deno.test("a lock runs only through mayLock, and an undelete only through mayUndelete", () => {
+  assertEquals([waysToRun("lock"), waysToRun("undelete")], [["mayLock"], ["mayUndelete"]]);
 });
 
 Deno.test("the finalizer is removed only after confirmed absence, retention or a lock, or with nothing to clean up", () => {

@@ -8,7 +8,7 @@ import { assertEquals } from "@std/assert";
 import { ANNOTATION, FINALIZER, TAG } from "../../../src/api/constants.ts";
 import type { Database } from "../../../src/providers/provider.ts";
 import type { Context } from "../../../src/resource/context.ts";
-import { foundOwned, mayAdopt, mayRecover } from "../../../src/statechart/guards/creation.ts";
+import { foundOwned, mayAdopt, mayUndelete } from "../../../src/statechart/guards/creation.ts";
 import * as deletion from "../../../src/statechart/guards/deletion.ts";
 import { mayRecreate, mayRetag } from "../../../src/statechart/guards/drift.ts";
 import { mayStartCopy } from "../../../src/statechart/guards/transfer.ts";
@@ -100,7 +100,7 @@ const INTENDED = {
   ...DELETED,
   status: availableStatus({ internal: { deletingProviderId: "db-1" } }),
 } as const;
-const RECOVERY = { provider: { ...provider!, fields: ["recoveryWindow"] } } as const;
+const UNDELETE = { provider: { ...provider!, fields: ["recoveryWindow"] } } as const;
 const SNAPSHOTS = { provider: { ...provider!, snapshots: true } };
 const FOREIGN = { tags: { [TAG.uid]: "another" } };
 const LOCKED = { ...FOREIGN, state: "Locked" } as const;
@@ -120,9 +120,9 @@ const KEEPS: Record<string, Facts> = {
 
 refuses("a delete", deletion.mayDelete, INTENDED, {
   ...KEEPS,
-  recoveryWindow: { view: RECOVERY },
+  recoveryWindow: { view: UNDELETE },
   failedWithRecoveryWindow: {
-    view: RECOVERY,
+    view: UNDELETE,
     read: { state: "Failed" },
     resource: { inheritedIntent: undefined },
   },
@@ -135,7 +135,7 @@ refuses("the delete of a live resource's failed database", deletion.isIntentReco
   read: { state: "Failed" },
 }, { intentUnrecorded: { status: { internal: {} }, failedIntents: 3 } });
 
-refuses("a lock", deletion.mayLock, { ...DELETED, view: RECOVERY }, {
+refuses("a lock", deletion.mayLock, { ...DELETED, view: UNDELETE }, {
   ...KEEPS,
   partlyDropped: { read: { state: "Failed" }, sent: [["delete", "unknown"]] },
 });
@@ -219,7 +219,7 @@ refuses("a replacement", mayRecreate, MISSING, {
 for (const [whose, base] of Object.entries({ live: MISSING, deleted: { ...DELETED, ...MISSING } })) {
   refuses(`the purge of a ${whose} resource's logins`, deletion.hasLeftovers, {
     ...base,
-    view: RECOVERY,
+    view: UNDELETE,
     sent: [["update", "accepted"], ["purge", "unknown"], ["purge", "accepted", { id: "db-0" }]],
   }, { unconfirmed: { found: [{}] } });
 }
@@ -245,14 +245,14 @@ function predecessor(fields: Partial<Database> = {}, more: Partial<Predecessor> 
 const among = (...predecessors: Predecessor[]): Facts => ({ view: { predecessors } });
 const SECOND = { id: "db-2" };
 const OTHER_CLUSTER = { tags: { [TAG.cluster]: "another" } };
-const NOT_RECOVERABLE: Record<string, Facts> = {
+const UNDELETE_OBSTACLES: Record<string, Facts> = {
   observer: OBSERVER,
   overLimit: OVER_LIMIT,
   otherVersion: { spec: { version: "15" } },
   otherEngine: { spec: { engine: "oracle" } },
 };
 
-refuses("the recovery of a predecessor", mayRecover, {
+refuses("the undelete of a predecessor", mayUndelete, {
   // A replica, another tenant's database and one that only had the Secret name do not make the choice ambiguous.
   ...among(
     predecessor(),
@@ -271,7 +271,7 @@ refuses("the recovery of a predecessor", mayRecover, {
   ),
   resource: { namespaceUid: "ours" },
 }, {
-  ...NOT_RECOVERABLE,
+  ...UNDELETE_OBSTACLES,
   startsEmpty: { meta: skipping("db-1") },
   oneOfTwo: among(predecessor(), predecessor(SECOND)),
   besideAnUnreadableOne: among(predecessor(), predecessor(SECOND, { database: undefined })),
@@ -283,8 +283,8 @@ refuses("the recovery of a predecessor", mayRecover, {
   hasCreated: { found: [{ id: "db-2" }] },
 });
 
-refuses("the recovery of a recorded database", mayRecover, { ...RECORDED, read: LOCKED }, {
-  ...NOT_RECOVERABLE,
+refuses("the undelete of a recorded database", mayUndelete, { ...RECORDED, read: LOCKED }, {
+  ...UNDELETE_OBSTACLES,
   ...Object.fromEntries(
     [TAG.namespace, TAG.crName, TAG.cluster, TAG.className, TAG.original].map((
       key,
@@ -344,16 +344,16 @@ refuses("recording a successor", (ctx) => isSuccessor(ctx.object, ctx.cache.look
   found: [GREEN],
 }, { foreign: { found: [{ ...GREEN, ...FOREIGN }] } });
 
-const recovering = (recovery: object) => ({ view: { class: { name: "simulated", recovery } } });
+const inheriting = (recovery: object) => ({ view: { class: { name: "simulated", recovery } } });
 const WEST = { [TAG.cluster]: "west", [TAG.namespaceUid]: "earlier" };
 
 refuses("a return from a previous cluster", (ctx) => canUndelete(ctx, databaseOf(ctx)), {
   ...RECORDED,
-  ...recovering({ previousClusters: ["west"] }),
+  ...inheriting({ previousClusters: ["west"] }),
   read: { tags: WEST },
 }, {
-  otherCluster: recovering({ previousClusters: ["east"] }),
-  onlyNames: recovering({ namespaceMatch: "Name" }),
+  otherCluster: inheriting({ previousClusters: ["east"] }),
+  onlyNames: inheriting({ namespaceMatch: "Name" }),
   otherNamespace: { read: { tags: { ...WEST, [TAG.namespace]: "another" } } },
   otherClass: { read: { tags: { ...WEST, [TAG.className]: "another" } } },
   copy: { read: { tags: WEST, original: false } },

@@ -81,7 +81,7 @@ const drifted: Step[] = [
 ];
 const massAbsence: Step[] = [...available, (w) => fleet(w, 3), removeAll];
 /** Restarts the operator, so that it learns that the cloud can lock databases. */
-const recoverable: Step[] = [configure({ recovery: true }), restart, ...available];
+const withUndelete: Step[] = [configure({ undelete: true }), restart, ...available];
 const repair = edit({ driftPolicy: "Repair" });
 const LOST: Fault = { response: "lost", effect: "late" };
 const SECRET: Spec = { connectionSecretRef: { name: "orders" } };
@@ -111,7 +111,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
     addingFinalizer: { steps: [create()] },
     awaitingConsistency: { steps: [failOnce("create", LOST), create()] },
     adopting: { steps: [useExisting()], creates: 0 },
-    unlocking: { steps: [...recoverable, (w) => w.delete("orders"), create()] },
+    unlocking: { steps: [...withUndelete, (w) => w.delete("orders"), create()] },
     checkingTagged: { steps: [...available, clone, wipeStatus, restart], fix: [removeFirst] },
     nameTaken: { steps: [duplicate("AlreadyExists"), create()], fix: [resize] },
     renewingToken: { steps: [duplicate("TokenUsed"), create()] },
@@ -200,7 +200,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       creates: 2,
     },
     [transferring("preparing starting stoppingWriters filling committing finishing cleaningUp")]: {
-      steps: [jobs("succeeds"), ...recoverable, move],
+      steps: [jobs("succeeds"), ...withUndelete, move],
       servers: ["a", "b"],
       retains: 1,
     },
@@ -266,7 +266,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       fix: [edit({ version: "16.1" })],
     },
     "missing.confirming missing.clearingId": { steps: [...available, removeFirst], creates: 2 },
-    "missing.removingLogins": { steps: [...recoverable, removeFirst], creates: 2 },
+    "missing.removingLogins": { steps: [...withUndelete, removeFirst], creates: 2 },
     "missing.held": { steps: massAbsence, fix: [annotate(ANNOTATION.confirmAbsence)], creates: 8 },
     "missing.cloneFound": { steps: [...available, clone, removeFirst], fix: [selectFirst] },
     "missing.reported": {
@@ -274,7 +274,7 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       fix: [edit({ onMissing: "Recreate" })],
       creates: 2,
     },
-    unlocking: { steps: [...recoverable, change({ state: "Locked", purgeAt: Date.UTC(2100) })] },
+    unlocking: { steps: [...withUndelete, change({ state: "Locked", purgeAt: Date.UTC(2100) })] },
     "notOwned.rebuildingRecord": { steps: [...available, untag, allowRebuild] },
     "notOwned.retagging": { steps: [...available, untag, selectFirst] },
     "notOwned.reported": { steps: [...available, untag], fix: [retag] },
@@ -296,8 +296,8 @@ export const RECIPES: Record<string, Record<string, Recipe>> = {
       steps: [...source, create(COPY), untilJobs(1), deleteResource],
       creates: 2,
     },
-    locking: { steps: [...recoverable, deleteResource], retains: 1 },
-    removingLogins: { steps: [...recoverable, removeFirst, deleteResource] },
+    locking: { steps: [...withUndelete, deleteResource], retains: 1 },
+    removingLogins: { steps: [...withUndelete, removeFirst, deleteResource] },
     awaitingStableState: { steps: [...provisioning, deleteResource] },
     blocked: {
       steps: [...available, edit({ deletionProtection: true }), deleteResource],

@@ -25,7 +25,7 @@ import { precondition } from "../../preconditions.ts";
 import { emit } from "../../status/events.ts";
 import { StatusWriter } from "../../status/status_writer.ts";
 import { type Attempt, guarded, onSource, onTarget } from "./calls.ts";
-import { findEnds } from "./ends.ts";
+import { findEnds } from "./source_and_targets.ts";
 import { failureOf, writeTransfer } from "./status.ts";
 
 const TOO_SLOW =
@@ -125,7 +125,7 @@ export function acceptTransfer(run: OperationRun): Promise<void> {
       run,
       first,
       (ctx) => classifyTransfer(ctx) === "request.new",
-      (on) => on.decider((target, options) => target.accept(intent.generation ?? 0, options)),
+      (on) => on.decidingDatabase((target, options) => target.accept(intent.generation ?? 0, options)),
     );
     const accepted = { ...first, attempt, failures: 0, time: timestamp(run.env.clock) };
     const taken = intent.kind === "Backup"

@@ -3,12 +3,12 @@
  *
  * @module
  */
-import type { MutationCall, ProviderClient } from "../../../account/client.ts";
+import type { MutationCall, ProviderClient } from "../../../account/calls/client.ts";
 import { type AcceptedTransfer, isRequested } from "../../../api/transfer.ts";
 import type { Database } from "../../../providers/database.ts";
 import {
   type CallOptions,
-  deciderOf,
+  decidingDatabaseOf,
   type Source,
   type Target,
   type TransferRef,
@@ -22,7 +22,7 @@ import { isGone, type View } from "../../../resource/view.ts";
 import { contextFor, type OperationRun } from "../../env.ts";
 import { guardedMutation, type Mutation } from "../../guarded_mutation.ts";
 import { priorityOf, readRecorded } from "../../requests.ts";
-import type { Ends } from "./ends.ts";
+import type { Ends } from "./source_and_targets.ts";
 
 /** The fields that identify an attempt. */
 export type Attempt =
@@ -116,7 +116,7 @@ export interface GuardedEnds {
   /** Calls the target on its own server. */
   target<T>(send: (target: Target, options: CallOptions) => Promise<T>): Promise<T>;
   /** Calls the target on the server whose record decides the transfer. */
-  decider<T>(send: (target: Target, options: CallOptions) => Promise<T>): Promise<T>;
+  decidingDatabase<T>(send: (target: Target, options: CallOptions) => Promise<T>): Promise<T>;
 }
 
 /**
@@ -146,7 +146,8 @@ export function guarded<T>(
       mutation,
       source: (send) => mutation.transfer(ref.source.id, (transfers, o) => send(transfers.source(ref), o)),
       target: (send) => mutation.transfer(ref.target, (transfers, o) => send(transfers.target(ref), o)),
-      decider: (send) => mutation.transfer(deciderOf(ref), (transfers, o) => send(transfers.target(ref), o)),
+      decidingDatabase: (send) =>
+        mutation.transfer(decidingDatabaseOf(ref), (transfers, o) => send(transfers.target(ref), o)),
     });
   });
 }

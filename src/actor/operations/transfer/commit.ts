@@ -9,7 +9,7 @@ import type { ExternalDatabaseStatus } from "../../../api/schema.ts";
 import { mergeStatus } from "../../../api/status.ts";
 import { commitsInBucket, type OpenTransfer } from "../../../api/transfer.ts";
 import { isLiveSide } from "../../../providers/database.ts";
-import { deciderOf, ProviderError } from "../../../providers/provider.ts";
+import { decidingDatabaseOf, ProviderError } from "../../../providers/provider.ts";
 import type { Observation } from "../../../resource/model/database.ts";
 import { replacedWindowSeconds } from "../../../resource/model/replaced.ts";
 import { stopsWriters } from "../../../resource/model/transfer.ts";
@@ -23,8 +23,8 @@ import { replacedStatus } from "../../status/replaced_status.ts";
 import { recordRestored } from "../skips.ts";
 import { commitBackup, commitTrial } from "./bucket.ts";
 import { guarded, jobName, onTarget, refOf } from "./calls.ts";
-import { giveUpIfAbandoned } from "./end.ts";
-import { recoveredStatus, requireNoTwin } from "./recovery.ts";
+import { giveUpIfAbandoned } from "./cleanup.ts";
+import { recoveredStatus, requireNoDuplicate } from "./recovery.ts";
 import { advance, failAttempt, failureOf } from "./status.ts";
 
 /** Commits, or records what is in the way. If the response is lost, a repeat or an abort reveals the outcome. */
@@ -53,9 +53,9 @@ async function commitOnServer(run: OperationRun, transfer: OpenTransfer): Promis
     }
     if (transfer.kind === "Recovery") {
       const read = await readById(run, transfer.target);
-      if (read.kind === "present" && !isLiveSide(read.database)) await requireNoTwin(run, read.database);
+      if (read.kind === "present" && !isLiveSide(read.database)) await requireNoDuplicate(run, read.database);
     }
-    await on.decider((target, options) => target.commit(windowSeconds, options));
+    await on.decidingDatabase((target, options) => target.commit(windowSeconds, options));
   });
 }
 
@@ -103,7 +103,9 @@ async function finishTarget(
   transfer: OpenTransfer,
 ): Promise<Observation | { kind: "gone" }> {
   const { object, view } = run.ctx;
-  const reachable = [transfer.target, deciderOf(refOf(run, transfer))].find((id) => !isGone(view, id));
+  const reachable = [transfer.target, decidingDatabaseOf(refOf(run, transfer))].find((id) =>
+    !isGone(view, id)
+  );
   if (reachable !== undefined) {
     await onTarget(run, transfer, (end, o) => end.finish(replacedWindowSeconds(object), o), reachable);
   }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { ProviderClient } from "../../../account/client.ts";
+import { ProviderClient } from "../../../account/calls/client.ts";
 import { backupIdOf } from "../../../api/point_names.ts";
 import type { TransferSource } from "../../../api/transfer.ts";
 import type { IntentOf } from "../../../api/transfer_request.ts";

@@ -20,7 +20,7 @@ import { precondition } from "../../preconditions.ts";
 import { jobsOf } from "../copy_source.ts";
 import { beginBackup } from "./bucket.ts";
 import { guarded, jobName, onSource } from "./calls.ts";
-import { type Ends, findEnds, type Intent } from "./ends.ts";
+import { type Ends, findEnds, type Intent } from "./source_and_targets.ts";
 import { advance, failAttempt, failureOf } from "./status.ts";
 
 /** Checks access to the source again, opens both ends, and starts the Job that joins them. */

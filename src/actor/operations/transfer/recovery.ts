@@ -101,7 +101,7 @@ async function requireLost(run: OperationRun, lost: Lost): Promise<void> {
       `Server ${unread.address} has not been read, and may have the database. Wait for it, or ask an administrator to remove it from the class.`,
     );
   }
-  await requireNoTwin(run, lost);
+  await requireNoDuplicate(run, lost);
   if (view.isHeld?.(databaseKeyOf(firstIdOf(lost)))) throw alreadyHeld("A listed server");
 }
 
@@ -109,7 +109,7 @@ async function requireLost(run: OperationRun, lost: Lost): Promise<void> {
  * Throws `rejected` if a server has the database in service. It reads them all, because another cluster can have
  * recovered it since the last poll.
  */
-export async function requireNoTwin(run: OperationRun, lost: Lost): Promise<void> {
+export async function requireNoDuplicate(run: OperationRun, lost: Lost): Promise<void> {
   for (const { identity, address, problem } of run.stores.context().view.servers ?? []) {
     if (identity === undefined || problem !== undefined) continue;
     const read = await readById(run, idOnServer(lost.id, identity));

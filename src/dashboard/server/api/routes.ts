@@ -7,10 +7,10 @@ import { Hono } from "hono";
 import { keyText } from "../../../api/schema.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { safeJson } from "../../../util/text.ts";
-import { compare, type KeptRow } from "../fleet.ts";
-import { nestCopies, pageOf, parseFilter, selectRecoverable, selectRows } from "../query.ts";
+import { compare, type KeptRow } from "../../model/fleet.ts";
+import { nestCopies, pageOf, parseFilter, selectRecoverable, selectRows } from "../../model/query.ts";
 import { excerptOf, type FleetSnapshot, recentSnapshots } from "./snapshot.ts";
-import type { ClassesOverview, FleetOverview, FleetSummary, KeptGroup } from "./types.ts";
+import type { ClassesOverview, FleetOverview, FleetSummary, KeptGroup } from "../../model/responses.ts";
 import type { FleetView } from "./view.ts";
 
 /** Creates the `/api` routes. */

@@ -5,9 +5,9 @@
  * @module
  */
 import type { Clock } from "../../../util/clock.ts";
-import { compare, type FleetRow, isDown, rowCondition } from "../fleet.ts";
-import { conditionHealth, HEALTH, type Health, healthOf, isProblem } from "../health.ts";
-import type { Excerpt, FleetCounts, ProblemGroup, ResourceProblem } from "./types.ts";
+import { compare, type FleetRow, isDown, rowCondition } from "../../model/fleet.ts";
+import { conditionHealth, HEALTH, type Health, healthOf, isProblem } from "../../model/health.ts";
+import type { Excerpt, FleetCounts, ProblemGroup, ResourceProblem } from "../../model/responses.ts";
 import type { FleetView } from "./view.ts";
 
 /** Maximum number of items in an {@linkcode Excerpt}. */

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import type { FleetRow, KeptRow, OrphanRow } from "../fleet.ts";
+import type { FleetRow, KeptRow, OrphanRow } from "../../model/fleet.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
-import type { DatabaseDetail, FleetCounts, FleetSummary } from "./types.ts";
+import type { DatabaseDetail, FleetCounts, FleetSummary } from "../../model/responses.ts";
 
 /** The fields of {@linkcode FleetSummary} that are not computed from the rows. */
 export type OperatorSummary = Omit<FleetSummary, keyof FleetCounts>;

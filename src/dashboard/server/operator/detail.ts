@@ -9,7 +9,12 @@ import { backupTimes } from "../../../resource/queries/backup_times.ts";
 import type { Clock } from "../../../util/clock.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
-import type { ConditionView, DatabaseDetail, FieldComparison, RestorePointView } from "../api/types.ts";
+import type {
+  ConditionView,
+  DatabaseDetail,
+  FieldComparison,
+  RestorePointView,
+} from "../../model/responses.ts";
 import {
   comparedFields,
   driftOf,

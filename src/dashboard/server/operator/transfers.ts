@@ -19,7 +19,7 @@ import { stopsWriters } from "../../../resource/model/transfer.ts";
 import { endpointOf, serverView } from "../../../resource/queries/servers.ts";
 import type { TransferState } from "../../../statechart/transfer/machine.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
-import type { TransferEnd, TransferView } from "../api/types.ts";
+import type { TransferEnd, TransferView } from "../../model/responses.ts";
 
 type Transfer = OpenTransfer | HistoryEntry;
 

@@ -13,9 +13,9 @@ import { classConditions } from "../../../controller/classes/status.ts";
 import { maskUrls } from "../../../telemetry/mask.ts";
 import type { Phase } from "../../../controller/leader_runner.ts";
 import { excerptOf } from "../api/snapshot.ts";
-import type { AccountSummary, DatabaseDetail, Excerpt } from "../api/types.ts";
+import type { AccountSummary, DatabaseDetail, Excerpt } from "../../model/responses.ts";
 import type { FleetView, OperatorSummary } from "../api/view.ts";
-import { type FleetRow, sourceKey } from "../fleet.ts";
+import { type FleetRow, sourceKey } from "../../model/fleet.ts";
 import { detailOf } from "./detail.ts";
 import { activityOf, databaseRow, fleetRows, keptRows, sourceOf, toRow, wallTime } from "./rows.ts";
 

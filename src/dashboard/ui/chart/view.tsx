@@ -1,7 +1,7 @@
 /** The statechart with counts for all resources. @module */
 import type { JSX } from "preact";
 import { LEGEND, NOTATION } from "../../chart/labels.ts";
-import type { FleetSummary } from "../../server/api/types.ts";
+import type { FleetSummary } from "../../model/responses.ts";
 import { Link } from "../link.tsx";
 import { summary } from "../live/model.ts";
 import { Stat } from "../stat.tsx";

@@ -1,6 +1,6 @@
 /** The API usage of one provider account. @module */
 import type { JSX } from "preact";
-import type { AccountSummary } from "../../server/api/types.ts";
+import type { AccountSummary } from "../../model/responses.ts";
 import { now } from "../live/model.ts";
 import { StackedBar } from "../stacked_bar.tsx";
 import { displayText } from "../text/safe.ts";

@@ -1,8 +1,8 @@
 /** The view of classes: their health, their servers and the databases that outlived a resource. @module */
 import type { JSX } from "preact";
-import type { AccountSummary } from "../../server/api/types.ts";
-import { compare } from "../../server/fleet.ts";
-import { formatFilter } from "../../server/query.ts";
+import type { AccountSummary } from "../../model/responses.ts";
+import { compare } from "../../model/fleet.ts";
+import { formatFilter } from "../../model/query.ts";
 import { Link } from "../link.tsx";
 import { kept, summary } from "../live/model.ts";
 import { LongList } from "../long_list.tsx";
@@ -66,7 +66,7 @@ function Class({ account }: { readonly account: AccountSummary }): JSX.Element {
           </section>
         )}
         <Kept
-          title="Recoverable"
+          title="Locked"
           hint="Apply the resource again to get its data back."
           account={account}
           locked

@@ -1,7 +1,7 @@
 /** The panel that shows the conditions behind a resource's health. @module */
 import type { JSX } from "preact";
-import type { DatabaseDetail } from "../../server/api/types.ts";
-import { healthOf } from "../../server/health.ts";
+import type { DatabaseDetail } from "../../model/responses.ts";
+import { healthOf } from "../../model/health.ts";
 import { helpFor, ReasonHelpText, ReasonLink, type ResourceName } from "../reasons/help.tsx";
 import { displayText } from "../text/safe.ts";
 import { RelativeTime } from "../timestamps.tsx";

@@ -1,6 +1,6 @@
 /** The panel that compares the spec with the observed database. @module */
 import type { JSX } from "preact";
-import type { DatabaseDetail } from "../../server/api/types.ts";
+import type { DatabaseDetail } from "../../model/responses.ts";
 import { displayText } from "../text/safe.ts";
 
 const LABELS = { same: "in sync", differs: "differs", unknown: "not reported", stale: "last seen" } as const;

@@ -1,7 +1,7 @@
 /** The side panels of the database view. @module */
 import type { JSX } from "preact";
-import type { DatabaseDetail, Excerpt } from "../../server/api/types.ts";
-import type { FleetRow } from "../../server/fleet.ts";
+import type { DatabaseDetail, Excerpt } from "../../model/responses.ts";
+import type { FleetRow } from "../../model/fleet.ts";
 import { Link } from "../link.tsx";
 import { now } from "../live/model.ts";
 import { Command, type ResourceName } from "../reasons/help.tsx";

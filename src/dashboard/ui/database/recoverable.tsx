@@ -1,9 +1,9 @@
-/** Shows deleted databases that can still be recovered. @module */
+/** Shows deleted databases that can still be undeleted. @module */
 import type { JSX } from "preact";
 import { API_VERSION, KIND } from "../../../api/constants.ts";
 import { safeJson } from "../../../util/text.ts";
-import type { Excerpt } from "../../server/api/types.ts";
-import type { KeptRow } from "../../server/fleet.ts";
+import type { Excerpt } from "../../model/responses.ts";
+import type { KeptRow } from "../../model/fleet.ts";
 import { Link } from "../link.tsx";
 import { now } from "../live/model.ts";
 import { LongList } from "../long_list.tsx";
@@ -17,7 +17,7 @@ export function RecoverableList({ total, items }: Excerpt<KeptRow>): JSX.Element
   if (total === 0) return null;
   return (
     <section class="panel recoverable" aria-labelledby="recoverable-heading">
-      <h2 id="recoverable-heading">Deleted, but recoverable</h2>
+      <h2 id="recoverable-heading">Deleted, but not yet purged</h2>
       <LongList items={items} total={total} all={<a href="/api/recoverable">Show all as JSON</a>} first={3}>
         {(row) => (
           <li key={row.providerId}>
@@ -53,8 +53,8 @@ export function Undo({ rows }: { readonly rows: readonly KeptRow[] }): JSX.Eleme
 
 function deadlineText({ purgeAt = "" }: KeptRow): string {
   return Date.parse(purgeAt) > now.value
-    ? `Recoverable until ${displayText(purgeAt)} (${relative(purgeAt, now.value)})`
-    : "Recoverable until its purge, which is due";
+    ? `Can be undeleted until ${displayText(purgeAt)} (${relative(purgeAt, now.value)})`
+    : "Can be undeleted until its purge, which is due";
 }
 
 /** Values are quoted, so that a provider's text cannot add fields. Only an ID selects one of several databases. */

@@ -1,7 +1,7 @@
 /** The data that the operator can put back into a database. @module */
 import type { JSX } from "preact";
 import { formatQuantity } from "../../../api/quantity.ts";
-import type { DatabaseDetail, RestorePointView } from "../../server/api/types.ts";
+import type { DatabaseDetail, RestorePointView } from "../../model/responses.ts";
 import { CopyButton } from "../copy.tsx";
 import { Link } from "../link.tsx";
 import { Command } from "../reasons/help.tsx";

@@ -4,8 +4,8 @@
  * @module
  */
 import type { CallRecord, HistoryAnswer, HistoryEntry } from "../../../actor/history/types.ts";
-import type { DatabaseDetail } from "../../server/api/types.ts";
-import { isDown } from "../../server/fleet.ts";
+import type { DatabaseDetail } from "../../model/responses.ts";
+import { isDown } from "../../model/fleet.ts";
 import { duration, plural, roundedDuration } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
 

@@ -22,10 +22,9 @@ export interface Milestone {
 /** The titles of the Events whose reason does not read well as words. */
 const TITLES: ReadonlyMap<string, string> = new Map(Object.entries({
   Recorded: "Found again by its tags",
-  Recovered: "Recovered after deletion",
   Updating: "Update requested",
   Deleting: "Deletion started",
-  Locked: "Deleted, and kept for recovery",
+  Locked: "Deleted, and kept until its purge",
 }));
 
 /** Returns the milestones, newest first. The steps since the last Event form one more. */
@@ -48,8 +47,7 @@ export function timelineOf(entries: readonly HistoryEntry[]): Milestone[] {
 
 function milestoneOf(entries: readonly HistoryEntry[], last: HistoryEntry): Milestone {
   const events = eventsOf(last);
-  // The reason `Recovered` has another meaning in a transfer, whose Events have a note.
-  const titles = events.map(({ reason, note }) => (note ? undefined : TITLES.get(reason)) ?? inWords(reason));
+  const titles = events.map(({ reason }) => TITLES.get(reason) ?? inWords(reason));
   const texts = events.map(({ warning, note }) => warning ?? note ?? "");
   return {
     title: [...new Set(titles)].join(" · ") || titleWithoutEvent(last),

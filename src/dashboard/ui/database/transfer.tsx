@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { TransferKind } from "../../../api/transfer.ts";
 import { TRANSFER } from "../../../statechart/path.ts";
 import type { POINT_OF_NO_RETURN } from "../../../statechart/transfer/machine.ts";
-import type { TransferEnd, TransferView } from "../../server/api/types.ts";
+import type { TransferEnd, TransferView } from "../../model/responses.ts";
 import { Link } from "../link.tsx";
 import { plural } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";

@@ -1,9 +1,9 @@
 /** The view of one database: its health, its statechart and history, then the details. @module */
 import { useEffect, useRef } from "preact/hooks";
 import type { JSX } from "preact";
-import type { DatabaseDetail, TransferView } from "../../server/api/types.ts";
-import { rowCondition } from "../../server/fleet.ts";
-import { healthOf, standstillOf } from "../../server/health.ts";
+import type { DatabaseDetail, TransferView } from "../../model/responses.ts";
+import { rowCondition } from "../../model/fleet.ts";
+import { healthOf, standstillOf } from "../../model/health.ts";
 import { ReasonLink, type ResourceName } from "../reasons/help.tsx";
 import { Link } from "../link.tsx";
 import { database, finalHistory, now, recoverable } from "../live/model.ts";

@@ -1,9 +1,9 @@
 /** The panel that lists every problem of classes and databases, worst first. @module */
 import type { JSX } from "preact";
-import type { AccountSummary, Excerpt, FleetOverview, ProblemGroup } from "../../server/api/types.ts";
-import type { OrphanRow } from "../../server/fleet.ts";
+import type { AccountSummary, Excerpt, FleetOverview, ProblemGroup } from "../../model/responses.ts";
+import type { OrphanRow } from "../../model/fleet.ts";
 import { throttling } from "../classes/api_usage.tsx";
-import { HEALTH, type Health } from "../../server/health.ts";
+import { HEALTH, type Health } from "../../model/health.ts";
 import { Icon } from "../icons.tsx";
 import { Link } from "../link.tsx";
 import { now } from "../live/model.ts";
@@ -12,7 +12,7 @@ import { helpFor } from "../reasons/help.tsx";
 import { databasePath, reasonPath } from "../route.ts";
 import { count, plural, relative } from "../text/format.ts";
 import { displayText } from "../text/safe.ts";
-import { formatFilter } from "../../server/query.ts";
+import { formatFilter } from "../../model/query.ts";
 
 interface Problem {
   readonly subject: string;

@@ -1,11 +1,11 @@
 /** Search, filter and sort controls. Their values are stored in the URL. @module */
 import type { JSX } from "preact";
-import type { FleetCounts } from "../../server/api/types.ts";
-import { compare } from "../../server/fleet.ts";
+import type { FleetCounts } from "../../model/responses.ts";
+import { compare } from "../../model/fleet.ts";
 import { Icon } from "../icons.tsx";
 import { setFilter } from "../live/browser.ts";
 import { displayText } from "../text/safe.ts";
-import { type FleetFilter, isFiltered, type Sort, SORTS } from "../../server/query.ts";
+import { type FleetFilter, isFiltered, type Sort, SORTS } from "../../model/query.ts";
 
 const SORT_LABELS: Readonly<Record<Sort, string>> = {
   attention: "Problems first",

@@ -9,15 +9,15 @@
  */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { FleetOverview } from "../../server/api/types.ts";
-import { healthOf, isProblem, standstillOf } from "../../server/health.ts";
+import type { FleetOverview } from "../../model/responses.ts";
+import { healthOf, isProblem, standstillOf } from "../../model/health.ts";
 import { Usage } from "../usage.tsx";
 import { follow } from "../link.tsx";
 import { setOffset } from "../live/browser.ts";
 import { databasePath } from "../route.ts";
 import { displayText } from "../text/safe.ts";
 import { Age, Countdown } from "../timestamps.tsx";
-import { type FleetRow, isDown, rowCondition } from "../../server/fleet.ts";
+import { type FleetRow, isDown, rowCondition } from "../../model/fleet.ts";
 import { pageOffset, type RowWindow, rowWindow, Slots } from "./window.ts";
 
 /** Row heights in pixels for wide and narrow screens. They must match fleet.css. */

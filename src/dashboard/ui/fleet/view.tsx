@@ -5,8 +5,8 @@ import { filter, overview } from "../live/model.ts";
 import { plural } from "../text/format.ts";
 import { Attention } from "./attention.tsx";
 import { Filters } from "./filters.tsx";
-import { isFiltered } from "../../server/query.ts";
-import { HealthTiles } from "./health.tsx";
+import { isFiltered } from "../../model/query.ts";
+import { HealthTiles } from "./health_tiles.tsx";
 import { Table } from "./table.tsx";
 
 /** The view at `/`. */

@@ -6,9 +6,9 @@
 import { computed, signal } from "@preact/signals";
 import type { Diagram } from "../../chart/diagram.ts";
 import type { HistoryAnswer } from "../../../actor/history/types.ts";
-import type { DatabaseDetail, FleetOverview, FleetSummary, KeptGroup } from "../../server/api/types.ts";
-import type { KeptRow } from "../../server/fleet.ts";
-import { type FleetFilter, parseFilter } from "../../server/query.ts";
+import type { DatabaseDetail, FleetOverview, FleetSummary, KeptGroup } from "../../model/responses.ts";
+import type { KeptRow } from "../../model/fleet.ts";
+import { type FleetFilter, parseFilter } from "../../model/query.ts";
 import type { Route } from "../route.ts";
 import type { Connection } from "./poller.ts";
 
@@ -32,7 +32,7 @@ export const finalHistory = signal<HistoryAnswer | null>(null);
 export const recoverable = signal<readonly KeptRow[]>([]);
 /** The statechart's diagrams, starting with the overview. Undefined while loading. */
 export const chart = signal<readonly Diagram[] | undefined>(undefined);
-/** The recoverable and retained databases. Loaded only for the view of classes. */
+/** The locked and retained databases. Loaded only for the view of classes. */
 export const kept = signal<readonly KeptGroup[] | undefined>(undefined);
 /** The text of the live region for screen readers. */
 export const announcement = signal("");

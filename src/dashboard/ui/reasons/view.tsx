@@ -3,7 +3,7 @@ import { useEffect } from "preact/hooks";
 import type { JSX } from "preact";
 import { type ActionOwner, REASON_MEANINGS } from "../../../resource/conditions/reasons.ts";
 import { type Reason, REASONS } from "../../../resource/vocabulary.ts";
-import { formatFilter } from "../../server/query.ts";
+import { formatFilter } from "../../model/query.ts";
 import { Link } from "../link.tsx";
 import { summary } from "../live/model.ts";
 import { reasonPath } from "../route.ts";

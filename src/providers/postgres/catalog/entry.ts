@@ -9,7 +9,7 @@ import type { Configuration, Database } from "../../provider.ts";
 import { configurationOf, describeLogins } from "../../sql/logins.ts";
 import { databaseName, formatId } from "../../sql/names.ts";
 import { parseRecord } from "../../sql/record.ts";
-import { describeLock } from "../../sql/recovery.ts";
+import { describeLock } from "../../sql/undelete.ts";
 import { immutableSettings } from "../../sql/settings.ts";
 import { type DatabaseRecord, installedExtensions, recordSchema } from "../record.ts";
 import { formatVersion, versionOf } from "./versions.ts";

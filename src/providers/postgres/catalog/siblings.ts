@@ -91,7 +91,7 @@ export function withRecreation({ row, record }: Family): DatabaseRecord["transfe
 
 /** Describes a database's transfers. */
 export function transferRecordOf(family: Family): TransferRecord {
-  const { generation = 0, last, staging, move, arrivals, recreatedAt } = withRecreation(family) ?? {};
+  const { generation = 0, last, staging, move, completedMoves, recreatedAt } = withRecreation(family) ?? {};
   const left = leftDataOf(family);
   // The owner of an import keeps its login, and loses only its access.
   const isOpen = isCreated(family.row.key) && family.row.owner_can_log_in === true;
@@ -105,7 +105,7 @@ export function transferRecordOf(family: Family): TransferRecord {
       {
         left: { name: left.point, time: left.time, isOpen, ...(move?.hasReturned && { hasReturned: true }) },
       }),
-    ...(arrivals && { arrivals }),
+    ...(completedMoves && { completedMoves }),
     ...(recreatedAt && { recreatedAt }),
     replaced: replacedOf(family).map(({ name, point, ageSeconds, windowSeconds }) => ({
       name,

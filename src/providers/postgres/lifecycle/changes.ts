@@ -21,7 +21,7 @@ import {
 import type { Call } from "../../sql/call.ts";
 import { allLogins, formerSlots, slotOf, SLOTS } from "../../sql/logins.ts";
 import { type DatabaseId, isDerivedFrom } from "../../sql/names.ts";
-import { checkUnlock, postponed, shownLogins } from "../../sql/recovery.ts";
+import { checkUnlock, postponed, shownLogins } from "../../sql/undelete.ts";
 import {
   addsTags,
   changesHands,
@@ -36,7 +36,7 @@ import { withRequestEnded } from "./siblings.ts";
 import { closeSiblings } from "../users/sibling_access.ts";
 import { endAccess, otherLogins } from "../users/access.ts";
 import { explainRefusal, refuseRenamed, regainRoles } from "../users/altered_users.ts";
-import { HEIRS } from "../connect_roles.ts";
+import { INHERITORS } from "../connect_roles.ts";
 import { mutexHeld, requireNotMoved } from "../errors.ts";
 import { installExtensions, tryReadExtensions } from "./extensions.ts";
 import { requireConfined } from "../users/imported.ts";
@@ -54,7 +54,7 @@ import { satisfies, versionOf } from "../catalog/versions.ts";
 /** Selects the logins that are connected to database $1, except the operator's and those that have a role in $2. */
 const CLIENTS =
   `SELECT usename::text AS name FROM pg_stat_activity WHERE datname = $1 AND usename <> session_user
-  AND NOT EXISTS (SELECT FROM pg_roles r WHERE rolname = ANY($2) AND usesysid IN (${HEIRS("r.oid")}))`;
+  AND NOT EXISTS (SELECT FROM pg_roles r WHERE rolname = ANY($2) AND usesysid IN (${INHERITORS("r.oid")}))`;
 
 /** A call that holds a database's mutex, and has read the database. */
 interface Change {

@@ -26,7 +26,7 @@ import {
   newLock,
   replacedByHand,
   unlockedByHand,
-} from "../../sql/recovery.ts";
+} from "../../sql/undelete.ts";
 import { releasesName } from "../../sql/requests.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { allSiblings, siblingPrefix, siblingsOf, withRecreation } from "../catalog/siblings.ts";

@@ -8,7 +8,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { firstIdOf } from "../../../api/provider_id.ts";
-import type { Arrival } from "../../capabilities/transfers.ts";
+import type { CompletedMove } from "../../capabilities/transfers.ts";
 import { isLeftBehind, type TemporaryLogin, type TransferRef } from "../../provider.ts";
 import { enabledIn } from "../../sql/logins.ts";
 import { loginName } from "../../sql/names.ts";
@@ -42,7 +42,7 @@ import { giveUpName } from "./old_database.ts";
 import type { Blueprint } from "./source.ts";
 
 /** How many earlier servers a record remembers, in case one of them is restored from a backup. */
-const MAX_ARRIVALS = 8;
+const MAX_COMPLETED_MOVES = 8;
 
 /** A target that no application has used. */
 export interface Unopened extends Recorded {
@@ -116,7 +116,7 @@ function firstRecord(
       {
         generation: transfers.generation,
         last: transfers.last,
-        arrivals: transfers.arrivals,
+        completedMoves: transfers.completedMoves,
         recreatedAt: transfers.recreatedAt,
       },
     copy: {
@@ -272,13 +272,13 @@ export async function open({ session, read }: Step, old?: Recorded): Promise<voi
   const transfers = record.transfers!;
   const { generation, last } = transfers;
   const time = old?.record.transfers?.move?.switchedAt ?? found.row.now.toISOString();
-  const arrival = { from, request: last.request, generation, time, isRecovery };
+  const completedMove = { from, request: last.request, generation, time, isRecovery };
   const save = saveRecord(found, {
     ...completed(found, { ...record, tags: (old?.record ?? record).tags }),
     transfers: {
       ...transfers,
       last: { ...last, outcome: "committed" },
-      arrivals: withArrival(transfers, arrival),
+      completedMoves: withCompletedMove(transfers, completedMove),
     },
     logins,
     stamp,
@@ -287,9 +287,14 @@ export async function open({ session, read }: Step, old?: Recorded): Promise<voi
   await force(session, roles, [save, ...stamping, ...passwords].join("; "));
 }
 
-/** Returns a ledger's arrivals with one more. */
-export function withArrival({ arrivals = [] }: Ledger, arrival: Arrival): Ledger["arrivals"] {
-  return [...arrivals.filter(({ from }) => from !== arrival.from), { ...arrival }].slice(-MAX_ARRIVALS);
+/** Returns a ledger's completed moves with one more. */
+export function withCompletedMove(
+  { completedMoves = [] }: Ledger,
+  completedMove: CompletedMove,
+): Ledger["completedMoves"] {
+  return [...completedMoves.filter(({ from }) => from !== completedMove.from), { ...completedMove }].slice(
+    -MAX_COMPLETED_MOVES,
+  );
 }
 
 /** Drops the database and its roles, if this attempt or an earlier one made them and no application has used them. */

@@ -5,7 +5,7 @@
  */
 import { TAG } from "../../../api/constants.ts";
 import { isLeftBehind, type RetireRequest } from "../../provider.ts";
-import { newLock } from "../../sql/recovery.ts";
+import { newLock } from "../../sql/undelete.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { leftDataOf, replacedOf } from "../catalog/siblings.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";
@@ -71,7 +71,7 @@ export async function release(
 
 /** Implements `Transfers.retire`. */
 export async function retire(step: Step, request: RetireRequest): Promise<void> {
-  const { arrival: { from, request: id, generation, time, isRecovery }, to, address } = request;
+  const { completedMove: { from, request: id, generation, time, isRecovery }, to, address } = request;
   const found = await readOwned(step, request.owner);
   if (found.conflict !== undefined) throw cannotMove(found.conflict);
   if (generationOf(found.record) > generation || found.record.copy !== undefined || !found.exists) {

@@ -6,7 +6,7 @@
  * @module
  */
 import { askToRun } from "../../sql/servers.ts";
-import type { Writer } from "../../sql/recovery.ts";
+import type { Writer } from "../../sql/undelete.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { groupOf } from "../catalog/rows.ts";
 import type { Session } from "../session.ts";

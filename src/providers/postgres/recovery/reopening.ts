@@ -7,7 +7,7 @@ import { TAG } from "../../../api/constants.ts";
 import type { Target, TransferRef } from "../../capabilities/transfers.ts";
 import { type LeftData, leftDataOf } from "../catalog/siblings.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";
-import { withArrival } from "../move/new_database.ts";
+import { withCompletedMove } from "../move/new_database.ts";
 import type { DatabaseRecord } from "../record.ts";
 import { endSessionsIn, reopenDatabase, saveRecord } from "../statements.ts";
 import { cannotRestore } from "../transfer/checks.ts";
@@ -138,7 +138,7 @@ export function reopened(
       generation,
       last: { request, outcome: "committed", attempt },
       move: undefined,
-      arrivals: withArrival(ledger, { from, request, generation, time, isRecovery: true }),
+      completedMoves: withCompletedMove(ledger, { from, request, generation, time, isRecovery: true }),
     },
   };
 }

@@ -98,15 +98,15 @@ const OWN = "ANY(array(SELECT oid FROM pg_roles WHERE rolname = ANY($2)))";
  * Selects {@linkcode Access}. $1 is the database, $2 lists its roles, and $3 the logins that had one of them.
  * It follows the memberships of those roles, because asking about each role is slow on a server with thousands.
  */
-const ACCESS = `WITH RECURSIVE heirs AS (SELECT member FROM pg_auth_members WHERE roleid = ${OWN}
-  UNION SELECT m.member FROM heirs JOIN pg_auth_members m ON m.roleid = heirs.member),
+const ACCESS = `WITH RECURSIVE inheritors AS (SELECT member FROM pg_auth_members WHERE roleid = ${OWN}
+  UNION SELECT m.member FROM inheritors JOIN pg_auth_members m ON m.roleid = inheritors.member),
 crossing AS MATERIALIZED (SELECT roleid, member FROM pg_auth_members WHERE (roleid = ${OWN}) <> (member = ${OWN}))
 SELECT array(SELECT DISTINCT CASE WHEN grantee <> 0 THEN pg_get_userbyid(grantee)::text END
     FROM pg_database, aclexplode(coalesce(datacl, acldefault('d', datdba)))
     WHERE datname = $1 AND grantee <> datdba AND (grantee = 0 OR ${IS_TENANT("grantee")})) AS grantees,
   array(SELECT DISTINCT ARRAY[pg_get_userbyid(roleid), pg_get_userbyid(member)]::text[] FROM crossing
     WHERE ${IS_CREATED("pg_get_userbyid(roleid)")} AND ${IS_TENANT("crossing.member")}) AS memberships,
-  array(SELECT pg_get_userbyid(member)::text FROM heirs
+  array(SELECT pg_get_userbyid(member)::text FROM inheritors
     WHERE NOT member = ${OWN} AND ${IS_CREATED("pg_get_userbyid(member)")}) AS members,
   array(SELECT DISTINCT usename::text FROM pg_stat_activity
     WHERE usename = ANY($2) OR usename = ANY($3) OR (datname = $1 AND ${IS_CREATED("usename")})) AS sessions`;

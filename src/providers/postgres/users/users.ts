@@ -178,7 +178,7 @@ export async function prepareLogin(
   const roles = await ownRoles(session, key);
   // Refuse a role with unexpected memberships, which would give it access to other data. Such a role may be
   // left over from an earlier database with the same name. On PostgreSQL 14, other tenants can grant their roles.
-  const [foreign] = strayMemberships(found, record, roles).filter(([role, member]) =>
+  const [foreign] = unexpectedMemberships(found, record, roles).filter(([role, member]) =>
     [user, group].includes(member) &&
     roles.some(({ name, unmanaged }) => name === role || unmanaged.includes(role))
   );
@@ -398,11 +398,11 @@ export async function disableLogins(
   const others = existing.filter((name) => !names.includes(name));
   const left = await endAccess(session, { ...found, exists }, names, [], others);
   const roles = await ownRoles(session, found.key);
-  const strays = strayMemberships(found, record, roles)
+  const unexpected = unexpectedMemberships(found, record, roles)
     .filter(([role]) => existing.includes(role) || role === found.owner);
   // A session keeps the role that it has set, even one that it reached through its group.
   const members = roles.filter(({ name, memberships }) =>
-    strays.some(([, member]) => [name, ...memberships].includes(member))
+    unexpected.some(([, member]) => [name, ...memberships].includes(member))
   )
     .map(({ name }) => name);
   // Every Owner login acts as the owner role, and so can have changed that role's password.
@@ -411,7 +411,7 @@ export async function disableLogins(
     session,
     members,
     [
-      ...strays.map(([role, member]) => revokeRole(role, member)),
+      ...unexpected.map(([role, member]) => revokeRole(role, member)),
       ...(restores
         ? [
           record.verifier === undefined
@@ -462,7 +462,7 @@ function backupLoginName({ key, database }: CatalogEntry): string {
 }
 
 /** Returns the memberships of `roles` that the operator did not grant, as `[role, member]`. */
-function strayMemberships(
+function unexpectedMemberships(
   found: CatalogEntry,
   record: DatabaseRecord,
   roles: readonly OwnRole[],

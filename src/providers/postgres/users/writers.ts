@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Writer } from "../../sql/recovery.ts";
+import type { Writer } from "../../sql/undelete.ts";
 import type { CatalogEntry } from "../catalog/entry.ts";
 import { otherLogins } from "./access.ts";
 import type { OwnRole } from "./users.ts";
@@ -18,14 +18,16 @@ import { visit } from "./visit.ts";
  * database's own roles, $2. Since PostgreSQL 16, a membership can grant nothing but its administration.
  */
 export const MEMBERS =
-  `WITH RECURSIVE heirs (id, fix) AS (SELECT oid, NULL COLLATE "C" FROM pg_roles WHERE rolname = ANY($1)
+  `WITH RECURSIVE inheritors (id, fix) AS (SELECT oid, NULL COLLATE "C" FROM pg_roles WHERE rolname = ANY($1)
   UNION SELECT member, coalesce(fix, CASE WHEN pg_get_userbyid(member) <> ALL($2) THEN format('REVOKE %s FROM %s%s',
     roleid::regrole, member::regrole, CASE WHEN to_jsonb(m) ? 'set_option' AND grantor <> 10
       THEN ' GRANTED BY ' || grantor::regrole END) END)
-  FROM heirs JOIN pg_auth_members m ON roleid = id WHERE NOT ${IS_OPERATOR("m.member")}
+  FROM inheritors JOIN pg_auth_members m ON roleid = id WHERE NOT ${IS_OPERATOR("m.member")}
     AND NOT to_jsonb(m) @> '{"set_option": false, "inherit_option": false}')
 SELECT rolname::text AS login, coalesce(fix, format('ALTER ROLE %I NOLOGIN', rolname)) AS fix
-FROM heirs JOIN pg_roles r ON r.oid = id WHERE rolcanlogin AND NOT rolsuper AND NOT ${IS_OPERATOR("r.oid")}`;
+FROM inheritors JOIN pg_roles r ON r.oid = id WHERE rolcanlogin AND NOT rolsuper AND NOT ${
+    IS_OPERATOR("r.oid")
+  }`;
 
 /** Selects those of the logins $1 that own a table of the current database, or were granted writes to one. The session acts as the owner, whose members were already checked. */
 const GRANTEES =

@@ -212,8 +212,12 @@ export function transfersContract(name: string, setUp: () => Promise<TransferSub
         await moving.to.finish(WINDOW_SECONDS, CALL);
         await moving.from.close(CALL);
         const { left } = (await provider.get(source.id, CALL)).transfers!;
-        const [arrival] = (await provider.get(target, CALL)).transfers!.arrivals!;
-        assertEquals([arrival?.from, arrival?.time, left?.isOpen], [source.id, left?.time, false]);
+        const [completedMove] = (await provider.get(target, CALL)).transfers!.completedMoves!;
+        assertEquals([completedMove?.from, completedMove?.time, left?.isOpen], [
+          source.id,
+          left?.time,
+          false,
+        ]);
 
         await subject.drop(target);
         const { from, to } = ends(1, {
@@ -239,10 +243,10 @@ export function transfersContract(name: string, setUp: () => Promise<TransferSub
         const { ref: { target: id, owner }, generation, ends } = await begin(subject, "Restore");
         await ends(0).to.abort(false, CALL);
         const retire = (generation: number) => {
-          const arrival = { from: id, request: "move", generation, time: "2026-01-01T00:00:00.000Z" };
+          const completedMove = { from: id, request: "move", generation, time: "2026-01-01T00:00:00.000Z" };
           const request = {
             owner,
-            arrival,
+            completedMove,
             to: idOnServer(id, "other"),
             address: undefined,
             windowSeconds: 60,
@@ -273,7 +277,7 @@ export function transfersContract(name: string, setUp: () => Promise<TransferSub
         await subject.drop(source.id);
         assertEquals(await to.abort(false, CALL), "aborted");
         await to.discard(CALL);
-        await provider.recovery!.purge(source.id, { owner }, CALL);
+        await provider.undelete!.purge(source.id, { owner }, CALL);
         assertEquals(await classOf(to.abort(false, CALL)), "absent");
         await to.discard(CALL);
         assert(await exists());

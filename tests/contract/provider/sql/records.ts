@@ -57,12 +57,12 @@ export const RECORD_TESTS: Tests = {
         () => enable(provider, id, WRITER, NEW),
         () => provider.tag(id, { [TAG.namespace]: "other" }, CALL),
         () => lock(f, database),
-        () => provider.recovery!.postpone(id, HOUR, CALL),
+        () => provider.undelete!.postpone(id, HOUR, CALL),
         () => lock(f, database),
       ]
     ) await assertKeepsFields(f, change);
     const request = { lock: (await provider.get(id, CALL)).lock! };
-    await assertKeepsFields(f, () => provider.recovery!.unlock(id, request, CALL), "lock");
+    await assertKeepsFields(f, () => provider.undelete!.unlock(id, request, CALL), "lock");
   },
 
   async "a record of a newer format is reported, and no call changes it or its database"(f) {
@@ -75,9 +75,9 @@ export const RECORD_TESTS: Tests = {
     await editRecords(f, '"format":1', '"format":2');
     await editRecords(f, '"sizeGb":', '"size":');
     const neighbor = await create(f, { tags: { [TAG.uid]: "neighbor" } });
-    await provider.recovery!.lock(neighbor.id, { owner: "neighbor", windowSeconds: 0 }, CALL);
+    await provider.undelete!.lock(neighbor.id, { owner: "neighbor", windowSeconds: 0 }, CALL);
     assertEquals((await listAll(provider, neighbor.tags)).unreadable, []);
-    await provider.recovery!.purge(neighbor.id, { owner: "neighbor" }, CALL);
+    await provider.undelete!.purge(neighbor.id, { owner: "neighbor" }, CALL);
 
     const state = async () => [await records(f), await f.leftovers(), await f.users()];
     const before = await state();
@@ -91,7 +91,7 @@ export const RECORD_TESTS: Tests = {
       await refused(provider.get(id, CALL));
       await refused(provider.tag(id, { a: "1" }, CALL));
       await refused(enable(provider, id, MAIN, NEW));
-      await refused(provider.recovery!.unlock(id, { lock: locked.lock! }, CALL));
+      await refused(provider.undelete!.unlock(id, { lock: locked.lock! }, CALL));
       await refused(lock(f, database));
       await refused(purge(f, database));
       await refused(provider.delete(id, CALL));

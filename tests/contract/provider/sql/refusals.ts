@@ -1,4 +1,4 @@
-/** Tests the conditions that prevent a drop, purge, lock, recovery, takeover or copy, one by one. */
+/** Tests the conditions that prevent a drop, purge, lock, undelete, takeover or copy, one by one. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { TAG } from "../../../../src/api/constants.ts";
 import type { Database, DatabaseProvider, TagPatch } from "../../../../src/providers/provider.ts";
@@ -75,7 +75,7 @@ export const named = (name: string): Given => async (f) => {
 export const tag = (tags: TagPatch): Send => (f, { id }) => f.provider.tag(id, tags, CALL);
 const setPassword: Send = (f, { id }) => f.provider.logins!.setPassword(id, { password: NEW }, CALL);
 export const remove: Send = (f, { id }) => f.provider.delete(id, CALL);
-export const recover: Send = (f, { id, lock }) => f.provider.recovery!.unlock(id, { lock: lock! }, CALL);
+export const undelete: Send = (f, { id, lock }) => f.provider.undelete!.unlock(id, { lock: lock! }, CALL);
 export const adopt = tag({ [TAG.uid]: owner });
 /** Deletes through another address, while a second server of the class does not respond. */
 export const removeFromClone =
@@ -110,7 +110,7 @@ export const handOver: Send = async (f, database) => {
 };
 /** Undoes a deletion, and deletes the database again. */
 export const lockAgain: Send = async (f, database) => {
-  await recover(f, database);
+  await undelete(f, database);
   await lock(f, database, HOUR);
 };
 
@@ -166,15 +166,15 @@ export const REFUSAL_TESTS: Tests = {
       remove,
       "NotFound",
     ],
-    "to recover a database from another lock": [
+    "to undelete a database from another lock": [
       due,
-      (f, { id }) => f.provider.recovery!.unlock(id, { lock: { purgeAt: "2020-01-01T00:00:00.000Z" } }, CALL),
+      (f, { id }) => f.provider.undelete!.unlock(id, { lock: { purgeAt: "2020-01-01T00:00:00.000Z" } }, CALL),
       "InvalidState",
     ],
-    "to recover a partly purged database": [halfPurged, recover, "InvalidState"],
+    "to undelete a partly purged database": [halfPurged, undelete, "InvalidState"],
     "to postpone a purge that has begun": [
       halfPurged,
-      (f, { id }) => f.provider.recovery!.postpone(id, HOUR, CALL),
+      (f, { id }) => f.provider.undelete!.postpone(id, HOUR, CALL),
       "InvalidState",
     ],
     "the name of a retained database": [shop({ [TAG.retained]: owner }), takeName(), "NameTaken"],
@@ -202,7 +202,7 @@ export const REFUSAL_TESTS: Tests = {
     assertEquals((await f.provider.get(generated.databaseName!, CALL)).handmade, undefined);
   },
 
-  async "refuses to make a partly purged database recoverable by locking it again"(f) {
+  async "refuses to make a partly purged database look complete by locking it again"(f) {
     assertEquals((await lock(f, await halfPurged(f))).state, "Deleting");
   },
 
@@ -233,7 +233,7 @@ export const REFUSAL_TESTS: Tests = {
   async "refuses every change while another call is changing the database"(f) {
     const database = await lock(f, await shop()(f));
     const close: Send = (f, { id }) => asSource(f.provider, id).close(CALL);
-    const sends = [lock, purge, remove, recover, takeName(), ...f.provider.transfers ? [close] : []];
+    const sends = [lock, purge, remove, undelete, takeName(), ...f.provider.transfers ? [close] : []];
     const outcomes: string[] = [];
     f.proxy.pause = async (statement) => {
       if (!f.mutates.test(statement) || outcomes.length > 0) return;

@@ -77,11 +77,11 @@ export function hasData(f: Subject, { databaseName }: Database): Promise<boolean
 
 /** Locks a database, whose purge is due at once by default. */
 export function lock({ provider }: Pick<Subject, "provider">, { id }: Database, windowSeconds = 0) {
-  return provider.recovery!.lock(id, { owner, windowSeconds }, CALL);
+  return provider.undelete!.lock(id, { owner, windowSeconds }, CALL);
 }
 
 export function purge({ provider }: Pick<Subject, "provider">, { id }: Database) {
-  return provider.recovery!.purge(id, { owner }, CALL);
+  return provider.undelete!.purge(id, { owner }, CALL);
 }
 
 export const LOGIN: TemporaryLogin = { password: NEW, seconds: HOUR };

@@ -67,12 +67,12 @@ const CALLS = {
   "lock": { send: (provider, d) => lock({ provider }, d, HOUR), promises: (s) => s.state === "Locked" },
   "purge": { send: (provider, d) => purge({ provider }, d), promises: (s) => s.gone },
   "delete": { send: (p, { id }) => p.delete(id, CALL), promises: (s) => s.gone },
-  "recovery": {
-    send: (p, { id, lock }) => p.recovery!.unlock(id, { lock: lock!, tags: { [TAG.uid]: "next" } }, CALL),
+  "undelete": {
+    send: (p, { id, lock }) => p.undelete!.unlock(id, { lock: lock!, tags: { [TAG.uid]: "next" } }, CALL),
     promises: (s) => s.state === "Available" && s.tags![TAG.uid] === "next",
   },
   "postponement": {
-    send: (p, { id }) => p.recovery!.postpone(id, HOUR, CALL),
+    send: (p, { id }) => p.undelete!.postpone(id, HOUR, CALL),
     promises: (s) => s.state === "Locked" && s.lock!.remainingSeconds > 0,
   },
   "takeover": {
@@ -199,14 +199,14 @@ async function race(f: Subject, [given, ...names]: Pair): Promise<void> {
 function testsOf(...pairs: Pair[]): Tests {
   const all = LONG ? pairs.flatMap(([given, a, b]): Pair[] => [[given, a, b], [given, b, a]]) : pairs;
   return Object.fromEntries(
-    all.map((pair) => [`a ${pair[2]} during a ${pair[1]}, or after it was cut off`, (f) => race(f, pair)]),
+    all.map((pair) => [`${pair[2]} during ${pair[1]}, or after it was cut off`, (f) => race(f, pair)]),
   );
 }
 
 export const TWO_CALL_TESTS = testsOf(
-  [due, "purge", "recovery"],
+  [due, "purge", "undelete"],
   [due, "purge", "postponement"],
-  [due, "recovery", "purge"],
+  [due, "undelete", "purge"],
   [live, "lock", "password change"],
   [live, "lock", "takeover"],
   [live, "password change", "lock"],

@@ -40,7 +40,7 @@ const nameOf = (id: string) => id.slice(id.indexOf("/") + 1);
 
 const generationOf = ({ ledger }: Stored) => ledger?.generation ?? 0;
 
-function isNamesake({ metadata }: ExternalDatabase, { cloud: { tags } }: Stored): boolean {
+function isSameName({ metadata }: ExternalDatabase, { cloud: { tags } }: Stored): boolean {
   return tags[TAG.namespace] === metadata.namespace && tags[TAG.crName] === metadata.name;
 }
 
@@ -113,7 +113,8 @@ export class DataOracle {
     const { id } = stored.cloud;
     this.everSetBack.add(id);
     const isSuperseded = this.#sidesOf(id).some((each) =>
-      each.ledger?.arrivals?.some(({ from }) => from === id) && generationOf(each) >= generationOf(stored)
+      each.ledger?.completedMoves?.some(({ from }) => from === id) &&
+      generationOf(each) >= generationOf(stored)
     );
     if (isSuperseded) this.#revived.add(stored);
     else this.#setBack.add(nameOf(id));
@@ -280,7 +281,7 @@ export class DataOracle {
     if (!isNew || names(object, old.cloud.id) || spec.providerId !== undefined) return false;
     const isLast = leftOf(old) !== undefined && this.storage.exists(old) &&
       this.#liveSideOf(old) === undefined;
-    return isLast && isNamesake(object, old);
+    return isLast && isSameName(object, old);
   }
 
   /** Returns whether a move's old database may outlast its window, because of its successor. */
@@ -289,12 +290,12 @@ export class DataOracle {
     if (old === undefined || leftOf(old) === undefined) return false;
     const live = this.#liveSideOf(old);
     if (live === undefined) {
-      // The database that replaced the lost one can still be recovered, together with its restore points.
-      const hasHeir = this.storage.all().some((each) =>
+      // The database that replaced the lost one can still be undeleted, together with its restore points.
+      const hasSuccessor = this.storage.all().some((each) =>
         this.storage.exists(each) && !leftOf(each) && each.cloud.name === old.cloud.name
       );
-      return hasHeir ||
-        this.world.store.all().some((object) => isNamesake(object, old) || this.#wants(object, old));
+      return hasSuccessor ||
+        this.world.store.all().some((object) => isSameName(object, old) || this.#wants(object, old));
     }
     const { tags } = live.cloud;
     return !isInService(live) || tags[TAG.retained] !== undefined || live.ledger?.recreatedAt !== undefined;
@@ -351,7 +352,7 @@ export class DataOracle {
     const lock = cloud.ledger.effects({ kind: "lock" }).findLast((each) => each.id === id);
     const isDeleted = cloud.get(id)?.state === "Locked" && lock &&
       this.isNoticed(clock.monotonic() - lock.at);
-    return isDeleted ? `${id} can still be recovered` : undefined;
+    return isDeleted ? `${id} can still be undeleted` : undefined;
   }
 
   /** Checks the removal of a move's unopened target. */
@@ -385,11 +386,15 @@ export class DataOracle {
     }
     if (transfer.phase !== "Failed" && transfer.phase !== "Canceled") return;
     const { kind, phase, request } = transfer;
-    const decider = this.storage.find(kind === "Move" ? transfer.source.providerId : transfer.target);
+    const decidingDatabase = this.storage.find(
+      kind === "Move" ? transfer.source.providerId : transfer.target,
+    );
     // The record knows only the last request, and an abandoned resource does not wait for its server.
-    const isKnown = kind === "Copy" ? decider !== undefined : decider?.ledger?.last.request === request;
+    const isKnown = kind === "Copy"
+      ? decidingDatabase !== undefined
+      : decidingDatabase?.ledger?.last.request === request;
     if (
-      !isKnown || this.servers.isGone(decider!.cloud.id) ||
+      !isKnown || this.servers.isGone(decidingDatabase!.cloud.id) ||
       metadata.annotations?.[ANNOTATION.abandon] === metadata.uid
     ) return;
     this.#ended.add(request);

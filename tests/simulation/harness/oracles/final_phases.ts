@@ -60,7 +60,7 @@ const CALLS_PER_POLL = { perResource: 8, base: 40 } as const;
 export function checkOperatorConvergence(world: PlannedWorld, safety: SafetyOracle): Problem[] {
   const isBreakerOpen = [...world.working?.operator.accounts() ?? []].some(({ breaker }) => breaker.isOpen);
   const data = world.transfers?.oracle;
-  const unpurged = safety.recovery.unpurged(isBreakerOpen, (id) => data?.mayStay(id) ?? false);
+  const unpurged = safety.undelete.unpurged(isBreakerOpen, (id) => data?.mayStay(id) ?? false);
   const backups = world.plan.backups ? world.transfers!.backupOracle.unfinished() : [];
   return [
     ...[...data?.closed() ?? [], ...data?.stillOpen() ?? []].map((what): Problem => ({

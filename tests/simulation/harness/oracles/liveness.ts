@@ -19,7 +19,7 @@ import { isManaged } from "../../../support/kube/secrets.ts";
 import { keyOf } from "../plans/plan.ts";
 import { ACCOUNT, OTHER_ACCOUNT } from "./observed.ts";
 import type { PlannedWorld } from "../world/planned_world.ts";
-import { foundLate, isExpected, isRenamed } from "./recovery.ts";
+import { foundLate, isExpected, isRenamed } from "./undelete.ts";
 import type { SafetyOracle } from "./safety.ts";
 import { requestsSecret, secretProblem } from "./secrets.ts";
 import { policiesOf } from "../../../../src/resource/model/policies.ts";
@@ -304,9 +304,9 @@ function liveProblem(
       const refused = [existing, ...more].some((d) => !adoptionProblem(world, safety, object, d.id));
       if (refused) return undefined;
       if (
-        more.length === 0 && (status.incarnation ?? 1) === 1 && safety.recovery.mustRecover(object, existing)
+        more.length === 0 && (status.incarnation ?? 1) === 1 && safety.undelete.mustUndelete(object, existing)
       ) {
-        return `does not recover ${existing.id}: ${condition(object, "Synced")}`;
+        return `does not undelete ${existing.id}: ${condition(object, "Synced")}`;
       }
       return expectReason(object, "DatabaseExists");
     }
@@ -393,8 +393,8 @@ function databaseProblem(
   record: CloudRecord,
 ): string | undefined {
   const { spec, status, metadata } = object;
-  if (safety.recovery.mustRecover(object, record)) {
-    return `does not recover ${record.id}: ${condition(object, "Synced")}`;
+  if (safety.undelete.mustUndelete(object, record)) {
+    return `does not undelete ${record.id}: ${condition(object, "Synced")}`;
   }
   if (record.tags[TAG.uid] !== metadata.uid) {
     // The resource may report CreateFailed if it tries to adopt a database in the Failed state. Adoption

@@ -86,8 +86,8 @@ export class LossOracle {
   purging(id: string): void {
     const old = this.backend.storage.find(id);
     if (old === undefined || !this.#replaced.has(old)) return;
-    const heir = this.#otherSides(old).find((each) => !this.#replaced.has(each));
-    if (heir) this.fail("returned-kept", `${id} is purged before ${heir.cloud.id}`);
+    const successor = this.#otherSides(old).find((each) => !this.#replaced.has(each));
+    if (successor) this.fail("returned-kept", `${id} is purged before ${successor.cloud.id}`);
   }
 
   /** Returns the same database on other servers, unless a move has left it behind or has not opened it. */

@@ -44,7 +44,7 @@ export class MutationOracle {
     if (!process.isLeader) {
       this.fail("leader-election", `${process.name} sends a ${mutation.verb} without the lease`);
     }
-    // recovery.ts checks purges, which have no resource. A lock must satisfy the same rules as a delete.
+    // undelete.ts checks purges, which have no resource. A lock must satisfy the same rules as a delete.
     if (mutation.verb === "lock") this.#checkAllowed(process, { ...mutation, verb: "delete" });
     else if (mutation.verb !== "purge") this.#checkAllowed(process, mutation);
     // A modify must not be sent while an earlier one may still take effect, unless it only writes tags.

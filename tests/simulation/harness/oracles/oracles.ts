@@ -66,7 +66,7 @@ export class Oracles implements ProcessObserver {
   mutation(process: SimulatedProcess, mutation: Mutation): (error: unknown) => void {
     this.#budget.mutation(this.world.clock.monotonic() - this.#origin, mutation.verb, mutation.target);
     if (this.#exiting.has(process)) this.fail("restore", `${process.name} sent a mutation after a restore`);
-    this.safety.recovery.mutation(process, mutation);
+    this.safety.undelete.mutation(process, mutation);
     return this.safety.mutations.mutation(process, mutation);
   }
 

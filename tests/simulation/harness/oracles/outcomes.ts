@@ -119,7 +119,7 @@ function secretsOf(actions: readonly TimedAction[]): string[] {
 
 function isTimingIndependent(actions: readonly TimedAction[], { cloud }: Plan): boolean {
   // Timing decides whether a manifest that is applied again finds its database locked or purged.
-  if (cloud.recovery && actions.filter((a) => a.do === "create").length > 1) return false;
+  if (cloud.undelete && actions.filter((a) => a.do === "create").length > 1) return false;
   let sizeGb = 0;
   let major = 0;
   for (const action of actions) {

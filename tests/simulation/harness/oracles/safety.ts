@@ -15,7 +15,7 @@ import { MutationOracle } from "./mutations.ts";
 import { Owners } from "./owners.ts";
 import { PolicyOracle } from "./policies.ts";
 import { Provenance } from "./provenance.ts";
-import { RecoveryOracle } from "./recovery.ts";
+import { UndeleteOracle } from "./undelete.ts";
 import { SecretOracle } from "./secrets.ts";
 import { policiesOf } from "../../../../src/resource/model/policies.ts";
 import { isObserveOnly } from "../../../../src/resource/model/spec.ts";
@@ -29,7 +29,7 @@ export class SafetyOracle {
   readonly ledger: Ledger;
   readonly mutations: MutationOracle;
   readonly provenance: Provenance;
-  readonly recovery: RecoveryOracle;
+  readonly undelete: UndeleteOracle;
   readonly #policies: PolicyOracle;
   readonly #owners: Owners;
   readonly secrets: SecretOracle;
@@ -64,7 +64,7 @@ export class SafetyOracle {
     );
     this.mutations = new MutationOracle(world, ledger, this.#policies, fail);
     this.provenance = new Provenance(world, fail, coverage);
-    this.recovery = new RecoveryOracle(world, ledger, fail, coverage);
+    this.undelete = new UndeleteOracle(world, ledger, fail, coverage);
     world.store.listen((change) => {
       // If a user removed a resource despite its finalizer, note that before calling `check()`. Otherwise
       // `check()` would find the resource missing and blame the operator for earlier changes to its database.
@@ -75,7 +75,7 @@ export class SafetyOracle {
       this.check();
       this.#onChange(change);
       this.provenance.onResource(change);
-      this.recovery.onResource(change);
+      this.undelete.onResource(change);
     });
     world.kube.secrets.listen((change) => {
       this.check();
@@ -108,7 +108,7 @@ export class SafetyOracle {
       return;
     }
     const { uid } = effect;
-    this.recovery.onEffect(effect);
+    this.undelete.onEffect(effect);
     if (!this.ledger.wasTouched(effect.id)) this.#policies.effect(effect);
     switch (effect.kind) {
       case "create":

@@ -25,7 +25,7 @@ import {
 } from "./plan.ts";
 import { drawPolicies } from "./policies.ts";
 import { drawRareFaults } from "./rare_faults.ts";
-import { drawRecovery } from "./recovery.ts";
+import { drawUndeletes } from "./undelete.ts";
 import { drawSecrets } from "./secrets.ts";
 import { drawTampering } from "./tampering.ts";
 import { drawTenants } from "./tenants.ts";
@@ -34,11 +34,11 @@ import { drawTransfers } from "./transfers.ts";
 const MINUTE = 60_000;
 
 export function drawPlan(seed: number): Plan {
-  return drawLosses(drawBackups(drawTransfers(drawRecovery(drawPlanWithoutRecovery(seed)))));
+  return drawLosses(drawBackups(drawTransfers(drawUndeletes(drawPlanWithoutUndeletes(seed)))));
 }
 
 /** Generates a plan whose provider deletes databases at once, as a cloud does. */
-export function drawPlanWithoutRecovery(seed: number): Plan {
+export function drawPlanWithoutUndeletes(seed: number): Plan {
   const rng = new Rng(seed, "plan");
   const names = [..."abcdefghij"].slice(0, rng.chance(0.4) ? rng.int(1, 2) : rng.int(2, 10));
   const chaosMs = rng.int(1, 10) * MINUTE;

@@ -24,7 +24,7 @@ const KEPT: ReadonlySet<Action["do"]> = new Set([
 
 export function drawLosses(plan: Plan): Plan {
   const rng = new Rng(plan.seed, "lost servers");
-  if (!plan.cloud.recovery || plan.transfers || !rng.chance(1 / 3)) return plan;
+  if (!plan.cloud.undelete || plan.transfers || !rng.chance(1 / 3)) return plan;
   const spec = { ...SPEC, recoveryWindow: rng.pick(["0s", "3m", "7d"]), onMissing: "Recreate" } as const;
   const starts = rng.pick([[0], [0], [0, ROUND_MS]]);
   const chaosMs = starts.length * ROUND_MS;

@@ -32,7 +32,7 @@ export const CALM_CLOUD = {
 
 export function drawTransfers(plan: Plan): Plan {
   // As on real servers, a provider that restores in place or moves can also lock.
-  if (plan.cloud.recovery && new Rng(plan.seed, "servers").chance(1 / 2)) return drawOnServers(plan);
+  if (plan.cloud.undelete && new Rng(plan.seed, "servers").chance(1 / 2)) return drawOnServers(plan);
   const rng = new Rng(plan.seed, "copies");
   return rng.chance(SHARE) ? drawCopies(plan, rng) : plan;
 }
@@ -127,7 +127,7 @@ function drawCopies(plan: Plan, rng: Rng): Plan {
       at,
       do: "create",
       name,
-      spec: { ...SPEC, restoreFrom, ...(plan.cloud.recovery && { recoveryWindow: "0s" }) },
+      spec: { ...SPEC, restoreFrom, ...(plan.cloud.undelete && { recoveryWindow: "0s" }) },
     });
     const interruptions: Action[] = [
       { do: "crash", nth: rng.int(0, 1) },

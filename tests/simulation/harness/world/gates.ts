@@ -212,19 +212,19 @@ export function gatedProvider(inner: DatabaseProvider, gate: Gate): DatabaseProv
         (b) => inner.delete(id, { ...o, ...b }),
       ),
     transfers: inner.transfers && gatedTransfers(inner.transfers, gate),
-    recovery: changes.recovery && {
-      ...changes.recovery,
+    undelete: changes.undelete && {
+      ...changes.undelete,
       lock: (id, request, o) =>
         mutate(
           { verb: "lock", target: id, uid: request.owner, changesValues: true },
           o,
-          (b) => inner.recovery!.lock(id, request, { ...o, ...b }),
+          (b) => inner.undelete!.lock(id, request, { ...o, ...b }),
         ),
       purge: (id, request, o) =>
         mutate(
           { verb: "purge", target: id, uid: request.owner, changesValues: true },
           o,
-          (b) => inner.recovery!.purge(id, request, { ...o, ...b }),
+          (b) => inner.undelete!.purge(id, request, { ...o, ...b }),
         ),
     },
   };

@@ -108,7 +108,7 @@ Deno.test("escapes control and bidirectional characters in responses", () =>
     assertStringIncludes(JSON.stringify(entries), "connectionSecretRef");
   }));
 
-Deno.test("lists orphans, recoverable and retained databases with the identity of their former resource", async () => {
+Deno.test("lists orphans, locked and retained databases with the identity of their former resource", async () => {
   const row = databaseRow(buildDatabase());
   assertEquals([row.providerId, row.namespace, row.name, row.uid], [
     "db-1",

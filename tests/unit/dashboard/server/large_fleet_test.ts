@@ -1,7 +1,7 @@
 /** Tests that the size and cost of a poll stay bounded with many resources. */
 import { assert, assertEquals } from "@std/assert";
 import { EXCERPT_SIZE, MAX_COUNTED_KEYS } from "../../../../src/dashboard/server/api/snapshot.ts";
-import type { ClassesOverview, FleetOverview } from "../../../../src/dashboard/server/api/types.ts";
+import type { ClassesOverview, FleetOverview } from "../../../../src/dashboard/model/responses.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 import { serveView } from "../../../support/operator_server.ts";

@@ -5,12 +5,12 @@ import {
   nestCopies,
   parseFilter,
   selectRows,
-} from "../../../../src/dashboard/server/query.ts";
-import { rowCondition } from "../../../../src/dashboard/server/fleet.ts";
+} from "../../../../src/dashboard/model/query.ts";
+import { rowCondition } from "../../../../src/dashboard/model/fleet.ts";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { count, duration, relative, roundedDuration } from "../../../../src/dashboard/ui/text/format.ts";
 import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
-import type { FleetOverview } from "../../../../src/dashboard/server/api/types.ts";
+import type { FleetOverview } from "../../../../src/dashboard/model/responses.ts";
 import { systemClock } from "../../../../src/util/clock.ts";
 import { viewOf } from "../../../support/fleet_view.ts";
 import { at, NOW, sampleFleet, sampleRow } from "./samples.ts";
@@ -89,7 +89,7 @@ Deno.test("formats durations, relative times and counts", () => {
   assertEquals([0, 999, 1_234_567].map(count), ["0", "999", "1,234,567"]);
 });
 
-Deno.test("a copy stays under its source after a move and a rename, but not under a namesake", () => {
+Deno.test("a copy stays under its source after a move and a rename, but not under a same-named resource", () => {
   const orderWith = (database: string) => {
     const source = { namespace: "shop", name: "before-rename", providerId: `1/${database}` };
     const rows = [sampleRow({ name: "copy", source }), sampleRow({ providerId: `2/${database}` })];

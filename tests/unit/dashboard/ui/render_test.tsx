@@ -6,7 +6,7 @@ import { commandsFor } from "../../../../src/dashboard/ui/reasons/help.tsx";
 import { databasePath, parseRoute } from "../../../../src/dashboard/ui/route.ts";
 import { allDiagrams } from "../../../../src/dashboard/chart/layout.ts";
 import { apiRoutes } from "../../../../src/dashboard/server/api/routes.ts";
-import type { DatabaseDetail, FleetOverview } from "../../../../src/dashboard/server/api/types.ts";
+import type { DatabaseDetail, FleetOverview } from "../../../../src/dashboard/model/responses.ts";
 import type { FleetView } from "../../../../src/dashboard/server/api/view.ts";
 import { detailOf } from "../../../../src/dashboard/server/operator/detail.ts";
 import { lossTest } from "../../../scenarios/recovery/loss_rig.ts";

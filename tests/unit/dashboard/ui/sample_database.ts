@@ -1,7 +1,7 @@
 /** A sample resource detail and history for dashboard tests. @module */
 import type { HistoryEntry } from "../../../../src/actor/history/types.ts";
-import type { DatabaseDetail } from "../../../../src/dashboard/server/api/types.ts";
-import type { FleetRow } from "../../../../src/dashboard/server/fleet.ts";
+import type { DatabaseDetail } from "../../../../src/dashboard/model/responses.ts";
+import type { FleetRow } from "../../../../src/dashboard/model/fleet.ts";
 import { at, NOW, sampleRow } from "./samples.ts";
 
 const MOVED = "moved/20260101T000000.000Z";
@@ -129,7 +129,7 @@ export function sampleDetail(row: FleetRow = sampleRow(), now = NOW): DatabaseDe
     generation: 3,
     observedGeneration: 2,
     deletion:
-      "Deleting this resource locks the database, which can be recovered for 7d before it is dropped.",
+      "Deleting this resource locks the database, which can be undeleted for 7d before it is dropped.",
     policies: {
       deletionPolicy: "Delete",
       driftPolicy: "Repair",

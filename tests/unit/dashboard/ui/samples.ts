@@ -1,7 +1,7 @@
 /** Sample API responses for dashboard tests. @module */
 import type { OperatorSummary } from "../../../../src/dashboard/server/api/view.ts";
-import type { AccountSummary } from "../../../../src/dashboard/server/api/types.ts";
-import type { FleetRow, KeptRow, OrphanRow } from "../../../../src/dashboard/server/fleet.ts";
+import type { AccountSummary } from "../../../../src/dashboard/model/responses.ts";
+import type { FleetRow, KeptRow, OrphanRow } from "../../../../src/dashboard/model/fleet.ts";
 import { topOf } from "../../../../src/statechart/path.ts";
 
 /** The default current time of all samples. */

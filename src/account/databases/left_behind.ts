@@ -1,0 +1,118 @@
+/**
+ * Relates the databases that moves have left behind to the ones in service.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import { pointsByPlace } from "../../api/listed_points.ts";
+import { firstIdOf } from "../../api/provider_id.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { type CompletedMove, type Database, isLeftBehind, isSameDatabase } from "../../providers/provider.ts";
+import { hasTakenPlaceOf } from "../../resource/model/skips.ts";
+import type { Inventory } from "./inventory.ts";
+import type { ClassScope } from "../scope.ts";
+
+/** Who has restore points: a database, which may be missing, and the resource that has or last had it. */
+export interface PointHolder {
+  readonly id: string;
+  /** See {@linkcode firstIdOf}. */
+  readonly firstId: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** The IDs of the old databases that the resource's status already lists. */
+  readonly listed?: readonly string[] | undefined;
+}
+
+/** Returns a resource as a holder, if it has a database. */
+export function resourceAsHolder(
+  { metadata: { namespace, name, uid }, status }: ExternalDatabase,
+): PointHolder | undefined {
+  const id = status?.providerId ?? status?.lostProviderId;
+  if (id === undefined) return undefined;
+  const firstId = status?.internal?.firstProviderId ?? id;
+  return {
+    id,
+    firstId,
+    namespace,
+    name,
+    uid,
+    listed: pointsByPlace(status).leftBehind.flatMap(({ providerId }) => providerId ?? []),
+  };
+}
+
+/** Returns a database as a holder, according to its tags. */
+export function databaseAsHolder({ id, tags }: Database): PointHolder {
+  return {
+    id,
+    firstId: firstIdOf({ id, tags }),
+    namespace: tags[TAG.namespace] ?? "",
+    name: tags[TAG.crName] ?? "",
+    uid: tags[TAG.uid] ?? "",
+  };
+}
+
+function generationOf({ transfers }: Database): number {
+  return transfers?.generation ?? 0;
+}
+
+/** Returns the database that has taken an old one's place, after any number of moves, if the account has seen it. */
+export function successorOf(inventory: Inventory, old: Database): Database | undefined {
+  const later = inventory.sidesOf(firstIdOf(old)).filter((each) =>
+    each.id !== old.id && !isLeftBehind(each) && generationOf(each) >= generationOf(old) &&
+    !each.copy?.move?.isRecovery
+  ).sort((a, b) => generationOf(b) - generationOf(a));
+  // A further move may be filling its target.
+  return later.find(({ copy }) => copy === undefined) ?? later[0];
+}
+
+/** Returns the move or the recovery with which `next` took the old database's place. */
+export function completedMoveAfter(
+  old: Database,
+  next: Database,
+  scope: ClassScope,
+): CompletedMove | undefined {
+  const generation = generationOf(old);
+  // Another cluster can have rehearsed a recovery, and another tenant's import can have the ID of a dropped one.
+  const isSuccessor = scope.includes(next) &&
+    (next.handmade === undefined || old.tags[TAG.namespace] === next.tags[TAG.namespace]);
+  return next.transfers?.completedMoves?.find((each) =>
+    each.isRecovery
+      ? isSuccessor && each.generation > generation
+      : each.from === old.id && each.generation >= generation
+  );
+}
+
+/** Returns whether a recovery has replaced a database, whose own record does not say so yet. */
+export function hasReturned(inventory: Inventory, old: Database, scope: ClassScope): boolean {
+  const next = isLeftBehind(old) ? undefined : successorOf(inventory, old);
+  return next !== undefined && completedMoveAfter(old, next, scope)?.isRecovery === true;
+}
+
+/** Returns the old database of the last known move, whose record names the newest ID. */
+export function lastLeftBehind(inventory: Inventory, old: Database): Database {
+  return inventory.sidesOf(firstIdOf(old)).filter(isLeftBehind)
+    .reduce((last, each) => generationOf(each) > generationOf(last) ? each : last, old);
+}
+
+/**
+ * Returns the old databases that are a holder's restore points. They are those of its own moves, and those of a lost
+ * database whose place it took. None comes from another namespace.
+ */
+export function leftBehindOf(inventory: Inventory, holder: PointHolder): Database[] {
+  if (inventory.kept.size === 0) return [];
+  const { id, firstId, namespace, uid, listed = [] } = holder;
+  const live = inventory.get(id);
+  const candidates = new Set([
+    ...inventory.sidesOf(firstId),
+    ...inventory.named(holder).flatMap(({ database }) => database ?? []),
+    ...listed.flatMap((each) => inventory.get(each) ?? []),
+  ]);
+  return [...candidates].filter((old) => {
+    if (!isLeftBehind(old) || old.tags[TAG.namespace] !== namespace) return false;
+    if (isSameDatabase(firstIdOf(old), firstId)) return true;
+    const tookItsPlace = old.tags[TAG.uid] === uid || listed.includes(old.id) ||
+      (live !== undefined && hasTakenPlaceOf(live, old));
+    return tookItsPlace && successorOf(inventory, old) === undefined;
+  });
+}

@@ -1,0 +1,106 @@
+/**
+ * Searches the accounts of all classes for the databases of earlier resources with the same name or Secret name.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { type Database, isLeftBehind, isSameDatabase, serverOf } from "../../providers/provider.ts";
+import { isReleased, isSuperseded } from "../../resource/model/database.ts";
+import { hasSameName } from "../../resource/model/predecessors.ts";
+import { specOf } from "../../resource/model/spec.ts";
+import { secretNames } from "../../resource/model/users.ts";
+import type { Predecessor } from "../../resource/view.ts";
+import type { ProviderAccount } from "../account.ts";
+import type { InventoryEntry } from "./inventory.ts";
+import { lastLeftBehind, successorOf } from "./left_behind.ts";
+
+/**
+ * Returns a resource's predecessors, sorted by ID. Classes can share a server or a cloud account, so each database
+ * counts once, under the class in its tag. `own` is the account of the resource's class, if that is settled.
+ * `resourceOf` returns the resource with a UID, if it exists.
+ */
+export function findPredecessors(
+  object: ExternalDatabase,
+  accounts: readonly ProviderAccount[],
+  resourceOf: (uid: string) => ExternalDatabase | undefined,
+  own?: ProviderAccount,
+): Predecessor[] {
+  const found = new Map<string, Predecessor>();
+  for (const account of accounts) {
+    for (const { id, tags, database, error } of candidatesIn(account, object, resourceOf)) {
+      if (database && isLeftBehind(database) && !standsForSuccessor(database, object, accounts)) continue;
+      const className = tags[TAG.className] ?? account.name;
+      const home = accounts.find(({ name }) => name === className);
+      // Only its own class learns at once that a database was locked or purged.
+      if (home !== undefined && home !== account && listsToo(home, account, id)) continue;
+      const key = `${id} ${tags[TAG.uid]}`;
+      const inAccount = found.get(key)?.inAccount || own === account ||
+        (own !== undefined && listsToo(own, account, id));
+      if (found.has(key) && account !== home) continue;
+      const hasResource = resourceOf(tags[TAG.uid]!) !== undefined && !(database && isReleased(database));
+      found.set(key, {
+        id,
+        tags,
+        database,
+        error,
+        className,
+        recovery: home?.recovery,
+        inAccount,
+        hasResource,
+      });
+    }
+  }
+  return [...found.values()].sort((a, b) => a.id < b.id ? -1 : 1);
+}
+
+/** Returns the databases in one account that had the resource's name or one of its Secret names. */
+function candidatesIn(
+  { inventory }: ProviderAccount,
+  object: ExternalDatabase,
+  resourceOf: (uid: string) => ExternalDatabase | undefined,
+): InventoryEntry[] {
+  const requested = specOf(object).providerId ?? "";
+  // A shared Secret name matters only until the resource has a database.
+  const secrets = object.status?.providerId === undefined ? secretNames(object) : [];
+  const entries = [
+    ...inventory.othersNamed(object.metadata),
+    ...inventory.servedBy(object.metadata, secrets),
+  ];
+  return entries.filter(({ id, tags, database }) => {
+    if (database && isLeftBehind(database)) return true;
+    const isRequested = [id, database?.identifier, database?.databaseName].includes(requested);
+    if (isSuperseded({ tags }) && !isRequested) return false;
+    // A replica inherits the tag with the Secret names, but no Secret leads to it.
+    const recordedId = resourceOf(tags[TAG.uid]!)?.status?.providerId;
+    return hasSameName(object, { tags }) || recordedId === undefined || recordedId === id;
+  });
+}
+
+/**
+ * Returns whether the database that a move left behind is the only sign of an earlier resource's data, because no class
+ * can see its successor.
+ */
+function standsForSuccessor(
+  old: Database,
+  { status }: ExternalDatabase,
+  accounts: readonly ProviderAccount[],
+): boolean {
+  // The resource that had the successor reports it as missing instead.
+  if ([status?.providerId, status?.lostProviderId].some((id) => isSameDatabase(id, old.id))) return false;
+  return accounts.every((account) => {
+    const successor = successorOf(account.inventory, old);
+    if (successor === undefined) return lastLeftBehind(account.inventory, old) === old;
+    // Its own class learns first that the successor is gone, so that one decides.
+    const home = accounts.find(({ name }) => name === successor.tags[TAG.className]);
+    return home !== undefined && home !== account && listsToo(home, account, successor.id);
+  });
+}
+
+/** Returns whether `account` has listed the place where `other` found the database `id`. */
+function listsToo(account: ProviderAccount, other: ProviderAccount, id: string): boolean {
+  const name = account.identity.info?.account;
+  return account.listed &&
+    (account.servers?.some(({ identity }) => identity === serverOf(id)) ??
+      (name !== undefined && name === other.identity.info?.account));
+}

@@ -1,0 +1,147 @@
+/**
+ * Finds a move's old database that is in service again, as after its server was restored from an earlier backup. It
+ * would accept the same passwords as the new one. So would a lost database whose server returns after a recovery.
+ *
+ * No resource records that database, and its own may be gone, so no statechart decides this.
+ *
+ * @module
+ */
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { changesServer } from "../../api/transfer.ts";
+import {
+  type CompletedMove,
+  type Database,
+  isLeftBehind,
+  isSameDatabase,
+  serverOf,
+} from "../../providers/provider.ts";
+import { isOriginal } from "../../resource/model/ownership.ts";
+import { replacedWindowSeconds } from "../../resource/model/replaced.ts";
+import { isObserveOnly, specOf } from "../../resource/model/spec.ts";
+import { openTransfer } from "../../resource/model/transfer.ts";
+import type { ServerView } from "../../resource/view.ts";
+import type { Logger } from "../../telemetry/log.ts";
+import { messageOf, quote, sentence } from "../../util/text.ts";
+import type { ProviderClient } from "../calls/client.ts";
+import type { Inventory } from "../databases/inventory.ts";
+import { completedMoveAfter, hasReturned, successorOf } from "../databases/left_behind.ts";
+import type { ListResult, PollConsumer } from "../polling/poller.ts";
+import type { AccountResources } from "../resources.ts";
+import type { ClassScope } from "../scope.ts";
+
+/** The dependencies of an {@linkcode OldDatabaseGuard}. */
+export interface OldDatabaseGuardOptions {
+  readonly client: ProviderClient;
+  readonly inventory: Inventory;
+  readonly resources: Pick<AccountResources, "all" | "isSynced" | "warn" | "resync">;
+  readonly servers: { readonly servers: readonly ServerView[] | undefined };
+  readonly scope: ClassScope;
+  readonly log: Logger;
+  readonly stopped: AbortSignal;
+}
+
+/** An old database that may be open. Without a `successor`, only its own record or a status shows that it has moved. */
+interface Suspect {
+  readonly old: Database;
+  readonly successor?: { readonly id: string; readonly completedMove: CompletedMove } | undefined;
+  readonly resource: ExternalDatabase | undefined;
+}
+
+/** Checks one account after each poll. It locks such a database if its successor is in service, and otherwise warns. */
+export class OldDatabaseGuard implements PollConsumer {
+  /** The last Warning about each database that is still open. */
+  #warned = new Map<string, string>();
+
+  constructor(private readonly options: OldDatabaseGuardOptions) {}
+
+  async onList({ all }: ListResult): Promise<void> {
+    const { client, resources, scope, log, stopped } = this.options;
+    if (!client.hasTransfers || !resources.isSynced()) return;
+    const byUid = new Map(Array.from(resources.all(), (object) => [object.metadata.uid, object]));
+    const warned = new Map<string, string>();
+    for (const listed of all) {
+      const suspect = this.#mayNeedRetiring(listed) && scope.includes(listed) && this.#suspect(listed, byUid);
+      if (!suspect) continue;
+      const outcome = await this.#close(suspect).catch((error: unknown) =>
+        `The operator cannot lock it: ${sentence(messageOf(error))} ${KEEP_OUT}`
+      );
+      if (stopped.aborted) return;
+      if (outcome === undefined) continue;
+      const note = `Database ${quote(listed.id)} has moved to another server, but was found open. ${outcome}`;
+      warned.set(listed.id, note);
+      if (this.#warned.get(listed.id) === note) continue;
+      log.log("warn", note, { code: "OldDatabaseOpen", providerId: listed.id });
+      resources.warn("OldDatabaseOpen", note, suspect.resource);
+    }
+    this.#warned = warned;
+  }
+
+  /** A database that was deleted before its recovery is closed, but must lose its purge time. */
+  #mayNeedRetiring(old: Database): boolean {
+    const { inventory, scope } = this.options;
+    return isOpen(old) || (old.state === "Locked" && hasReturned(inventory, old, scope));
+  }
+
+  #suspect(old: Database, byUid: ReadonlyMap<string, ExternalDatabase>): Suspect | undefined {
+    const next = successorOf(this.options.inventory, old);
+    const completedMove = next && completedMoveAfter(old, next, this.options.scope);
+    const resource = byUid.get((completedMove && next ? next : old).tags[TAG.uid] ?? "");
+    if (resource !== undefined && changesServer(openTransfer(resource)?.kind)) return undefined;
+    if (completedMove && next) return { old, successor: { id: next.id, completedMove }, resource };
+    if (old.transfers?.move?.stage === "switched") return undefined;
+    const recorded = resource?.status?.providerId;
+    const hasMoved = recorded !== old.id && isSameDatabase(recorded, old.id) && isOriginal(old) === true;
+    return hasMoved || isLeftBehind(old) ? { old, resource } : undefined;
+  }
+
+  /** Returns what was done, or `undefined` if the list was out of date. */
+  async #close({ old: { id }, successor, resource }: Suspect): Promise<string | undefined> {
+    const { client, resources, servers, stopped } = this.options;
+    const how = { priority: "poll", context: { signal: stopped }, precondition: () => {} } as const;
+    const read = async (id: string) => (await client.get(id, how.priority, how.context)).value;
+    const old = await read(id);
+    if (!this.#mayNeedRetiring(old)) return undefined;
+    const next = successor && await read(successor.id);
+    if (
+      successor === undefined || next === undefined || !hasData(next, successor.completedMove)
+    ) {
+      return `It stays open, because the database that took its place is not seen in service. ${KEEP_OUT}`;
+    }
+    const user = [...resources.all()].find((each) => each.status?.providerId === id && !isObserveOnly(each));
+    if (user !== undefined || (resource && (specOf(resource).paused || isObserveOnly(resource)))) {
+      const nextId = quote(next.id);
+      return `It stays open, because a resource uses it, is paused or is ObserveOnly. Database ${nextId} is in service too. ${KEEP_OUT}`;
+    }
+    const request = {
+      owner: old.tags[TAG.uid] ?? "",
+      completedMove: successor.completedMove,
+      to: next.id,
+      address: servers.servers?.find(({ identity }) => identity === serverOf(next.id))?.address,
+      // A lost database has the only copy of the writes since its last backup.
+      windowSeconds: successor.completedMove.isRecovery
+        ? undefined
+        : resource && replacedWindowSeconds(resource),
+    };
+    await client.transfer(id, (transfers, o) => transfers.retire(id, request, o), how);
+    await read(id); // This updates the inventory.
+    resources.resync("all");
+    return `The operator has locked it, because ${quote(next.id)} has taken its place. ` +
+      "Anything that was written to it meanwhile stays there, in a restore point.";
+  }
+}
+
+const KEEP_OUT = "Make sure that no application writes to it by mistake.";
+
+/** A deleted database counts after a recovery, because the returned one then stays for as long as it does. */
+function hasData({ state, problem, transfers }: Database, { isRecovery }: CompletedMove): boolean {
+  if (problem || transfers?.recreatedAt) return false;
+  return state === "Available" || (state === "Locked" && isRecovery === true);
+}
+
+/** Returns whether a database's logins work, or its record's own move has not ended. */
+function isOpen(database: Database): boolean {
+  const { state, transfers } = database;
+  if (isLeftBehind(database)) return transfers?.left?.isOpen === true;
+  return state === "Available" || state === "Modifying";
+}

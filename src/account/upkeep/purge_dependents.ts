@@ -1,0 +1,75 @@
+/**
+ * Decides which resources keep a locked database from being purged.
+ *
+ * @module
+ */
+import type { ClassRecovery } from "../../api/class_schema.ts";
+import { TAG } from "../../api/constants.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
+import { type Database, isLeftBehind, isSameDatabase } from "../../providers/provider.ts";
+import { expectsDataOf } from "../../resource/model/choice.ts";
+import { isSuperseded } from "../../resource/model/database.ts";
+import { keptUntil, type Successor } from "../../resource/model/kept_until.ts";
+import { publishedFacts } from "../../resource/model/replaced.ts";
+import { hasFinalizer, isTerminating } from "../../resource/model/resource.ts";
+import { isNamed } from "../../resource/model/skips.ts";
+import { specOf } from "../../resource/model/spec.ts";
+import type { Tenant } from "../../resource/model/tenancy.ts";
+import { openTransfer } from "../../resource/model/transfer.ts";
+import type { Inventory } from "../databases/inventory.ts";
+import { leftBehindOf, resourceAsHolder } from "../databases/left_behind.ts";
+
+/** A database whose purge is due. */
+export interface DuePurge {
+  readonly database: Database;
+  /** Set if a move left the database behind. */
+  readonly successor: Successor | undefined;
+  /** The namespace in the database's tags, as it is now. */
+  readonly tenant: Tenant;
+  readonly recovery: ClassRecovery | undefined;
+  readonly inventory: Inventory;
+}
+
+/**
+ * Returns whether a resource records a locked database, could get an empty one once the locked one is gone, or
+ * got an empty one without knowing of it. Only the database's own namespace can wait for it. Otherwise, any tenant could keep
+ * another's data from being purged by asking for its name.
+ */
+export function dependsOn(object: ExternalDatabase, purge: DuePurge): boolean {
+  const { id, tags, databaseName } = purge.database;
+  const { metadata, status = {} } = object;
+  if (isTerminating(object) && !hasFinalizer(object)) return false;
+  if (status.providerId === id || status.internal?.repointingTo === id) return true;
+  if (metadata.namespace !== tags[TAG.namespace]) return false;
+  const spec = specOf(object);
+  // Even a move's old database stays for such a resource, because only its record leads to the new one.
+  if (spec.providerId === id) return true;
+  if (isLeftBehind(purge.database)) return needsOldDatabase(object, purge);
+  const wantsName = status.providerId === undefined && databaseName !== undefined &&
+    spec.databaseName === databaseName && !isNamed(object, purge.database);
+  return wantsName || (!isSuperseded(purge.database) && expectsData(object, purge));
+}
+
+function needsOldDatabase(object: ExternalDatabase, purge: DuePurge): boolean {
+  const { database, successor } = purge;
+  const source = openTransfer(object)?.source;
+  if (source?.providerId === database.id && source.replaced !== undefined) return true; // It is being restored.
+  if (!isResourceOf(object, purge)) return false;
+  const { keep } = keptUntil({ database, successor, resource: publishedFacts(object) });
+  // An import is kept whatever the resource does, and its administrator must still be told to drop it.
+  return keep !== undefined && keep !== "imported";
+}
+
+/** Returns whether a resource has an old database's successor or, if that is gone, has a claim to its data. */
+function isResourceOf(object: ExternalDatabase, purge: DuePurge): boolean {
+  const { database: { id }, successor, inventory } = purge;
+  if (isSameDatabase(object.status?.providerId, id)) return true;
+  if (successor !== "gone") return false;
+  const holder = resourceAsHolder(object);
+  const isRestorePoint = holder !== undefined && leftBehindOf(inventory, holder).some((old) => old.id === id);
+  return isRestorePoint || expectsData(object, purge);
+}
+
+function expectsData(object: ExternalDatabase, { database, tenant, recovery }: DuePurge): boolean {
+  return expectsDataOf(object, { id: database.id, tags: database.tags, database, recovery }, tenant);
+}
