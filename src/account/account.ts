@@ -256,6 +256,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
         ...info,
         readLagMs: info.readLagSeconds * 1_000,
         effectBoundMs: info.effectBoundSeconds * 1_000,
+        hasTransfers: this.client.hasTransfers,
         name: this.client.name,
       },
       accountCheckedAt: identity.infoAt,

@@ -81,6 +81,8 @@ type DefaultPolicy = "defaultDeletionPolicy" | "defaultOnMissing";
 interface ProviderView extends Pick<ProviderInfo, "account" | "validate" | Capability | DefaultPolicy> {
   readonly readLagMs: number;
   readonly effectBoundMs: number;
+  /** Whether the provider has the capability `transfers`, which restores, moves and recoveries need. */
+  readonly hasTransfers?: boolean | undefined;
   /** The provider name written to connection Secrets. */
   readonly name?: string | undefined;
 }

@@ -58,6 +58,15 @@ Deno.test("the demo's subcommands load neither the operator nor a package from J
   );
 });
 
+Deno.test("the dashboard's server and page share only its model and its diagrams", () => {
+  const partOf = (file: string) => /^dashboard\/(server|ui)\//.exec(file)?.[1];
+  const wrong = [...imports].filter(([file]) => file.startsWith("dashboard/")).flatMap(([file, targets]) =>
+    targets.filter((target) => partOf(target) !== undefined && partOf(target) !== partOf(file))
+      .map((target) => `${file} -> ${target}`)
+  );
+  assertEquals(wrong, []);
+});
+
 Deno.test("src/ has no import cycles", () => {
   const cycles: string[] = [];
   const visited = new Set<string>();

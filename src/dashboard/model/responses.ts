@@ -1,5 +1,5 @@
 /**
- * Response types of the read-only HTTP API, shared by the server and the dashboard. See `routes.ts`
+ * Response types of the read-only HTTP API, shared by the server and the dashboard. See `server/api/routes.ts`
  * for the paths.
  *
  * Timestamps use RFC 3339 and durations are in milliseconds. Responses never contain secrets. Text from

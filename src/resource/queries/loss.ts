@@ -47,7 +47,7 @@ function lacksRecord(ctx: Context): boolean {
 }
 
 function mayBeRecovered({ object, view }: Context): boolean {
-  return view.provider?.fields?.includes("restoreFrom.database") === true && !isObserveOnly(object) &&
+  return view.provider?.hasTransfers === true && !isObserveOnly(object) &&
     !object.status?.internal?.observeOnly && !isTerminating(object);
 }
 

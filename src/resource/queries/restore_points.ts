@@ -15,7 +15,6 @@ import { keptUntil, type Successor } from "../model/kept_until.ts";
 import { belongsTo } from "../model/predecessors.ts";
 import { factsWhenReady, predatesRecreation } from "../model/replaced.ts";
 import { isObserveOnly } from "../model/spec.ts";
-import { supportsUndelete } from "../view.ts";
 import { backupsStatus } from "./backups.ts";
 import { tenantOf } from "./choice.ts";
 import { lostBackups } from "./loss.ts";
@@ -79,8 +78,7 @@ function successorIn(ctx: Context, old: Database): Successor {
 
 /** Returns whether `kubectl edb restore` works for the resource. Otherwise, applications switch to a copy instead. */
 export function restoresInPlace({ object, view }: Pick<Context, "object" | "view">): boolean {
-  const hasCopies = view.provider?.fields?.includes("restoreFrom.database") === true;
-  return hasCopies && supportsUndelete(view) && !isObserveOnly(object);
+  return view.provider?.hasTransfers === true && !isObserveOnly(object);
 }
 
 /** Returns a sentence with the command that restores the suggested point, if there is one. */

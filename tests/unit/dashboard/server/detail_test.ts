@@ -143,7 +143,7 @@ Deno.test("compares the instance class, the tags and the class parameters", () =
 
 Deno.test("reveals no settings of a database that belongs to another resource", () => {
   const stores = having({ databaseName: "theirs", tags: { [TAG.uid]: "another" } });
-  const { fields } = detail({
+  const { hasTransfers } = detail({
     stores,
     snapshot: { children: {}, value: "Pending", context: { object, cache: stores.cache } },
   });
@@ -177,17 +177,17 @@ Deno.test("lists a moved and renamed database's copies, with a command for those
     });
   const copies = [copy("saved", 1, true), copy("unfinished", 2, false), copy("preview", 3, true, "pr-1")];
   const moved = { ...object, status: { providerId: `2/${database}` } };
-  const pointsWith = (fields: string[]) => {
-    const context = () => ({ object: moved, view: { provider: { fields } } });
+  const pointsWith = (hasTransfers: boolean) => {
+    const context = () => ({ object: moved, view: { provider: { hasTransfers } } });
     const { restorePoints } = detail({ object: moved, stores: { ...stores, context } }, copies);
     return restorePoints?.items.map(({ name, command }) => [name, command]);
   };
-  assertEquals(pointsWith(["restoreFrom.database", "recoveryWindow"]), [
+  assertEquals(pointsWith(true), [
     ["unfinished", undefined],
     ["saved", "kubectl edb restore orders --from=saved -n default"],
   ]);
   // RDS has copies, but no restore in place.
-  assertEquals(pointsWith(["restoreFrom.database"]), [["unfinished", undefined], ["saved", undefined]]);
+  assertEquals(pointsWith(false), [["unfinished", undefined], ["saved", undefined]]);
 });
 
 Deno.test("advises neither a returned database nor data on a lost server", () => {
@@ -202,7 +202,7 @@ Deno.test("advises neither a returned database nor data on a lost server", () =>
         { name: "returned", kind: "Returned", providerId: "2/db", dataTime: day(3) },
       ],
     };
-    const view = { provider: { fields: ["restoreFrom.database", "recoveryWindow"] } };
+    const view = { provider: { hasTransfers: true } };
     const context = () => ({ object, view });
     const { restorePoints } = detail({ object: { ...object, status }, stores: { ...stores, context } });
     return restorePoints?.items.filter(({ command }) => command).map((
