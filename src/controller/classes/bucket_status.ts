@@ -80,5 +80,6 @@ function unclaimedNote({ url, survey }: BucketReport): string {
   const command = removalCommand(`${url}/${unclaimed[0]}/`);
   return ` The backups in ${somePaths(unclaimed)} never expire, ` +
     "because their database was not purged and is on no listed server. " +
-    `They may be its last data. If nobody needs them, remove each folder, as in "${command}".`;
+    "They may be its last data. If its resource is missing, apply the manifest again to recover it. " +
+    `If nobody needs them, remove each folder, as in "${command}".`;
 }

@@ -40,7 +40,7 @@ export async function drain(invocation: Invocation): Promise<number> {
   let hasFailed = false;
   invocation.ifStopped(STOPPED);
   resources.sort((a, b) => turnOf(a) - turnOf(b));
-  await runBatch(invocation, { resources, width: 1, phase: "Finished" }, async (each, resource) => {
+  await runBatch(invocation, { resources, width: 1, phase: "Running" }, async (each, resource) => {
     const outcome = hasFailed ? undefined : await moveOne(each, className, isOnServer);
     if (outcome === undefined) return;
     print(`${nameOf(resource)}: ${outcome.reason}`);

@@ -81,7 +81,7 @@ async function recoverAll(
   if (!invocation.yes) {
     const refusals = await forEachLost(
       invocation,
-      { resources: planned, width, phase: "Checked" },
+      { resources: planned, width, phase: "Checking" },
       (each, resource) => previewRecovery(each, resource, chosenData(each, resource, copies)),
     );
     for (const [name, message] of refusals) invocation.print(`${name}: ${message}`);
@@ -92,7 +92,7 @@ async function recoverAll(
   invocation.ifStopped(STOPPED);
   return await forEachLost(
     invocation,
-    { resources: planned, width, phase: "Finished" },
+    { resources: planned, width, phase: "Running" },
     async (each, resource) => {
       if (runningPoint(resource) !== undefined) return await followRecovery(each, resource);
       await recoverOne(each, resource, chosenData(each, resource, copies));

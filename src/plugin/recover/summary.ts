@@ -4,8 +4,10 @@
  * @module
  */
 import type { ClassServer, ClassStatus } from "../../api/class_schema.ts";
+import { ANNOTATION } from "../../api/constants.ts";
 import { restorePointsOf, UNLOADABLE_ADVICE } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { skipEntries } from "../../api/skip_request.ts";
 import { isStandby } from "../admin/named_server.ts";
 import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "../cluster/resource.ts";
 import { outageOf } from "../cluster/transfer_status.ts";
@@ -48,6 +50,9 @@ export function printSummary(
     if (hasOnlyEmptyBackups(resource) && !failures.has(name)) {
       print(`${name} is empty, because it had only empty backups.`);
     }
+  }
+  for (const resource of survey.resources.filter((each) => skipEntries(each).length > 0)) {
+    print(`Note: ${nameOf(resource)} does not get the data in its annotation ${ANNOTATION.skipDatabase}.`);
   }
   const problems = [
     ...remainingResources(survey, failures),

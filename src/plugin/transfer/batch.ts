@@ -13,7 +13,7 @@ export interface Batch {
   readonly resources: readonly ExternalDatabase[];
   /** How many run at once. */
   readonly width: number;
-  /** The word beside the total, such as `Checked`. */
+  /** The word beside the total, such as `Checking`. */
   readonly phase: string;
 }
 

@@ -3,12 +3,14 @@
  *
  * @module
  */
-import { TAG } from "../../api/constants.ts";
+import { ANNOTATION, TAG } from "../../api/constants.ts";
+import { unskipCommand } from "../../api/skip_request.ts";
 import { newestFirst } from "../../backups/manifest.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import type { LostDatabase } from "../model/lost_databases.ts";
-import { choiceOf } from "../queries/choice.ts";
+import { isNamed } from "../model/skips.ts";
+import { choiceOf, situationOf } from "../queries/choice.ts";
 import { lostBackups } from "../queries/loss.ts";
 import { type ConditionValue, no, transient, unknown } from "./condition.ts";
 import { endWaitAdvice, freshStartAdvice, otherTenant } from "./predecessors.ts";
@@ -28,9 +30,21 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
         "To use the older data instead, set spec.providerId to its ID.",
     );
   }
-  const fix = lostBackups(ctx).length > 0 ? recoveryAdvice(ctx) : backupObstacle(ctx, lost);
+  const fix = lostBackups(ctx).length > 0
+    ? recoveryAdvice(ctx)
+    : [skippedBackups(ctx), backupObstacle(ctx, lost)].filter(Boolean).join(" ");
   const cause = `A database with this namespace and name has backups, but is on no listed server. ${fix}`;
   return no("AwaitingRecovery", causeThen(cause, otherClusters(lost), freshStartAdvice(ctx)));
+}
+
+/** A manifest that staging shares with production can skip production's own database. */
+function skippedBackups(ctx: Context): string | undefined {
+  const skipped = situationOf(ctx).lost.find((each) => isNamed(ctx.object, each));
+  return skipped &&
+    `The annotation ${ANNOTATION.skipDatabase} skips another one, from cluster ${
+        quote(skipped.series[0]!.cluster)
+      }. ` +
+      `If you want that one, run "${unskipCommand(ctx.object)}".`;
 }
 
 /** Lists every unlisted cluster, because the one with the newest backup is more likely staging than the lost one. */

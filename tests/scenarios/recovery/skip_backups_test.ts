@@ -136,6 +136,27 @@ lossTest("with a stale annotation, a new cluster waits for the later database's 
   assertEquals(rig.advised(), { kind: "Recovery", point: `backup/${backup}` });
 });
 
+lossTest(
+  "a waiting resource says that staging's annotation skips production's backups",
+  async (rig, backup) => {
+    const { world } = rig;
+    const production = rig.status().providerId!;
+    rig.loseAll();
+    rig.configure({});
+    await followSkipAdvice(world);
+    await rig.verified();
+    rig.server(rig.status().providerId!).lose();
+    rig.loseAll();
+    rig.configure({}, { recovery: { previousClusters: [...world.kube.previousClusters].slice(0, 1) } });
+    world.store.annotate(world.get("orders")!.metadata, skipping(production).annotations);
+    await rig.waits();
+    assertStringIncludes(world.message("orders"), 'skip-database-"');
+    removeSkip(world);
+    await rig.waits();
+    assertEquals(rig.advised(), { kind: "Recovery", point: `backup/${backup}` });
+  },
+);
+
 lossTest("a waiting resource lists each other cluster that has backups of its name", async (rig) => {
   const { world } = rig;
   const production = rig.status().providerId!;

@@ -34,7 +34,7 @@ export async function requireRoles(
     if (waivable.length === 0) return POLICY_RULE;
     // Any other name would need quotes that depend on the shell.
     const example = waivable.find((name) => /^[\w.@-]+$/.test(name)) ?? "NAME";
-    const advice = `To give up a role's grants, name it as in "--without-role=${example}".`;
+    const advice = `Each must be created, or given up as in "--without-role=${example}".`;
     return waivable.length < names.length ? `${advice} ${POLICY_RULE}` : advice;
   };
 
