@@ -275,10 +275,11 @@ export class Purger {
     const { client, clock, log, account, resources } = this.#o;
     if (Math.min(overdueMs, clock.monotonic() - seenDueAt) <= OVERDUE_MS + account.periodMs) return false;
     const { value } = await client.postponePurge(id, POSTPONE_SECONDS, unconditional(signal));
+    const advice = isLeftBehind(value)
+      ? "It stays a restore point."
+      : "To undelete it, apply its resource again.";
     const note = `The purge of database ${quote(id)} was due at ${lock?.purgeAt}. It is postponed to ` +
-      `${value.lock?.purgeAt}, in case the server was restored to get the database back. ${
-        isLeftBehind(value) ? "It stays a restore point." : "To undelete it, apply its resource again."
-      }`;
+      `${value.lock?.purgeAt}, in case the server was restored to get the database back. ${advice}`;
     log.log("warn", note, { code: "PurgePostponed", providerId: id });
     resources.warn("PurgePostponed", note);
     return true;

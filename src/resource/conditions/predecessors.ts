@@ -120,15 +120,13 @@ function movedAway(ctx: Context, { className, recovery = {} }: Predecessor, old:
 }
 
 function secretInUse({ object }: Context, predecessor: Predecessor): ConditionValue {
+  const earlierResource = resourceOf(predecessor);
+  const earlierId = quote(predecessor.id);
   return no(
     "SecretConflict",
-    `Secret ${quote(sharedSecret(object, predecessor) ?? "")} belongs to resource ${
-      resourceOf(predecessor)
-    }. ` +
+    `Secret ${quote(sharedSecret(object, predecessor) ?? "")} belongs to resource ${earlierResource}. ` +
       "Choose another name for this resource's Secret. If you are renaming that resource, set spec.providerId " +
-      `to ${
-        quote(predecessor.id)
-      } instead. Then set that resource's deletionPolicy to Retain, and delete it.`,
+      `to ${earlierId} instead. Then set that resource's deletionPolicy to Retain, and delete it.`,
   );
 }
 
@@ -160,9 +158,8 @@ export function freshStartAdvice(ctx: Context): string {
 
 /** Returns a sentence with the command that ends the wait for a place that cannot be read. */
 export function endWaitAdvice(object: ExternalDatabase): string {
-  return `For ${newDatabaseText(object)} without waiting, run "${
-    skipCommand(object, [object.metadata.uid])
-  }".`;
+  const command = skipCommand(object, [object.metadata.uid]);
+  return `For ${newDatabaseText(object)} without waiting, run "${command}".`;
 }
 
 const COPY_AGAIN = "delete this resource, and run kubectl edb copy for a copy of the current data";
@@ -209,12 +206,10 @@ export function otherTenant(
 export function skippedNotice(ctx: Context, predecessor: Predecessor): string {
   const { id, database, recovery = {} } = predecessor;
   if (database?.transfers?.left !== undefined && belongsTo(tenantOf(ctx), predecessor)) {
-    return `Skipped the database of the earlier resource ${
-      resourceOf(predecessor)
-    }, which has moved and cannot be ` +
-      `found. To get back its data from before the move, run "${
-        restoreCommand(ctx.object, database.transfers.left)
-      }".`;
+    const earlierResource = resourceOf(predecessor);
+    const command = restoreCommand(ctx.object, database.transfers.left);
+    return `Skipped the database of the earlier resource ${earlierResource}, which has moved and cannot be ` +
+      `found. To get back its data from before the move, run "${command}".`;
   }
   const purge = database?.lock && !database.dropStatement && `It will be purged at ${database.lock.purgeAt}.`;
   return [

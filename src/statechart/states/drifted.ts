@@ -395,12 +395,11 @@ function cloneFound(ctx: Context): ConditionValue {
   if (nameHolder !== undefined) {
     // Do not reveal the ID of another resource's database.
     const holder = belongsToOther(ctx, nameHolder) ? "another database" : `database ${quote(nameHolder.id)}`;
+    const takenName = quote(nameHolder.identifier ?? "");
     return no(
       "ExternalMissing",
       `Database ${quotedId(ctx)} is missing. The operator does not recreate it, because ${holder} now has ` +
-        `the name ${
-          quote(nameHolder.identifier ?? "")
-        }. To adopt that database, set spec.providerId to its ` +
+        `the name ${takenName}. To adopt that database, set spec.providerId to its ` +
         "ID, and ask an administrator to allow the adoption in the class's spec.adoption. If it is " +
         "unrelated, rename it.",
     );
