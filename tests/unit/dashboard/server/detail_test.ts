@@ -143,7 +143,7 @@ Deno.test("compares the instance class, the tags and the class parameters", () =
 
 Deno.test("reveals no settings of a database that belongs to another resource", () => {
   const stores = having({ databaseName: "theirs", tags: { [TAG.uid]: "another" } });
-  const { hasTransfers } = detail({
+  const { fields } = detail({
     stores,
     snapshot: { children: {}, value: "Pending", context: { object, cache: stores.cache } },
   });
