@@ -492,6 +492,8 @@ export class ClassRegistry {
       this.#o.fence();
       const written = await classes.port.patchStatus(name, patch, { signal });
       this.#droppedFields.set(runtime, droppedFields(classStatusSchema, desired, written.status));
+      // A write whose changes were all dropped causes no watch event.
+      if (written.metadata.resourceVersion === object.metadata.resourceVersion) this.#backoff.observed(name);
       this.#backoff.stored(object, fingerprint, now);
     } catch (error) {
       if (signal.aborted) return false;

@@ -167,6 +167,11 @@ Deno.test("changes to the CRD", async (t) => {
     assertEquals(cloud.get(providerId)?.tags[TAG.uid], metadata.uid);
   });
 
+  // Each change of a CRD ends its watches, and the outages above have raised the backoff of those.
+  await terminate(operator);
+  await using restarted = spawnOperator(ns, server.url);
+  await waitForReadiness(restarted, 200);
+
   await step("a deletion waits while the CRD drops the name of its snapshot", async () => {
     const id = await ns.provision("saved", { deletionPolicy: "Snapshot" });
     const upgrade = await removeStatusField(ns, CRD_NAME, "finalSnapshot", `${ns.path}/saved`);
@@ -197,5 +202,5 @@ Deno.test("changes to the CRD", async (t) => {
     await until("the report ends", async () => !await isReported());
   });
 
-  await terminate(operator);
+  await terminate(restarted);
 });
