@@ -4,7 +4,6 @@
  * @module
  */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { recover } from "../../../src/plugin/commands/recover.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { followSkipAdvice, removeSkip, skipping } from "../../support/skips.ts";
