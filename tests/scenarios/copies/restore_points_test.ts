@@ -3,8 +3,9 @@
  *
  * @module
  */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { restorePointsOf } from "../../../src/api/restore_points.ts";
+import { copy } from "../../../src/plugin/commands/copy.ts";
 import { move } from "../../../src/plugin/commands/move.ts";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { status } from "../../../src/plugin/commands/status.ts";
@@ -82,7 +83,7 @@ pointsTest("after two restores, the listed name of the original data restores it
   await rig.copyOrders("first");
   await rig.copyOrders("second");
   const hasRow = rig.mark();
-  for (const copy of ["first", "second"]) await rig.command(restore, `--from=${copy}`);
+  for (const name of ["first", "second"]) await rig.command(restore, `--from=${name}`);
   const original = rig.points().findLast(({ kind }) => kind === "Replaced")!.name;
   assertStringIncludes(await runPlugin(rig.world, status, "orders"), original);
   assert(!hasRow());
@@ -98,6 +99,16 @@ pointsTest("the list follows a move, after which an undo still works", async (ri
   assertEquals(rig.points().map(({ kind }) => kind), ["Moved", "Replaced", "Copy"]);
   await rig.command(restore, "--undo");
   assert(hasRow());
+});
+
+pointsTest("replaced data keeps its name in a move, and only then can be copied", async (rig) => {
+  const hasRow = rig.mark();
+  await rig.command(restore, "--from=source");
+  const { name } = rig.points()[0]!;
+  await assertRejects(() => runPlugin(rig.world, copy, `orders early --from=${name}`), Error, "in place");
+  await rig.move();
+  await runPlugin(rig.world, copy, `orders opened --from=${name}`);
+  assert(hasRow("opened"));
 });
 
 pointsTest("the list follows a rename", async (rig) => {
