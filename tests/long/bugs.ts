@@ -870,10 +870,10 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edit: [" || unreplaced.has(backup)", ""],
     test: [LOST_SERVER, "before a recovery"],
   },
-  "a recovery falls back to an empty backup": {
+  "an empty backup is suggested although an older one has data": {
     file: "src/api/restore_points.ts",
     edit: ["=> !empty", "=> true"],
-    test: [LOST_SERVER, "none has data"],
+    test: ["tests/unit/api/restore_points_test.ts", "none has data"],
   },
   "recover takes an empty backup although an older one has data": {
     file: "src/resource/queries/recovery_point.ts",

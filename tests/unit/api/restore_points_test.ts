@@ -1,6 +1,8 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { originOf, parseOrigin, restoreFromSchema } from "../../../src/api/copy.ts";
 import { pointName } from "../../../src/api/point_names.ts";
+import { restorePointsOf, suggestedPoint } from "../../../src/api/restore_points.ts";
+import { buildResource } from "../../support/builders.ts";
 
 const TIME = Date.parse("2026-03-01T09:30:00Z");
 
@@ -15,4 +17,13 @@ Deno.test("restoreFrom takes every kind of name, and the tag of the origin keeps
     assert(restoreFromSchema.safeParse(from).success, point);
     assertEquals(parseOrigin(originOf(from)), from);
   }
+});
+
+Deno.test("an empty backup is suggested only if none has data", () => {
+  const older = { name: "backup/1", kind: "Backup", dataTime: "2026-03-01T00:00:00Z" } as const;
+  const empty = { name: "backup/2", kind: "Backup", dataTime: "2026-03-02T00:00:00Z", empty: true } as const;
+  const suggested = [[older, empty], [empty]].map((restorePoints) =>
+    suggestedPoint(restorePointsOf(buildResource({ status: { restorePoints } }), []))?.name
+  );
+  assertEquals(suggested, [older.name, empty.name]);
 });
