@@ -8,6 +8,7 @@ import { guardedBucket } from "../../../src/account/backups/guarded_bucket.ts";
 import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
+import { followSkipAdvice } from "../../support/skips.ts";
 import { FakeBucket } from "../../support/transfers/bucket.ts";
 import { NEIGHBOR, type NeighborOptions, startNeighbor } from "../../support/transfers/neighbor.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
@@ -82,6 +83,23 @@ lossTest("a new resource finds another cluster's backups that the last list lack
   const [other] = report(rig).otherClusters;
   assertEquals([other!.id, other!.databases, other!.server?.startsWith("x.")], [NEIGHBOR, 1, true]);
 });
+
+lossTest(
+  "beside a running staging cluster, a rebuilt one names both, and gets production's data",
+  async (rig, backup) => {
+    using staging = await neighborWith(rig, "orders");
+    await followSkipAdvice(staging.world);
+    await staging.world.reaches("orders", "BackedUp", "True/BackedUp", SWEEP);
+    rig.loseAll();
+    rig.configure({});
+    await rig.waits();
+    assertEquals([FIRST, NEIGHBOR].filter((id) => !rig.world.message("orders").includes(`"${id}"`)), []);
+    rig.configure({}, { recovery: { previousClusters: [FIRST] } });
+    await rig.waits();
+    assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
+    await rig.recover();
+  },
+);
 
 lossTest("a database that another cluster has purged causes no wait", async (rig) => {
   using staging = await neighborWith(rig, "sales");
