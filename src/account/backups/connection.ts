@@ -73,6 +73,7 @@ export class BucketConnection {
   readonly #awaited = new Set<Lane>();
   /** When the whole bucket last became due for a list, in monotonic milliseconds and as a tick. */
   #due = { at: LONG_AGO, since: ANY_LIST };
+  #isListing = false;
   #isTested = false;
   #mayDelete = false;
   /** Whether the last round ended with a `problem`. */
@@ -87,7 +88,8 @@ export class BucketConnection {
     this.#queues = readQueues({
       ...options,
       signal,
-      isPaused: () => this.isDown,
+      // A command can be waiting for the list, which needs the processor as much as the reads do.
+      isPaused: (lane) => this.isDown || (this.#isListing && lane !== "urgent"),
       onFailure: (error) => {
         this.#warn("Cannot read a database's backups", error);
         this.requestRound();
@@ -180,7 +182,8 @@ export class BucketConnection {
       for (const places of [this.unreadable, this.survey?.unclaimed ?? []]) {
         for (const place of places.slice(0, PATHS_SHOWN)) catalog.markStale(place);
       }
-      await catalog.listTrusted(since, this.signal);
+      this.#isListing = true;
+      await catalog.listTrusted(since, this.signal).finally(() => this.#isListing = false);
       this.ownObjects = catalog.countOwnObjects();
       await this.#readProbe(catalog);
       this.isDown = false;

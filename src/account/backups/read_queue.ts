@@ -43,7 +43,7 @@ export interface ReadQueueOptions {
   readonly random: Random;
   readonly signal: AbortSignal;
   /** No task starts while this is true. Call {@linkcode ReadQueue.resume} afterward. */
-  readonly isPaused: () => boolean;
+  readonly isPaused: (lane: Lane) => boolean;
   readonly onFailure: (error: unknown) => void;
   /** Called when a lane's last task has succeeded. */
   readonly onDrained: (lane: Lane) => void;
@@ -73,7 +73,7 @@ export class ReadQueue {
   resume(): void {
     const { signal, isPaused } = this.options;
     for (const [id, task] of this.#queued) {
-      if (this.#running >= LANES[this.lane].concurrency || signal.aborted || isPaused()) return;
+      if (this.#running >= LANES[this.lane].concurrency || signal.aborted || isPaused(this.lane)) return;
       this.#queued.delete(id);
       this.#running++;
       void this.#run(id, task);

@@ -262,7 +262,7 @@ export class Purger {
     const isServing = ["Available", "Modifying"].includes(successor.state) &&
       successor.problem?.kind !== "Conflict";
     if (!isServing) return "outOfService";
-    return predatesRecreation(old, successor) ? "recreated" : "inService";
+    return predatesRecreation(old, successor) ? "recreatedByHand" : "inService";
   }
 
   /** Postpones a purge that has been due for a long time without the operator seeing that. */

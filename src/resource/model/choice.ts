@@ -6,6 +6,7 @@
  * - The *tenant* is the namespace in this cluster. A re-created namespace or another cluster is another tenant,
  *   unless the class's `spec.recovery` says otherwise.
  * - To *skip* a database, a person puts its ID in the annotation `skip-database`. That only removes a candidate.
+ *   The resource's own UID there skips nothing. It only ends the wait for something that cannot be read.
  *
  * @module
  */
@@ -73,6 +74,7 @@ export type Choice =
 export function chooseDatabase(situation: Situation): Choice {
   const { object, databases, bucket } = situation;
   const hasProviderId = requestedId(object) !== undefined;
+  // A database that is named by its ID is read directly, and never starts empty.
   if (mustAwait(databases, object)) return { outcome: hasProviderId ? "adopt" : "awaitDatabases" };
 
   const expected = expectedPredecessors(situation);
@@ -80,7 +82,7 @@ export function chooseDatabase(situation: Situation): Choice {
   const match = soleMatch(matches, situation.tenant);
   const database = match && obstacleOf(match, situation) === undefined ? match.database : undefined;
   if (database !== undefined) {
-    return hasProviderId ? { outcome: "undelete", database } : byName(database, situation);
+    return hasProviderId ? { outcome: "undelete", database } : undeleteUnlessOutdated(database, situation);
   }
 
   const lost = expectedLost(situation);
@@ -93,8 +95,8 @@ export function chooseDatabase(situation: Situation): Choice {
   return { outcome: "create" };
 }
 
-/** The tenant's database returns, whatever else has its name, unless the bucket has a later state of that very one. */
-function byName(database: Database, situation: Situation): Choice {
+/** The sole match is undeleted, unless the bucket has a later state of that very database. */
+function undeleteUnlessOutdated(database: Database, situation: Situation): Choice {
   // A failing bucket does not keep a resource from data that exists.
   if (situation.bucket === "pending") return { outcome: "awaitBucket" };
   const lost = situation.lost.filter((each) => isSameDatabase(firstIdOf(each), firstIdOf(database)));
@@ -103,7 +105,7 @@ function byName(database: Database, situation: Situation): Choice {
     : { outcome: "undelete", database };
 }
 
-/** Returns whether the resource waits for a place that may have its data. Its UID in the annotation ends that. */
+/** Returns whether the resource waits for a place that may have its data. Its own UID ends only the wait for a failing one. */
 export function mustAwait(place: Reading, object: ExternalDatabase): boolean {
   if (place === "read" || isFreshCopy(object)) return false;
   return place === "pending" || !endsWait(object);

@@ -1,6 +1,7 @@
 /**
  * Until when is this data kept? The status, the purger and the purge of replaced data all ask {@linkcode keptUntil}.
  * Backups have their own rules, in `account/backups/expiry.ts`.
+ * A deletion or a move *locks* a database: it disables the logins, and records when to drop it.
  *
  * A time is the earliest one. A due purge still waits while a resource records the database, names it, waits for it or
  * is restoring it (`account/upkeep/purge_dependents.ts`), and while many databases are missing. The purger extends the lock of
@@ -29,7 +30,7 @@ export type Successor =
   /** It exists, but has failed or has a conflict. */
   | "outOfService"
   /** Someone has since dropped it and created it again by hand, and no restore has followed. */
-  | "recreated"
+  | "recreatedByHand"
   /** Its resource was deleted, so it is locked or retained. */
   | "released"
   /** It no longer exists. That stays so if `onMissing: Recreate` gives the resource a new database. */
@@ -56,9 +57,9 @@ interface WholeDatabase {
   readonly hasReturned?: boolean;
 }
 
-/** Why data does not expire. Once the reason ends, the original time applies again, even if that has passed. */
+/** Why data does not expire. If the reason ends, the original time applies again, even if that has passed. */
 export type KeepReason =
-  | "noWindow"
+  | "neverExpires"
   | "clone"
   | "retained"
   | "returned"
@@ -83,9 +84,9 @@ export type Expiry =
 /** Returns the answer of the first rule that applies. The table "How long data is kept" in the reference has the same rows. */
 export function keptUntil(data: KeptData): Expiry {
   const end = windowEnd(data);
-  // The resource was retained or protected when the data left service, and a later change gives it no window. Nor does
-  // a returned database get one, or replaced data that the operator did not create.
-  if (end === undefined) return { keep: "noWindow" };
+  // The resource was retained or protected when the data left service, and no later edit changes that.
+  // The same holds for a returned database, and for replaced data that the operator did not create.
+  if (end === undefined) return { keep: "neverExpires" };
 
   if ("database" in data) {
     // Someone copied it together with its record, so the lock was meant for another database.
@@ -105,7 +106,7 @@ export function keptUntil(data: KeptData): Expiry {
     if (resource.windowSeconds === undefined) return { keep: "resourceProtected" };
     if (!resource.isReady) return { keep: "resourceNotReady" };
   }
-  if (successor === "outOfService" || successor === "recreated") return { keep: "successorDamaged" };
+  if (successor === "outOfService" || successor === "recreatedByHand") return { keep: "successorDamaged" };
   // An undelete brings the restore points back too, so they stay as long as the successor does.
   if (successor === "released") return { keep: "successorReleased" };
   // The operator did not create it, so only an administrator drops it.

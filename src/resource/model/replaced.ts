@@ -46,7 +46,7 @@ export function replacedExpiry(
   replaced: ReplacedDatabase,
   resource: ResourceFacts,
 ): Expiry {
-  const successor = isBefore(replaced.replacedAt, recreatedAt) ? "recreated" : "inService";
+  const successor = isBefore(replaced.replacedAt, recreatedAt) ? "recreatedByHand" : "inService";
   return keptUntil({ replaced, successor, resource });
 }
 

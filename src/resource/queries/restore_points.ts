@@ -73,7 +73,7 @@ function pointsIn(ctx: Context, old: Database): ListedPoint[] {
 function successorIn(ctx: Context, old: Database): Successor {
   if (!isSameDatabase(ctx.object.status?.providerId, old.id)) return "gone";
   const database = presentDatabase(ctx);
-  return database !== undefined && predatesRecreation(old, database) ? "recreated" : "inService";
+  return database !== undefined && predatesRecreation(old, database) ? "recreatedByHand" : "inService";
 }
 
 /** Returns whether `kubectl edb restore` works for the resource. Otherwise, applications switch to a copy instead. */

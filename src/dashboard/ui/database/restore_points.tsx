@@ -45,7 +45,7 @@ export function RestorePoints({ row, restorePoints, backups }: Props): JSX.Eleme
               {" "}
               <RelativeTime at={displayText(dataTime)} /> · {expiresAt === undefined ? "no expiry" : (
                 <>
-                  expires <RelativeTime at={expiresAt} />
+                  expires <RelativeTime at={displayText(expiresAt)} />
                 </>
               )}
               {expiresAt !== undefined && kind !== "Backup" && row.ready !== "True" &&
@@ -78,14 +78,15 @@ function Verification(
   if (trialFailedAt !== undefined) {
     return (
       <span class="danger">
-        trial failed <RelativeTime at={trialFailedAt} />
+        trial failed <RelativeTime at={displayText(trialFailedAt)} />
       </span>
     );
   }
   if (verifiedAt === undefined) return <span>not verified</span>;
   return (
     <span>
-      verified <RelativeTime at={verifiedAt} /> ({trial === "Full" ? "with rows" : "schema only"})
+      verified <RelativeTime at={displayText(verifiedAt)} />{" "}
+      ({trial === "Full" ? "with rows" : "schema only"})
     </span>
   );
 }

@@ -35,8 +35,8 @@ function row(name: string, data: KeptData, expected: Expiry): void {
 
 const moved = { ...LIVE, ...locked() };
 
-row("a database without a window", locked({ lock: undefined }), { keep: "noWindow" });
-row("replaced data without a window", replaced({ windowSeconds: undefined }), { keep: "noWindow" });
+row("a database without a window", locked({ lock: undefined }), { keep: "neverExpires" });
+row("replaced data without a window", replaced({ windowSeconds: undefined }), { keep: "neverExpires" });
 row("a clone", locked({ original: false }), { keep: "clone" });
 row("a retained database", locked({ tags: { [TAG.uid]: "a", [TAG.retained]: "a" } }), { keep: "retained" });
 row("a drop that has begun", { ...locked({ state: "Deleting" }), hasReturned: true }, DUE);
@@ -54,7 +54,7 @@ for (const [kind, data] of Object.entries({ moved, replaced: replaced() })) {
   row(`${kind} data of a resource that is not ready`, { ...data, resource: notReady }, {
     keep: "resourceNotReady",
   });
-  row(`${kind} data of a recreated database`, { ...data, successor: "recreated" }, {
+  row(`${kind} data of a recreated database`, { ...data, successor: "recreatedByHand" }, {
     keep: "successorDamaged",
   });
   row(`${kind} data after the window was shortened`, { ...data, resource: resourceWith(1) }, DUE);
