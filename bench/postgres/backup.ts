@@ -4,7 +4,7 @@
  * - `speed [MEGABYTES]` compares a backup and a restore with `pg_dump | age | aws s3 cp` and its reverse.
  * - `memory [MEGABYTES]` reports the uploader's peak memory for a dump of that size.
  * - `round [DATABASES]` backs up many small databases, and counts the bucket's requests afterward.
- * - `recovery [MEGABYTES] [DATABASES]` compares `kubectl edb recover` with bare loads and backups, as many at once.
+ * - `recovery [MEGABYTES] [DATABASES]` compares `kubectl edb recover` with as many bare loads at once.
  *
  * @module
  */
@@ -139,7 +139,7 @@ async function round(count: number): Promise<string[][]> {
   return rows;
 }
 
-/** The command's time includes the backups that start as soon as a database is recovered, so the baseline has them too. */
+/** The baseline takes no backups, because those of recovered databases wait while other recoveries run. */
 async function recovery(megabytes: number): Promise<string[][]> {
   const rig = await PostgresRig.start(stack, { checkout: ROOT, unbundled: false }, MAJOR);
   stack.use(await rig.startOperator(LOCAL_JOBS));
@@ -172,22 +172,19 @@ async function recovery(megabytes: number): Promise<string[][]> {
   ];
 }
 
-/** Returns the seconds that it takes to create these databases on a new server, load a dump into each, and back it up. */
+/** Returns the seconds that it takes to create these databases on a new server, and to load a dump into each. */
 async function bareLoads(names: readonly string[]): Promise<number> {
   await using server = await serverInRam(MAJOR);
   const queue = names.values();
   const work = async () => {
-    for (const database of queue) {
-      await bareRestore(server, database);
-      await bareBackup(server.urlOf({ database }), `.${database}`);
-    }
+    for (const database of queue) await bareRestore(server, database);
   };
   return await seconds(() => Promise.all(Array.from({ length: JOBS_PER_SERVER.perNamespace }, work)));
 }
 
-function bareBackup(uri: string, suffix = ""): Promise<string> {
+function bareBackup(uri: string): Promise<string> {
   return pipeline(
-    `pg_dump --format=custom --compress=zstd:1 "$URI" | age -r "$RECIPIENT" | aws s3 cp - "$OBJECT${suffix}"`,
+    'pg_dump --format=custom --compress=zstd:1 "$URI" | age -r "$RECIPIENT" | aws s3 cp - "$OBJECT"',
     uri,
   );
 }

@@ -26,8 +26,7 @@ export function droppedFields(schema: z.ZodType, sent: object, stored: object = 
 
 /** Returns the cause and the fix for dropped fields. */
 export function outdatedCrdMessage(paths: readonly string[]): string {
-  return `The installed CRD is outdated: the API server dropped ${
-    paths.slice(0, MAX_NAMED_FIELDS).join(", ")
-  }. ` +
+  const named = paths.slice(0, MAX_NAMED_FIELDS).join(", ");
+  return `The installed CRD is outdated: the API server dropped ${named}. ` +
     "Ask an administrator to apply the CRDs of the operator's version.";
 }

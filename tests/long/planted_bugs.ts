@@ -12,7 +12,7 @@ import { type Bug, BUGS } from "./bugs.ts";
 const copy = await checkOut();
 
 /**
- * Runs tests in the copy of the repository. Returns `broken` if they time out or fail to load, which does not
+ * Runs tests in the copy of the repository. Returns `broken` if they time out, fail to load or do not exist, which does not
  * count as catching the bug.
  */
 async function runTest([file, filter]: Bug["test"]): Promise<"passed" | "failed" | "broken"> {
@@ -22,8 +22,9 @@ async function runTest([file, filter]: Bug["test"]): Promise<"passed" | "failed"
     env: { NO_COLOR: "1", LONG_TESTS: "0" },
     signal: AbortSignal.timeout(300_000),
   }).output();
-  if (success) return "passed";
-  return new TextDecoder().decode(stdout).includes("... FAILED (") ? "failed" : "broken";
+  const output = new TextDecoder().decode(stdout);
+  if (success) return output.includes("| 0 passed") ? "broken" : "passed";
+  return output.includes("... FAILED (") ? "failed" : "broken";
 }
 
 /** The tests that have passed without a bug. Several bugs can name the same one. */

@@ -40,11 +40,10 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
 /** A manifest that staging shares with production can skip production's own database. */
 function skippedBackups(ctx: Context): string | undefined {
   const skipped = situationOf(ctx).lost.find((each) => isNamed(ctx.object, each));
-  return skipped &&
-    `The annotation ${ANNOTATION.skipDatabase} skips another one, from cluster ${
-        quote(skipped.series[0]!.cluster)
-      }. ` +
-      `If you want that one, run "${unskipCommand(ctx.object)}".`;
+  if (skipped === undefined) return undefined;
+  const cluster = quote(skipped.series[0]!.cluster);
+  return `The annotation ${ANNOTATION.skipDatabase} skips another one, from cluster ${cluster}. ` +
+    `If you want that one, run "${unskipCommand(ctx.object)}".`;
 }
 
 /** Lists every unlisted cluster, because the one with the newest backup is more likely staging than the lost one. */

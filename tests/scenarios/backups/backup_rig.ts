@@ -127,7 +127,7 @@ export function setUpBackups(world: World, initial: Settings = {}, servers = ["a
     fileOf: (id: string, file: keyof typeof FILES) =>
       [...bucket.objects.keys()].find((key) => key.endsWith(`${id}/${FILES[file]}`))!,
     edit: (spec: Partial<ExternalDatabaseSpec>) => world.cluster.edit("default", "orders", spec),
-    /** The IDs in `status.backups`. */
+    /** The IDs of the backups in the status. */
     listed: (name = "orders") => backupsIn(status(name))?.map(({ id }) => id) ?? [],
     /** The IDs of the backups that have a manifest, oldest first. */
     stored: () => bucket.having(FILES.manifest).map((folder) => folder.split("/").at(-1)!),
