@@ -94,7 +94,7 @@ export class ProviderAccount implements ClientAccount, PollConsumer, ServerListe
   readonly backups: BackupKeeper;
   readonly inventory: Inventory = new Inventory(
     (database) => this.purger.schedule(database),
-    (namespace) => this.resources.wakeBlocked(namespace),
+    (changed) => this.resources.wakeBlocked(changed),
   );
   readonly resources: AccountResources;
   /**

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { ExternalDatabase } from "../api/schema.ts";
+import type { ExternalDatabase, ObjectKey } from "../api/schema.ts";
 import type { ProviderError } from "../providers/provider.ts";
 import type { ListResult } from "./polling/poller.ts";
 
@@ -21,8 +21,8 @@ export interface AccountResources {
   latest(uid: string): ExternalDatabase | undefined;
   /** Reconciles one resource again. */
   wake(uid: string): void;
-  /** Soon reconciles the resources of a namespace that wait because of an earlier resource's database, in any class. */
-  wakeBlocked(namespace: string): void;
+  /** Soon reconciles the resources, in any class, that may be waiting because of a database with this resource's name. */
+  wakeBlocked(changed: ObjectKey): void;
   isKnown(uid: string): boolean;
   isWatched(namespace: string): boolean;
   /** Delivers a complete list of the account's databases to its resources. */

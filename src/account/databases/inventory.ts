@@ -34,8 +34,8 @@ export class Inventory {
   constructor(
     /** Called for each locked database in a list or response. */
     private readonly onLocked: (database: Database) => void = () => {},
-    /** Called with the namespace of each database that is added, changed or removed. */
-    private readonly onChange: (namespace: string) => void = () => {},
+    /** Called with the resource in the tags of each database that is added, changed or removed. */
+    private readonly onChange: (resource: ObjectKey) => void = () => {},
   ) {}
 
   /** The databases that could be read. */
@@ -126,7 +126,7 @@ export class Inventory {
         else this.#byKey.set(key, others);
       }
       this.#byId.delete(id);
-      this.onChange(known.tags[TAG.namespace]!);
+      this.onChange(resourceOf(known));
     }
     if (database !== undefined && database.state !== "Deleting") {
       this.#index({ id, tags: database.tags, database });
@@ -138,7 +138,7 @@ export class Inventory {
     if (keys.size === 0) return;
     this.#byId.set(entry.id, entry);
     for (const key of keys) this.#byKey.set(key, [...this.#byKey.get(key) ?? [], entry]);
-    this.onChange(entry.tags[TAG.namespace]!);
+    this.onChange(resourceOf(entry));
   }
 }
 
@@ -148,6 +148,10 @@ function keysOf(entry: InventoryEntry): ReadonlySet<string> {
   if (namespace === undefined || name === undefined || uid === undefined) return new Set();
   const secrets = taggedSecrets(entry).map((checksum) => secretKey(namespace, checksum));
   return new Set([keyText({ namespace, name }), ...secrets, databaseKeyOf(firstIdOf(entry))]);
+}
+
+function resourceOf({ tags }: InventoryEntry): ObjectKey {
+  return { namespace: tags[TAG.namespace]!, name: tags[TAG.crName]! };
 }
 
 function secretKey(namespace: string, checksum: string): string {

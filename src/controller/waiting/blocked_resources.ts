@@ -4,6 +4,8 @@
  * @module
  */
 import type { ActorRunner } from "../../actor/runner.ts";
+import { keyText, type ObjectKey } from "../../api/schema.ts";
+import type { BlockingScope } from "../../resource/queries/deadlines.ts";
 import { type Clock, LONG_AGO, type TimerId } from "../../util/clock.ts";
 
 /** The shortest time between two rounds of wake-ups, in milliseconds. After the loss of a cluster, thousands wait. */
@@ -11,7 +13,7 @@ const MIN_INTERVAL_MS = 5_000;
 
 /** The blocked resources of all classes. */
 export class BlockedResources {
-  /** By namespace, the runners that have seen every change so far. */
+  /** By namespace or by `namespace/name`, the runners that have seen every change so far. */
   readonly #current = new Map<string, Set<ActorRunner>>();
   readonly #outdated = new Set<ActorRunner>();
   #timer: TimerId | undefined;
@@ -19,20 +21,27 @@ export class BlockedResources {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Records whether a resource is blocked. Call this when its actor starts to wait, and when it is gone. */
-  set(runner: ActorRunner, isBlocked: boolean): void {
-    const { namespace } = runner.object.metadata;
-    const runners = this.#current.get(namespace);
+  /** Records which changes a resource waits for, if any. Call this when its actor starts to wait, and when it is gone. */
+  set(runner: ActorRunner, scope: BlockingScope | undefined): void {
+    const keys = keysOf(runner.object.metadata);
     this.#outdated.delete(runner);
-    if (isBlocked) this.#current.set(namespace, (runners ?? new Set()).add(runner));
-    else if (runners?.delete(runner) && runners.size === 0) this.#current.delete(namespace);
+    for (const key of Object.values(keys)) {
+      const runners = this.#current.get(key);
+      if (runners?.delete(runner) && runners.size === 0) this.#current.delete(key);
+    }
+    if (scope === undefined) return;
+    this.#current.set(keys[scope], (this.#current.get(keys[scope]) ?? new Set()).add(runner));
   }
 
-  /** Soon wakes the blocked resources of a namespace. */
-  wakeIn(namespace: string): void {
-    const runners = this.#current.get(namespace);
+  /** Soon wakes the blocked resources that a change of this resource, or of a database with its name, can affect. */
+  wakeFor(changed: ObjectKey): void {
+    for (const key of Object.values(keysOf(changed))) this.#markOutdated(key);
+  }
+
+  #markOutdated(key: string): void {
+    const runners = this.#current.get(key);
     if (runners === undefined) return;
-    this.#current.delete(namespace);
+    this.#current.delete(key);
     for (const runner of runners) this.#outdated.add(runner);
     const delayMs = Math.max(0, this.#wokenAt + MIN_INTERVAL_MS - this.clock.monotonic());
     this.#timer ??= this.clock.setTimeout(() => this.#wake(), delayMs);
@@ -40,7 +49,7 @@ export class BlockedResources {
 
   /** Soon wakes all blocked resources. */
   wakeAll(): void {
-    for (const namespace of this.#current.keys()) this.wakeIn(namespace);
+    for (const key of this.#current.keys()) this.#markOutdated(key);
   }
 
   /** Cancels pending wake-ups. Call this after all actors have stopped. */
@@ -56,4 +65,8 @@ export class BlockedResources {
     if (runners.length > 0) this.#wokenAt = this.clock.monotonic();
     for (const runner of runners) runner.resync();
   }
+}
+
+function keysOf(resource: ObjectKey): Record<BlockingScope, string> {
+  return { namespace: resource.namespace, name: keyText(resource) };
 }

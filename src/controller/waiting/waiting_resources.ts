@@ -7,7 +7,7 @@ import type { ProviderAccount } from "../../account/account.ts";
 import type { ActorRunner } from "../../actor/runner.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Context } from "../../resource/context.ts";
-import { isBlockedByOthers } from "../../resource/queries/deadlines.ts";
+import { blockingScope } from "../../resource/queries/deadlines.ts";
 import { hasUnsettledData } from "../../resource/queries/skips.ts";
 import { awaitedTurns } from "../../resource/queries/transfer.ts";
 import type { Clock } from "../../util/clock.ts";
@@ -26,7 +26,7 @@ export class WaitingResources implements RunnerObserver {
   }
 
   onResourceChanged({ metadata }: ExternalDatabase): void {
-    this.blocked.wakeIn(metadata.namespace);
+    this.blocked.wakeFor(metadata);
   }
 
   onProgress(runner: ActorRunner): void {
@@ -35,7 +35,7 @@ export class WaitingResources implements RunnerObserver {
 
   onWaiting(runner: ActorRunner, ctx: Context): void {
     this.turns.wait(runner, runner.finished ? [] : awaitedTurns(ctx));
-    this.blocked.set(runner, isBlockedByOthers(ctx));
+    this.blocked.set(runner, blockingScope(ctx));
   }
 
   onCrash(runner: ActorRunner): void {
@@ -44,7 +44,7 @@ export class WaitingResources implements RunnerObserver {
 
   onRemoved(runner: ActorRunner): void {
     this.turns.remove(runner);
-    this.blocked.set(runner, false);
+    this.blocked.set(runner, undefined);
   }
 
   onAccountChanged(): void {

@@ -8,7 +8,7 @@ import type { ProviderCall } from "../../account/calls/call_context.ts";
 import type { ListResult } from "../../account/polling/poller.ts";
 import type { AccountResources } from "../../account/resources.ts";
 import { API_VERSION, CLASS_KIND, KIND } from "../../api/constants.ts";
-import type { ExternalDatabase } from "../../api/schema.ts";
+import type { ExternalDatabase, ObjectKey } from "../../api/schema.ts";
 import type { ProviderError } from "../../providers/provider.ts";
 import { isSynced, type OperatorParts } from "./parts.ts";
 
@@ -64,8 +64,8 @@ export class AccountLink implements AccountHost, AccountResources {
     this.parts.supervisor.runner(uid)?.resync();
   }
 
-  wakeBlocked(namespace: string): void {
-    this.parts.waiting.blocked.wakeIn(namespace);
+  wakeBlocked(changed: ObjectKey): void {
+    this.parts.waiting.blocked.wakeFor(changed);
   }
 
   isKnown(uid: string): boolean {

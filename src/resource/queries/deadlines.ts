@@ -42,18 +42,22 @@ export function clamp(value: number, min: number, max: number): number {
   return Math.min(Math.max(value, min), max);
 }
 
-/** Returns whether a resource has no database, and the databases or backups of other resources decide which it gets. */
-export function isBlockedByOthers({ object, view }: Context): boolean {
-  const predecessors = view.predecessors ?? view.partialPredecessors ?? [];
-  const { unended = [] } = view.backups ?? {};
-  return object.status?.providerId === undefined && (predecessors.length > 0 || unended.length > 0);
+/** Whose changes can unblock a resource: those of any resource or database in its namespace, or only with its name. */
+export type BlockingScope = "namespace" | "name";
+
+/** Returns `undefined` unless a resource has no database, and the databases or backups of others decide which it gets. */
+export function blockingScope({ object, view }: Context): BlockingScope | undefined {
+  if (object.status?.providerId !== undefined) return undefined;
+  if ((view.predecessors ?? view.partialPredecessors)?.length) return "namespace";
+  // After the loss of a cluster, each recovery would otherwise wake all the others that wait for one.
+  return view.backups?.unended?.length ? "name" : undefined;
 }
 
 /** Returns when a resource without a database looks at its predecessors again, unless a change wakes it first. */
 export function predecessorRecheckAt(ctx: Context): number {
   const { object, view: { now, awaitedClass, predecessors = [] } } = ctx;
   if (object.status?.providerId === undefined && awaitedClass !== undefined) return now + ACCOUNT_WAIT_MS;
-  if (!isBlockedByOthers(ctx)) return NEVER;
+  if (blockingScope(ctx) === undefined) return NEVER;
   // The condition's message changes when a purge becomes due.
   const purgeTimes = predecessors.flatMap(({ database }) =>
     database?.lock ? fromWallTime(ctx, Date.parse(database.lock.purgeAt)) : []

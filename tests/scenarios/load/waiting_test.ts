@@ -10,6 +10,7 @@ import { HOUR, MINUTE } from "../../support/fleet.ts";
 import { requestTransfer } from "../../support/transfers/requests.ts";
 import type { World } from "../../support/world.ts";
 import { type BackupRig, backupTest, SWEEP } from "../backups/backup_rig.ts";
+import { lossTest } from "../recovery/loss_rig.ts";
 import { undeleteTest } from "../undelete/undelete_rig.ts";
 
 /** How long a reaction may take, in milliseconds. It is shorter than any periodic check. */
@@ -126,3 +127,16 @@ backupTest("a class's status is written again soon after a failed write", {}, as
   classes.patchStatus = patchStatus;
   await world.waitFor(() => classes.condition("gold", "Accepted") === "False/Invalid", 35_000);
 });
+
+lossTest(
+  "in a rebuilt cluster, a neighbor's changes do not wake a resource that awaits its recovery",
+  async (rig) => {
+    const process = rig.loseAll();
+    await rig.waits();
+    const [runner] = process.operator.supervisor.runners;
+    const { wakeAt } = runner!;
+    rig.create("neighbor");
+    await rig.world.run(10_000);
+    assertEquals([rig.status("neighbor").state, runner!.wakeAt], ["Available", wakeAt]);
+  },
+);
