@@ -129,6 +129,7 @@ export class InProcessCluster extends TestCluster {
       logins: {
         setPassword: (id, request, call) => record("modify password").logins!.setPassword(id, request, call),
       },
+      transfers: this.#account.transfers,
       undelete: this.#account.undelete && {
         ...this.#account.undelete,
         purge: (id, request, call) => record("purge").undelete!.purge(id, request, call),
