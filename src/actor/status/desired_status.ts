@@ -15,6 +15,7 @@ import type {
 import { MAX_USERS } from "../../api/users.ts";
 import { isRecoveryOf } from "../../providers/database.ts";
 import type { Database } from "../../providers/provider.ts";
+import { needsUserAction } from "../../resource/conditions/attention.ts";
 import { backedUp } from "../../resource/conditions/backups.ts";
 import { type ConditionValue, oneLine, unknown } from "../../resource/conditions/condition.ts";
 import { progressOf } from "../../resource/conditions/progress.ts";
@@ -131,9 +132,9 @@ export function statusOf(ctx: Context, stateReport: StateReport): TimelessStatus
   return status;
 }
 
-/** Reports an outdated CRD in `Synced`, unless that has something else to say. */
+/** Reports an outdated CRD in `Synced`, unless that asks a user for something else. */
 function withOutdatedCrd({ resource: { droppedFields } }: Context, report: StateReport): StateReport {
-  if (droppedFields.length === 0 || report.synced.status !== "True") return report;
+  if (droppedFields.length === 0 || needsUserAction(report.synced.reason)) return report;
   return { ...report, synced: unknown("CrdOutdated", outdatedCrdMessage(droppedFields)) };
 }
 

@@ -50,3 +50,15 @@ backupTest(
     await rig.world.reaches("orders", "Synced", "True/Available", 5 * MINUTE);
   },
 );
+
+backupTest("the retries of a deletion do not hide the report of a dropped field", {}, async (rig) => {
+  const { world } = rig;
+  await rig.backedUp("orders", { deletionPolicy: "Snapshot", recoveryWindow: "0s" });
+  dropField(world, "finalSnapshot");
+  world.store.delete({ namespace: "default", name: "orders" });
+  await world.run(10_000);
+  const seen = new Set([world.condition("orders", "Synced")]);
+  world.store.listen(() => void seen.add(world.condition("orders", "Synced")));
+  await world.run(10 * MINUTE);
+  assertEquals([...seen], ["Unknown/CrdOutdated"]);
+});
