@@ -101,7 +101,7 @@ function Kept({ title, hint, account, locked = false }: {
     : "None found.";
   const all = <a href={locked ? "/api/recoverable" : "/api/retained"}>Show all as JSON</a>;
   return (
-    <section class={title.toLowerCase()}>
+    <section class={locked ? "recoverable" : "retained"}>
       <h3>{title} {total > 0 && <span class="number">{total}</span>}</h3>
       <p class="muted">{total > 0 ? hint : empty}</p>
       <LongList items={items} total={total} all={all} first={5}>
