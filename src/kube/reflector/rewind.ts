@@ -133,7 +133,9 @@ export class RewindGuard {
 export function isRolledBack(version: Watched, known: Watched): boolean {
   if (isOlder(version, known)) return true;
   const [now, before] = [version.metadata, known.metadata];
-  if (now.resourceVersion === before.resourceVersion) return !equal(contentOf(version), contentOf(known));
+  if (now.resourceVersion === before.resourceVersion) {
+    return !equal(contentOf(version), contentOf(known)) || !sharedFieldsAgree(version.status, known.status);
+  }
   if ((now.generation ?? 0) < (before.generation ?? 0)) return true;
   return before.deletionTimestamp !== undefined &&
     (now.deletionTimestamp === undefined || (isHeld(version) && !isHeld(known)));
@@ -154,8 +156,19 @@ function isHeld({ metadata }: Watched): boolean {
   return metadata.finalizers?.includes(FINALIZER) === true;
 }
 
-/** Returns the fields of an object that the operator uses. */
-function contentOf({ metadata, spec, status }: Watched): readonly unknown[] {
+/** Returns the fields of an object that the operator uses, apart from its status. */
+function contentOf({ metadata, spec }: Watched): readonly unknown[] {
   const { generation, deletionTimestamp, finalizers, annotations } = metadata;
-  return [generation, deletionTimestamp, finalizers, annotations, spec, status];
+  return [generation, deletionTimestamp, finalizers, annotations, spec];
+}
+
+/** Ignores a field that only one has. During a CRD's upgrade, a watch that began earlier still drops the new fields. */
+function sharedFieldsAgree(a: unknown, b: unknown): boolean {
+  if (!isContainer(a) || !isContainer(b)) return a === b;
+  if (Array.isArray(a) && a.length !== b.length) return false;
+  return Object.keys(a).every((key) => !(key in b) || sharedFieldsAgree(a[key], b[key]));
+}
+
+function isContainer(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null;
 }

@@ -4,6 +4,8 @@
  * @module
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { isRolledBack } from "../../../src/kube/reflector/rewind.ts";
+import { buildResource } from "../../support/builders.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
 import type { World } from "../../support/world.ts";
 import { backupTest } from "./backup_rig.ts";
@@ -61,4 +63,15 @@ backupTest("the retries of a deletion do not hide the report of a dropped field"
   world.store.listen(() => void seen.add(world.condition("orders", "Synced")));
   await world.run(10 * MINUTE);
   assertEquals([...seen], ["Unknown/CrdOutdated"]);
+});
+
+Deno.test("a version whose status lacks a field in an older watch is not taken for a restore of etcd", () => {
+  const whole = buildResource({ status: { state: "Deleting", finalSnapshot: "last" } });
+  const pruned = { ...whole, status: { state: "Deleting" } };
+  const other = { ...whole, status: { state: "Available" } };
+  assertEquals([isRolledBack(whole, pruned), isRolledBack(pruned, whole), isRolledBack(other, whole)], [
+    false,
+    false,
+    true,
+  ]);
 });
