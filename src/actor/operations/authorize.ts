@@ -7,7 +7,7 @@
 import { TAG } from "../../api/constants.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { KubeError, type NamespaceInfo } from "../../kube/port.ts";
-import type { Database } from "../../providers/provider.ts";
+import { type Database, isLeftBehind, isSameDatabase } from "../../providers/provider.ts";
 import { freshStartAdvice, otherTenant } from "../../resource/conditions/predecessors.ts";
 import type { Context } from "../../resource/context.ts";
 import { isGranted, matchesSelector } from "../../resource/model/access.ts";
@@ -162,7 +162,10 @@ function mayOwn(resource: ExternalDatabase, database: Database): boolean {
   if (resource.metadata.deletionTimestamp !== undefined && !hasFinalizer(resource)) return false;
   const { providerId, internal } = resource.status ?? {};
   if (providerId === undefined) return !isRetained(database);
-  return providerId === database.id || internal?.repointingTo === database.id ||
+  // A server that goes back in time reopens the database that a move had left behind.
+  const isReopened = isSameDatabase(providerId, database.id) && isOriginal(database) === true &&
+    !isReleased(database) && !isLeftBehind(database);
+  return providerId === database.id || isReopened || internal?.repointingTo === database.id ||
     isSuccessor(resource, database);
 }
 

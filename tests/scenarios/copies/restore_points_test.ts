@@ -332,6 +332,21 @@ pointsTest("an old database that a server's backup has reopened is locked, with 
   await rig.world.available("orders");
 });
 
+pointsTest("a reopened old database still belongs to its resource, despite a grant", async (rig) => {
+  const { world, transfers } = rig;
+  const goBack = backUp(transfers, "a");
+  const providerId = await rig.move();
+  const adoption = [{ namespace: "other", providerIds: [providerId] }];
+  rig.classes.apply("gold", { ...rig.classes.get("gold")!.spec, adoption }, { isDefault: true });
+  transfers.servers.of("b")!.stop();
+  goBack();
+  world.cluster.create("other", "taker", { providerId });
+  await world.run(POLL_INTERVAL);
+  transfers.servers.of("b")!.start();
+  await world.run(4 * POLL_INTERVAL);
+  assertEquals([world.get("other/taker")!.status!.providerId, rig.writable()], [undefined, ["b"]]);
+});
+
 const DOUBTS: Record<string, (rig: Rig) => unknown> = {
   "the new one is lost": (rig) => rig.world.cloud.remove(rig.id()),
   "the new one was recreated": (rig) => rig.transfers.recreate(rig.id()),
