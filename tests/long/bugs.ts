@@ -406,7 +406,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "a purge ignores a resource that records the database": {
     file: "src/account/upkeep/purge_dependents.ts",
     edit: ["status.providerId === id || status.internal?.repointingTo === id", "false"],
-    test: ["tests/simulation/undelete_oracles_test.ts", "a resource that records the database"],
+    test: ["tests/unit/account/purge_dependents_test.ts", "records"],
   },
   "a purge ignores a waiting resource": {
     file: "src/account/upkeep/purge_dependents.ts",
@@ -928,7 +928,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   "the backups of a lost database expire (backup-unclaimed)": {
     file: "src/account/backups/expiry.ts",
     edit: ["ended.flatMap(ownIn)", "series.flatMap(ownIn)"],
-    test: [BACKUP_PLANS, "loses a database"],
+    test: ["tests/scenarios/backups/sweep_test.ts", "does not let a lost database's backups expire"],
   },
   "a deletion does not end the backups (end-marker)": {
     file: "src/actor/operations/delete.ts",

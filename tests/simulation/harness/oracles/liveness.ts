@@ -303,6 +303,10 @@ function liveProblem(
       // One of them may be about to return, but cannot be tagged or still has an owner.
       const refused = [existing, ...more].some((d) => !adoptionProblem(world, safety, object, d.id));
       if (refused) return undefined;
+      // The target of a move that never finished may be incomplete.
+      if (world.transfers?.storage.find(existing.id)?.copy?.move) {
+        return expectReason(object, "DatabaseExists");
+      }
       if (
         more.length === 0 && (status.incarnation ?? 1) === 1 && safety.undelete.mustUndelete(object, existing)
       ) {
