@@ -24,7 +24,8 @@ async function runTest([file, filter]: Bug["test"]): Promise<"passed" | "failed"
   }).output();
   const output = new TextDecoder().decode(stdout);
   if (success) return output.includes("| 0 passed") ? "broken" : "passed";
-  return output.includes("... FAILED (") ? "failed" : "broken";
+  // After a minute, Deno puts a test's result on a line of its own.
+  return /(\.\.\.|^) FAILED \(/m.test(output) ? "failed" : "broken";
 }
 
 /** The tests that have passed without a bug. Several bugs can name the same one. */
