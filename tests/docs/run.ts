@@ -2,7 +2,7 @@
  * Runs the commands in a guide.
  *
  * All `sh` blocks run in one shell. A `text` block after an `sh` block lists lines that the commands must print,
- * where `…` matches any text. A `console` block is a whole output of `kubectl edb status`, whose outline must match.
+ * where `…` matches any text. A `console` block is an excerpt from `kubectl edb status`, whose outline must match.
  * Other blocks, including `shell` blocks, are ignored.
  *
  * @module

@@ -67,8 +67,7 @@ Deno.test("the guides for administrators work on real clusters", async (t) => {
   const id = (await create(first, "orders")).status!.providerId!;
 
   async function follow(path: string, heading: string) {
-    const [commands] = (await readSection(path, heading)).split("If you were only trying this out");
-    await runDocument(path, commands!, {
+    await runDocument(path, await readSection(path, heading), {
       directory,
       env: { ...baseEnv, KUBECONFIG: first.kubeconfig },
     });

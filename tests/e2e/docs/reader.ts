@@ -71,6 +71,14 @@ async function logsIn(uri: string): Promise<boolean> {
   return (await run("psql", ["-Xwc", "SELECT 1", uri])).code === 0;
 }
 
+/** Creates `orders` again, and resets the deletion policy, which returns with a retained database. */
+async function applyAgain(reader: Reader): Promise<void> {
+  await reader.run("kubectl apply -f manifests/orders.yaml");
+  await reader.ready();
+  await reader.run(`kubectl patch edb orders --type=merge -p '{"spec":{"deletionPolicy":"Delete"}}'`);
+  await reader.run("kubectl edb reconcile orders");
+}
+
 /** Leaves one row in the table `orders`. */
 export async function createAndConnect(reader: Reader): Promise<void> {
   await reader.follow(CREATE);
@@ -109,6 +117,8 @@ export async function manageUsers(reader: Reader): Promise<void> {
 /** Pauses and abandons the database, and takes it back. */
 export async function troubleshoot(reader: Reader): Promise<void> {
   await reader.follow(TROUBLESHOOT);
+  await reader.run("kubectl apply -f manifests/");
+  await reader.ready();
   await reader.assertHasRow();
 }
 
@@ -121,7 +131,7 @@ export async function deleteAndUndo(reader: Reader): Promise<void> {
     const uri = await reader.secret();
     await reader.follow(DELETE, heading);
     assertEquals(await logsIn(uri), staysOpen);
-    await reader.follow(DELETE, "Start again");
+    await applyAgain(reader);
     await reader.assertHasRow();
   }
 }
@@ -129,7 +139,7 @@ export async function deleteAndUndo(reader: Reader): Promise<void> {
 /** Checks that erased data does not come back. */
 export async function erase(reader: Reader): Promise<void> {
   await reader.follow(DELETE, "Erase the data now");
-  await reader.follow(DELETE, "Start again");
+  await applyAgain(reader);
   await reader.assertIsEmpty();
 }
 

@@ -118,7 +118,10 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(IMPORT, "Close the database to other tenants");
     assertEquals(await reader.query("TABLE t", "legacy"), "legacy");
 
-    await reader.follow(IMPORT, "Observe a database without changing it");
+    await reader.run(`kubectl edb import postgres billing |
+      kubectl patch --local -f - --type=merge -p 'spec: {managementPolicy: ObserveOnly}' -o yaml |
+      kubectl create -f -`);
+    await reader.ready("billing");
     assertEquals(await ns.secret("billing-connection"), undefined);
     await ns.patch("billing", { spec: { managementPolicy: null } });
     await ns.ready("billing");
@@ -158,7 +161,10 @@ Deno.test("the administrator's and the developer's guides work one after another
   await assertRejects(() => developer.run("kubectl get edbclass"), Error, "Forbidden");
   await step("create and connect", () => createAndConnect(developer));
   await step("rename a resource", async () => {
-    await developer.follow(GITOPS, "Add a manifest");
+    await developer.run(
+      "sed s/orders/cart/ manifests/orders.yaml | tee manifests/cart.yaml | kubectl apply -f -",
+    );
+    await developer.ready("cart");
     await developer.query("CREATE TABLE orders AS SELECT 1", "cart");
     const uri = await developer.secret("cart-connection");
     await developer.follow(GITOPS, "Rename a resource");
@@ -196,8 +202,8 @@ Deno.test("the administrator's and the developer's guides work one after another
     await developer.assertHasRow();
     await developer.follow(COPY, "Undo a restore");
     assertEquals(await developer.query("TABLE orders"), "2");
-    await developer.follow(COPY, "See what happened");
-    await developer.follow(COPY, "Go back further", await newest(developer, "Replaced"));
+    assertStringIncludes(await developer.run("kubectl edb status orders --verbose"), "Undo");
+    await developer.follow(GET_BACK, "A table was dropped", await newest(developer, "Replaced"));
     await developer.assertHasRow();
     await developer.follow(COPY, "Copy with a manifest");
     assertEquals(await sql(server, "SELECT 1 FROM pg_database WHERE datname ~ 'pr_123'"), []);
@@ -235,11 +241,10 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.query("CREATE TABLE moved AS SELECT 7");
     await reader.follow(MOVE, "Move one database");
     await reader.query("DROP TABLE moved");
-    await reader.follow(MOVE, "Go back after a move");
-    await reader.follow(COPY, "Go back further", await newest(reader, "Moved"));
+    await reader.follow(GET_BACK, "A table was dropped", await newest(reader, "Moved"));
     await reader.follow(MOVE, "Move an imported database");
     await reader.run("kubectl delete edb billing");
-    // The guide to renaming has set this field, and the table of refusals says to remove it.
+    // The guide to renaming has set this field, and says to remove it.
     await reader.run("kubectl patch edb shop -n store --type=merge -p 'spec: {providerId: null}'");
     // The imports that were deleted above remain, so the drain fails after it has moved the rest.
     await assertRejects(() => reader.follow(MOVE, "Drain a server"), Error, "No resource uses");
