@@ -18,12 +18,9 @@ interface Schema {
   readonly enum?: readonly string[];
   readonly minimum?: number;
   readonly maximum?: number;
-  readonly minLength?: number;
-  readonly maxLength?: number;
   readonly maxItems?: number;
   readonly maxProperties?: number;
   readonly format?: string;
-  readonly "x-kubernetes-validations"?: readonly { readonly rule: string; readonly message?: string }[];
 }
 
 interface Definition {
@@ -38,15 +35,21 @@ interface Definition {
     };
     readonly versions: readonly {
       readonly name: string;
-      readonly additionalPrinterColumns: readonly {
-        readonly name: string;
-        readonly jsonPath: string;
-        readonly priority?: number;
-      }[];
       readonly schema: { readonly openAPIV3Schema: Schema };
     }[];
   };
 }
+
+/** The objects whose fields the page does not list, and what it says instead. */
+const UNLISTED: Readonly<Record<string, string>> = {
+  "users[].secretRef": "It has the fields of `connectionSecretRef`. The default name is `<name>-<user>`.",
+  "transferHistory": "Each has the fields of `transfer` that describe the result.",
+  "userBindings": "Each has the fields of `binding`, and the name in spec.users as `user`.",
+  "allowed.namespaceSelector": "It is a standard label selector.",
+  "copyGrants[].targetNamespaceSelector": "It is a standard label selector.",
+  "conditions": "They have the standard fields.",
+  "internal": "They are not listed here.",
+};
 
 /** Returns the API reference. */
 export function crdsPage(): string {
@@ -57,7 +60,8 @@ export function crdsPage(): string {
   return page(
     generatedFrom("src/api/"),
     "# API reference",
-    "`kubectl explain` shows the same descriptions. For the rules behind the fields, see [Databases](databases.md) and [Classes](classes.md).",
+    "`kubectl explain` shows the same descriptions, and `kubectl apply --dry-run=server` checks a manifest against all rules of the [CRDs](../../crds). " +
+      "For the rules behind the fields, see [Databases](databases.md) and [Classes](classes.md).",
     ...definitions.flatMap(kind),
   );
 }
@@ -67,7 +71,6 @@ function kind({ spec }: Definition): string[] {
   if (version === undefined) throw new Error(`${spec.names.kind} has no version`);
   const { openAPIV3Schema: schema } = version.schema;
   const { kind, plural, shortNames, categories } = spec.names;
-  const rules = rulesOf(schema, "");
   return [
     `## ${kind}`,
     schema.description ?? "",
@@ -85,18 +88,6 @@ function kind({ spec }: Definition): string[] {
         table(["Field", "Type", "Description"], fields(section, "")),
       ];
     }),
-    `### ${kind}: validation`,
-    "The API server also rejects invalid resources with these messages:",
-    rules.map((rule) => `- ${rule}`).join("\n"),
-    `### ${kind}: columns`,
-    "`kubectl get` prints these columns. Wide columns need `-o wide`.",
-    table(
-      ["Column", "Source"],
-      version.additionalPrinterColumns.map(({ name, jsonPath, priority }) => [
-        priority ? `${name} (wide)` : name,
-        code(jsonPath),
-      ]),
-    ),
   ];
 }
 
@@ -104,8 +95,11 @@ function fields(schema: Schema, path: string): string[][] {
   return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
     const fieldPath = `${path}${name}`;
     const required = schema.required?.includes(name) ? ", required" : "";
+    const nameAndType = [code(fieldPath), `${typeOf(field)}${required}`];
+    const { description = "" } = field;
+    if (fieldPath in UNLISTED) return [[...nameAndType, `${description} ${UNLISTED[fieldPath]}`]];
     return [
-      [code(fieldPath), `${typeOf(field)}${required}`, field.description ?? ""],
+      [...nameAndType, description],
       ...fields(field, `${fieldPath}.`),
       ...(field.items === undefined ? [] : fields(field.items, `${fieldPath}[].`)),
     ];
@@ -124,26 +118,8 @@ function typeOf(schema: Schema): string {
   return `${type}${bounds(schema)}`;
 }
 
-function bounds(
-  { minimum, maximum, minLength = 0, maxLength, maxItems, maxProperties }: Schema,
-): string {
-  const parts: string[] = [];
-  if (minimum !== undefined && maximum !== undefined) parts.push(`${minimum} to ${maximum}`);
-  else if (minimum !== undefined) parts.push(`${minimum} or more`);
-  else if (maximum !== undefined) parts.push(`at most ${maximum}`);
-  if (maxLength !== undefined) parts.push(`${minLength} to ${maxLength} characters`);
+function bounds({ minimum, maximum, maxItems, maxProperties }: Schema): string {
+  if (minimum !== undefined && maximum !== undefined) return `, ${minimum} to ${maximum}`;
   const maxEntries = maxItems ?? maxProperties;
-  if (maxEntries !== undefined) parts.push(`at most ${maxEntries} entries`);
-  return parts.length === 0 ? "" : `, ${parts.join(", ")}`;
-}
-
-function rulesOf(schema: Schema, path: string): string[] {
-  const own = (schema["x-kubernetes-validations"] ?? []).map(({ rule, message }) =>
-    `${path === "" ? "" : `${code(path)}: `}${message ?? code(rule)}`
-  );
-  const nested = Object.entries(schema.properties ?? {}).flatMap(([name, field]) =>
-    rulesOf(field, path === "" ? name : `${path}.${name}`)
-  );
-  const entry = schema.items ?? schema.additionalProperties;
-  return [...own, ...nested, ...(entry === undefined ? [] : rulesOf(entry, `${path}[]`))];
+  return maxEntries === undefined ? "" : `, at most ${maxEntries} entries`;
 }

@@ -10,27 +10,29 @@ import { code, generatedFrom, page, table } from "./markdown.ts";
 /** Returns the reference of the plugin's commands. */
 export function pluginPage(): string {
   const sections = [...newProgram().verbs].flatMap(([verb, { options }]) => {
-    const { summary, operands, role, examples } = VERBS[verb];
+    const { summary, operands, role, examples, timeout } = VERBS[verb];
     const user = role === "administrator" ? "a cluster administrator" : `the role ${code(role)}`;
     const usage = code(`kubectl edb ${verb} ${operands.join(" ")}`);
     const lines = Object.entries(examples).map(([purpose, args]) =>
       `# ${purpose}\nkubectl edb ${verb} ${args}`
     );
-    const rows = options.map(({ flags, description, defaultValue }) => [
+    const ownOptions = options.filter(({ long }) => long !== "--timeout" || timeout !== undefined);
+    const rows = ownOptions.map(({ flags, description, defaultValue }) => [
       code(flags),
       defaultValue === undefined ? description : `${description} (default: ${code(defaultValue)})`,
     ]);
     return [
       `## ${verb}`,
       `${usage}: ${summary}. It needs ${user}.`,
-      table(["Flag", "Description"], rows),
+      rows.length === 0 ? "" : table(["Flag", "Description"], rows),
       ["```shell", ...lines, "```"].join("\n"),
     ];
   });
   return page(
     generatedFrom("src/plugin/cli/verbs.ts"),
     "# Commands of the kubectl plugin",
-    "[The kubectl plugin](kubectl-plugin.md) describes the installation, the output and the exit codes.",
+    "[The kubectl plugin](kubectl-plugin.md) describes the installation, the output and the exit codes. " +
+      "Every command accepts `--timeout`, which is two minutes unless its table says otherwise.",
     ...sections,
   );
 }
