@@ -260,8 +260,9 @@ withLive("a backup is empty only if it has nothing but extensions", async (db, s
   assertEquals(await isEmpty(), true);
 
   // Only pg_dump reads this catalog, so the migration commits between the two checks.
+  // It must be one without a catalog cache. A new session sometimes opens all of those, and could not log in.
   await using stack = new AsyncDisposableStack();
-  stack.use(await hold(server, { database: db.login.database }, "BEGIN; LOCK pg_conversion"));
+  stack.use(await hold(server, { database: db.login.database }, "BEGIN; LOCK pg_inherits"));
   const migrate = async () => {
     await until(
       server,
