@@ -12,13 +12,14 @@ import { sentence } from "../../util/text.ts";
 import type { Invocation } from "../invocation.ts";
 import { readHidden } from "../terminal/programs.ts";
 import { awaitCheck, readForEdit, revert, writeLines } from "./server_secret.ts";
+import { publishedModes, tlsWarning } from "./tls_change.ts";
 
 /** How long the operator may retry a server that does not respond. Its first check can simply be slow. */
 const PATIENCE_MS = 20_000;
 
 /** Throws unless the server works. */
 export async function addServer(invocation: Invocation): Promise<void> {
-  const { name, replace, print, clock, timeoutMs } = invocation;
+  const { name, replace, print, warn, clock, timeoutMs } = invocation;
   const { stored, format, lines, servers } = await readForEdit(invocation);
   const example = `${format.schemes[0]}://USER:PASSWORD@HOST:${format.defaultPort}`;
   const url = (await readHidden(`URL, as in ${example} (not shown): `)).trim();
@@ -33,11 +34,13 @@ export async function addServer(invocation: Invocation): Promise<void> {
   }
   if (!listed && replace) throw new Error(`${address} is not listed. To add it, leave out --replace.`);
 
-  const written = await writeLines(
-    invocation,
-    stored,
-    listed ? lines.with(index, withOptionsOf(listed, url)) : [...lines, url],
-  );
+  const line = listed ? withOptionsOf(listed, url) : url;
+  // With --replace, the server's own databases are the ones that get other modes.
+  const compared = listed ? servers.filter((each) => each.address === address) : servers;
+  const modesInUse = compared.length > 0 ? compared : await publishedModes(invocation);
+  const warning = tlsWarning(parseUrl(line, format, invalid), modesInUse);
+
+  const written = await writeLines(invocation, stored, listed ? lines.with(index, line) : [...lines, line]);
   print(`Waiting for the operator to check ${address}.`);
   const giveUpAt = clock.monotonic() + Math.min(PATIENCE_MS, timeoutMs / 2);
   const status = await awaitCheck(
@@ -53,6 +56,7 @@ export async function addServer(invocation: Invocation): Promise<void> {
       `${address} does not work, so the Secret is as it was before. Fix the cause, and repeat the command.`,
     );
   }
+  if (warning !== undefined) warn(warning);
   const { message, version } = status.servers!.find((each) => each.address === address)!;
   if (message !== undefined) {
     throw new Error(`${address} is now listed, but is not ready. ${sentence(message)}`);

@@ -161,6 +161,12 @@ export class Kubectl {
     return secretTexts((await this.storedSecret(name)).data);
   }
 
+  /** Returns the decoded data of a Secret, or `undefined` if it cannot be read. */
+  async visibleSecret(name: string): Promise<Record<string, string> | undefined> {
+    const text = await this.#attempt("get", ["--", "secrets", name]);
+    return text === undefined ? undefined : secretTexts(JSON.parse(text).data);
+  }
+
   /** Reads a Secret that must exist. */
   async storedSecret(name: string): Promise<StoredSecret> {
     return JSON.parse(await this.#run("get", ["--", "secrets", name]));
@@ -216,7 +222,7 @@ export class Kubectl {
     return text;
   }
 
-  /** Returns `undefined` after a failure, and prints nothing. The caller finds out the cause with further requests. */
+  /** Returns `undefined` after a failure, and prints nothing. */
   async #attempt(verb: string, args: readonly string[]): Promise<string | undefined> {
     const { code, text } = await this.#exec(verb, [...this.flags, "--output=json", ...args], {
       onError() {},

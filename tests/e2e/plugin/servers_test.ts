@@ -4,8 +4,9 @@ import { assert, assertEquals, assertObjectMatch, assertStringIncludes } from "@
 import { postgresImportSql } from "../../../src/plugin/admin/import_sql.ts";
 import { identifier } from "../../../src/providers/postgres/statements.ts";
 import { shellEnv } from "../../docs/run.ts";
-import { newServer, OPERATOR, sql } from "../postgres/support.ts";
+import { newServer, OPERATOR, serveTls, sql } from "../postgres/support.ts";
 import { CLASSES, SECRETS, TestCluster } from "../providers/cluster.ts";
+import { makeCertificates } from "../support/certificates.ts";
 import { findBinary } from "../support/kube.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { run } from "../support/process.ts";
@@ -16,6 +17,8 @@ const PASSWORD = "never-shown-0123";
 Deno.test("an administrator manages the servers of a class", async (t) => {
   const step = inOrder(t);
   await using first = await newServer(17);
+  await makeCertificates(first.dir);
+  await serveTls(first, "host");
   await using second = await newServer(17);
   await sql(second, `ALTER ROLE "${OPERATOR.user}" PASSWORD '${PASSWORD}'`);
   const [one, two] = [`127.0.0.1:${first.port}`, `127.0.0.1:${second.port}`];
@@ -123,6 +126,22 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
     await refused("server add production", "ca.crt", `${url}?sslmode=verify-ca`);
     await edb(0, "server add production", first.urlOf(OPERATOR));
   });
+  await step(
+    "a weaker TLS mode than that of a removed server gets a warning, whose advice works",
+    async () => {
+      const login = first.urlOf(OPERATOR);
+      await edb(0, "server add production --replace", `${login}?sslmode=require`);
+      await cluster.create("billing");
+      await edb(0, `server remove production ${one} --lost --confirm=${one}`);
+      const output = await edb(0, "server add production", login);
+      const published = (mode?: string) =>
+        cluster.until(`sslmode is ${mode}`, async () => (await cluster.secret("billing")).sslmode === mode);
+      await published(undefined);
+      const [, options] = /Warning: .*"(.*)"/.exec(output)!;
+      await edb(0, "server add production --replace", `${login}?${options}`);
+      await published("require");
+    },
+  );
 
   await step("the command that import prints withdraws a mistyped grant, and no other", async () => {
     const [withdraw] = /kubectl patch .*/.exec(await edb(0, "import production biling"))!;

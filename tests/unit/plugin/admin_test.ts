@@ -2,10 +2,11 @@
 import { assert, assertEquals } from "@std/assert";
 import type { ClassServer } from "../../../src/api/class_schema.ts";
 import type { ExternalDatabase } from "../../../src/api/schema.ts";
-import { URL_PARTS } from "../../../src/api/server_list.ts";
+import { parseUrl, URL_FORMATS, URL_PARTS } from "../../../src/api/server_list.ts";
 import { mysqlImportSql } from "../../../src/plugin/admin/import_sql.ts";
 import { managingTool } from "../../../src/plugin/admin/managing_tool.ts";
 import { reasonsToKeep } from "../../../src/plugin/admin/remove.ts";
+import { tlsWarning } from "../../../src/plugin/admin/tls_change.ts";
 import { urlOptions } from "../../../src/providers/sql/definition.ts";
 
 const EMPTY: ClassServer = { address: "a:1", identity: "1", reachable: true, held: [] };
@@ -44,4 +45,25 @@ Deno.test("the plugin knows every class parameter that conflicts with a list", (
 
 Deno.test("the grant for a MySQL import matches only one database", () => {
   assertEquals(mysqlImportSql("a_%`", "op"), ["GRANT ALL ON `a\\_\\%```.* TO `op` WITH GRANT OPTION;"]);
+});
+
+Deno.test("a change of the TLS modes gets a warning, which the advised options end", () => {
+  const server = (options: string) => parseUrl(`mysql://u@h?${options}`, URL_FORMATS.get("mysql")!, Error);
+  const full = "sslmode=verify-full";
+  const onlyOperator = `${full}&clientSslmode=require`;
+  const cases: [inUse: string[], added: string, advice?: string][] = [
+    [[], ""],
+    [[full], full],
+    [[""], "sslmode=require"],
+    [[""], onlyOperator],
+    [["", full], "", full],
+    [[full], onlyOperator, `${full}&clientSslmode=verify-full`],
+    [[onlyOperator], "sslmode=require", onlyOperator],
+    [[onlyOperator], full, onlyOperator],
+  ];
+  for (const [inUse, added, advice] of cases) {
+    const warning = (options: string) => tlsWarning(server(options), inUse.map(server));
+    assertEquals(warning(added)?.split('"')[1], advice, `${inUse} and ${added}`);
+    if (advice !== undefined) assertEquals(warning(`${added}&${advice}`), undefined);
+  }
 });
