@@ -18,7 +18,7 @@ import type { Database } from "../../providers/provider.ts";
 import { needsUserAction } from "../../resource/conditions/attention.ts";
 import { backedUp } from "../../resource/conditions/backups.ts";
 import { type ConditionValue, oneLine, unknown } from "../../resource/conditions/condition.ts";
-import { progressOf } from "../../resource/conditions/progress.ts";
+import { isOnlyBackingUp, progressOf } from "../../resource/conditions/progress.ts";
 import { isSameMessage } from "../../resource/conditions/provider_messages.ts";
 import { whyNoRecoveryPoint } from "../../resource/conditions/recovery_advice.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
@@ -115,10 +115,7 @@ export function statusOf(ctx: Context, stateReport: StateReport): TimelessStatus
   }
   const backups = backedUp(ctx);
   if (backups !== undefined) conditions.push(condition("BackedUp", backups, object));
-  const progress = report.state === "Finalized" ? undefined : progressOf(report);
-  if (progress !== undefined) {
-    conditions.push({ ...main[progress.cause], type: progress.type, status: "True" });
-  }
+  conditions.push(...progressConditions(object, report, main));
   // MassAbsence means that many databases seem to be missing at once, so this one may still exist. Clear
   // `deletingProviderId`, which marks a delete as started. Otherwise, a restarted operator would assume that
   // its own delete removed the database, and would remove the finalizer.
@@ -130,6 +127,19 @@ export function statusOf(ctx: Context, stateReport: StateReport): TimelessStatus
   setBindings(status, ctx);
   acknowledgeRequests(status, ctx, report);
   return status;
+}
+
+/** Returns `Reconciling`, `Stalled` or neither. They repeat the reason and message of one of the `main` conditions. */
+function progressConditions(
+  object: ExternalDatabase,
+  report: StateReport,
+  main: Record<"ready" | "synced", TimelessCondition>,
+): TimelessCondition[] {
+  if (isOnlyBackingUp(object, report)) {
+    return (object.status?.conditions ?? []).filter(({ type }) => type === "Stalled").map(withoutTime);
+  }
+  const progress = report.state === "Finalized" ? undefined : progressOf(report);
+  return progress === undefined ? [] : [{ ...main[progress.cause], type: progress.type, status: "True" }];
 }
 
 /** Reports an outdated CRD in `Synced`, unless that asks a user for something else. */

@@ -3,8 +3,9 @@
  *
  * @module
  */
+import type { ExternalDatabase } from "../../api/schema.ts";
 import { needsUserAction } from "./attention.ts";
-import type { Conditions } from "./condition.ts";
+import { type Conditions, storedCondition } from "./condition.ts";
 
 /**
  * Returns whether the resource is `Reconciling` or `Stalled`, and whether `Ready` or `Synced` is the cause.
@@ -25,4 +26,14 @@ export function progressOf(
   const definite = reason === "Unauthorized" || reason === "CredentialsMissing" ||
     (status === "False" && !retrying);
   return { type: definite && needsUserAction(reason) ? "Stalled" : "Reconciling", cause };
+}
+
+/**
+ * Returns whether a backup is all that is in progress. A backup changes nothing, so deployment tools should see the
+ * same health as before it. An edit of the spec has to wait for a requested backup, and does count as progress.
+ */
+export function isOnlyBackingUp(object: ExternalDatabase, { ready, synced }: Conditions): boolean {
+  if (synced.reason !== "BackingUp" || ready.status !== "True") return false;
+  const isEdited = object.status?.observedGeneration !== object.metadata.generation;
+  return !isEdited && storedCondition(object, "Reconciling") === undefined;
 }

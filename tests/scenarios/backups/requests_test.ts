@@ -126,3 +126,48 @@ for (const kind of ["Restore", "Backup"] as const) {
     ]]);
   });
 }
+
+/** Collects each combination of `Reconciling` and `Stalled` that the resource has from now on. */
+function watchProgress({ world }: BackupRig): Set<string> {
+  const seen = new Set<string>();
+  world.store.listen(() =>
+    seen.add(
+      ["Reconciling", "Stalled"].filter((type) => world.condition("orders", type).startsWith("True")).join(),
+    )
+  );
+  return seen;
+}
+
+backupTest("a requested backup is not reconciliation, even if it fails", {}, async (rig) => {
+  await rig.backedUp();
+  const seen = watchProgress(rig);
+  assertEquals(await rig.ask({ kind: "Backup" }), "Complete");
+  rig.jobs.fate = () => ["fails", 2_000];
+  assertEquals(await rig.ask({ kind: "Backup" }), "Failed");
+  await rig.world.run(SWEEP);
+  assertEquals([...seen], [""]);
+});
+
+backupTest("a resource stays Stalled during a requested backup", {}, async (rig) => {
+  await rig.backedUp("orders", { driftPolicy: "Report" });
+  rig.world.cloud.edit(rig.status().providerId!, { sizeGb: 5 });
+  await rig.world.reaches("orders", "Stalled", "True/DriftReported", SWEEP, 1_000);
+  const seen = watchProgress(rig);
+  assertEquals([await rig.ask({ kind: "Backup" }), [...seen]], ["Complete", ["Stalled"]]);
+});
+
+backupTest(
+  "an edit that waits for a requested backup is Reconciling until it is applied",
+  {},
+  async (rig) => {
+    const { world, status } = rig;
+    await rig.backedUp();
+    rig.jobs.fate = () => ["succeeds", 60_000];
+    requestTransfer(rig.transfers, "orders", { kind: "Backup" });
+    await world.waitFor(() => status().transfer?.phase === "Filling");
+    rig.edit({ sizeGb: 50 });
+    await world.waitFor(() => status().observedGeneration === 2);
+    await world.waitFor(() => !world.condition("orders", "Reconciling").startsWith("True"), SWEEP);
+    assertEquals([status().transfer?.phase, status().observed?.sizeGb], ["Complete", 50]);
+  },
+);
