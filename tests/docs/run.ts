@@ -21,7 +21,8 @@ export interface ShellOptions {
   readonly prelude?: string;
 }
 
-const TIMEOUT_MS = 240_000;
+/** How long a guide's commands may run. */
+export const TIMEOUT_MS = 240_000;
 const SEPARATOR = "--- end of block ---";
 
 /** Runs a guide. Throws an error with the line number if a block fails or prints unexpected output. */

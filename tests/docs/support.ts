@@ -27,3 +27,8 @@ export async function readSection(path: string, heading: string): Promise<string
   if (section === undefined) throw new Error(`${path} has no section "${heading}"`);
   return section;
 }
+
+/** Returns the page's first code block that contains `words`. */
+export async function blockWith(page: string, words: string): Promise<string> {
+  return codeBlocks(await read(page)).find(({ text }) => text.includes(words))!.text;
+}

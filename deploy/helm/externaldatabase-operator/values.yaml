@@ -40,9 +40,18 @@ allowRead: []
 classSecrets: []
 
 # Existing namespaces that the operator watches and has permissions in. Empty means all namespaces.
+# To restrict only its access to Secrets, use connectionSecrets instead.
+# Before you delete a listed namespace, delete its ExternalDatabases, and then remove it from this list. Otherwise, the
+# operator loses its permissions there, the namespace stays Terminating, and helm upgrade fails.
+# If that has happened, run these commands with your release's names, and only then remove the namespace from the list:
+#   kubectl create clusterrolebinding edb-cleanup --clusterrole=externaldatabase-operator-resources --serviceaccount=externaldatabase-system:externaldatabase-operator
+#   kubectl wait --for=delete namespace/NAMESPACE --timeout=20m
+#   kubectl delete clusterrolebinding edb-cleanup
 namespaces: []
 
-# Where the operator can access Secrets: all (every watched namespace), named (the namespaces below) or none.
+# Where the chart grants access to Secrets: all (every watched namespace), named (the namespaces below) or none.
+# With named, helm upgrade fails while a listed namespace does not exist. With none, you can grant access in each
+# namespace yourself, as in docs/tasks/administrator/prepare-for-production.md#restrict-the-operator.
 connectionSecrets:
   scope: all
   namespaces: []

@@ -169,8 +169,8 @@ function verified({ insecureServers }: ClassState): ConditionFields[] {
   }
   const message = normalize(
     `Connections to ${insecureServers.join(", ")} are unverified or unencrypted. ` +
-      "Give the servers certificates, and put their CA in the key ca.crt of the class's Secret unless it is public. " +
-      "Then set sslmode=verify-full as a class parameter, or in each URL of the class's Secret",
+      "Applications need the CA before you set sslmode=verify-full, so follow " +
+      "docs/tasks/administrator/prepare-for-production.md#verify-the-servers-certificate",
   );
   return [condition("False", "Unverified", message)];
 }

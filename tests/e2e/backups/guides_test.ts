@@ -93,7 +93,6 @@ Deno.test("the guides to backups work", async (t) => {
     await reader.follow(SET_UP, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
     await settles("orders", (status) => backupsIn(status)?.[0]?.trial === "Full");
     await reader.follow(SET_UP, "Rotate the key");
-    await reader.follow(SET_UP, "Remove unfinished uploads");
   });
 
   await step("restore with only aws, age and pg_restore", async () => {
@@ -141,7 +140,6 @@ Deno.test("the guides to backups work", async (t) => {
     await ns.gone("spare");
     await sql(server, `DROP DATABASE ${database} WITH (FORCE)`);
     await until("the advice", async () => await removalAdvice() !== undefined);
-    await reader.follow(SET_UP, "Remove unclaimed backups");
     assert((await keysOf("spare")).length > 0);
     await reader.run((await removalAdvice())!);
     assertEquals(await keysOf("spare"), []);

@@ -4,7 +4,7 @@ import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
 import { awaitCrdDeletion } from "../support/crd.ts";
-import { applyAll, exampleValues } from "../support/helm.ts";
+import { applyAll, CHART, exampleValues, helm, succeeds } from "../support/helm.ts";
 import {
   assertCleanExit,
   createDatabase,
@@ -16,7 +16,7 @@ import {
 } from "../support/installed.ts";
 import { apply, conditionOf, fastCloud, manifest, messageOf, read } from "../support/operator.ts";
 import { inOrder } from "../support/steps.ts";
-import { client } from "./support.ts";
+import { client, shell } from "./support.ts";
 import { classManifest } from "../support/namespace.ts";
 import { terminate } from "../operator/support.ts";
 
@@ -43,6 +43,27 @@ Deno.test("restricted installations", { ignore: !LONG }, async (t) => {
     assertEquals((await read(kube, "team-b", "orders"))?.status?.conditions, undefined);
     assertEquals(cloud.databases().length, 2);
     await assertCleanExit(operator);
+  });
+
+  await step("the commands in values.yaml free a listed namespace that was deleted", async () => {
+    await admin.ok("create namespace doomed");
+    const operator = await install(openServer.url, HTTP_PROVIDER, "--set=namespaces={team-a,doomed}");
+    await createDatabase(kube, "doomed", "orders");
+    // Kubernetes empties a namespace in no particular order. This is the worst one.
+    await admin.ok("delete rolebindings --all -n doomed");
+    await admin.ok("delete namespace doomed --wait=false");
+    await operator.line((line) => /forbidden.*externaldatabases.*doomed/.test(line));
+    const upgrade = (...flags: string[]) =>
+      helm(["upgrade", NAME, CHART, "-n", SYSTEM, "--reuse-values", ...flags], kube);
+    assertStringIncludes((await upgrade()).stderr, "being terminated");
+
+    const values = await Deno.readTextFile(`${CHART}/values.yaml`);
+    for (const command of values.match(/(?<=^# {3})kubectl .*/gm)!) {
+      await shell(kube, command.replace("NAMESPACE", "doomed"));
+    }
+    assertEquals(cloud.databases().length, 2);
+    await succeeds(upgrade("--set=namespaces={team-a}"));
+    await terminate(operator);
   });
 
   await step("no database is created until the operator has permission to write its Secret", async () => {

@@ -1,6 +1,6 @@
 /** Follows the developer's guides that need no Jobs, and checks what each does to the resource `orders`. @module */
 import { assertEquals, assertNotEquals } from "@std/assert";
-import { runDocument, type ShellOptions } from "../../docs/run.ts";
+import { runDocument, type ShellOptions, TIMEOUT_MS } from "../../docs/run.ts";
 import { codeBlocks, read, readSection } from "../../docs/support.ts";
 import { parseManifests, succeeds } from "../support/helm.ts";
 import { run } from "../support/process.ts";
@@ -34,9 +34,13 @@ export class Reader {
     return new Reader({ ...this.shell, env: { ...this.shell.env, KUBECONFIG } }, this.fillIn);
   }
 
-  async run(script: string): Promise<string> {
-    const { directory: cwd, env } = this.shell;
-    return (await succeeds(run("bash", ["-ec", this.fillIn(script)], { cwd, env }))).trim();
+  async run(script: string, variables: Record<string, string> = {}): Promise<string> {
+    const options = {
+      cwd: this.shell.directory,
+      env: { ...this.shell.env, ...variables },
+      timeoutMs: TIMEOUT_MS,
+    };
+    return (await succeeds(run("bash", ["-ec", this.fillIn(script)], options))).trim();
   }
 
   query(sql: string, target = "orders"): Promise<string> {

@@ -7,7 +7,7 @@
 import { dirname } from "node:path";
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { checkOut, shellEnv } from "../../docs/run.ts";
-import { codeBlocks, read, readSection } from "../../docs/support.ts";
+import { blockWith, readSection } from "../../docs/support.ts";
 import { replacedDatabasesIn } from "../../support/points.ts";
 import { sql } from "../postgres/support.ts";
 import { startDeployed } from "../support/deployed.ts";
@@ -40,11 +40,6 @@ const COPY = "docs/tasks/developer/copy-and-restore.md";
 const GET_BACK = "docs/tasks/developer/get-data-back.md";
 const GITOPS = "docs/tasks/developer/gitops.md";
 const PASSWORD = "operator-0123456789";
-
-/** Returns the page's first code block that contains `words`. */
-async function blockWith(page: string, words: string): Promise<string> {
-  return codeBlocks(await read(page)).find(({ text }) => text.includes(words))!.text;
-}
 
 /** Returns the pages of a list in the index. */
 async function route(heading: string): Promise<string[]> {

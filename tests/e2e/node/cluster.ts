@@ -21,10 +21,7 @@ export const POD_TIMEOUT_MS = 180_000;
 
 const POSTGRES_MAJORS = [15, 17] as const;
 /** The hosts of the servers that {@linkcode addPostgres} can start. */
-export const POSTGRES_HOSTS = POSTGRES_MAJORS.map((major) => `postgres-${major}.${SYSTEM}.svc:5432`);
-/** Where pods reach an S3 server in the test's process. The address is the test node's, in its private network. */
-export const S3_ADDRESS = ["172.30.0.2", 9000] as const;
-const ALLOWED_HOSTS = [...POSTGRES_HOSTS, S3_ADDRESS.join(":")];
+const POSTGRES_HOSTS = POSTGRES_MAJORS.map((major) => `postgres-${major}.${SYSTEM}.svc:5432`);
 
 /** Connects to the cluster of `TEST_KUBECONFIG`. The tests are destructive, so there is no default. */
 export function connect(): Promise<Kube> {
@@ -41,7 +38,7 @@ export function connect(): Promise<Kube> {
 export async function installChart(kube: Kube, ...flags: string[]): Promise<void> {
   const release = [NAME, CHART, `--namespace=${SYSTEM}`, "--create-namespace"];
   await succeeds(
-    helm(["upgrade", "--install", ...release, `--set=allowNet={${ALLOWED_HOSTS}}`, ...flags], kube),
+    helm(["upgrade", "--install", ...release, `--set=allowNet={${POSTGRES_HOSTS}}`, ...flags], kube),
   );
   await rollout(kube, NAME);
 }
@@ -76,6 +73,7 @@ export async function uninstall(kube: Kube): Promise<void> {
   const stdin = await installManifest();
   await succeeds(kube.kubectlWith({ stdin }, "delete", "-f-", "--ignore-not-found", "--wait=false"));
   await admin.ok(`delete -f ${ROOT}examples/quickstart/app.yaml --ignore-not-found`);
+  await admin.ok("delete rolebinding externaldatabase-secrets --ignore-not-found");
   await admin.ok("delete secrets -A -l db.my.domain/uid");
   const isGone = async () => {
     // No operator is left to remove finalizers. These commands fail once the CRD is gone.

@@ -11,8 +11,7 @@ import { NAME, SYSTEM } from "../support/installed.ts";
 import { Namespace, until } from "../support/namespace.ts";
 import { installPlugin } from "../support/plugin.ts";
 import { inOrder } from "../support/steps.ts";
-import { backups } from "./backups.ts";
-import { connect, ON_TEST_NODE, POD_TIMEOUT_MS } from "./cluster.ts";
+import { connect, POD_TIMEOUT_MS } from "./cluster.ts";
 import { moves } from "./moves.ts";
 import { restores } from "./restores.ts";
 import { adminUri, installTwoServers, psql } from "./two_servers.ts";
@@ -202,7 +201,4 @@ Deno.test("copies on a real node", async (t) => {
   await admin.ok(`delete -f ${ROOT}examples/quickstart/app.yaml --ignore-not-found`);
   await namespace.deleteAll();
   await t.step("kubectl edb copy and restore", (t) => restores(t, kube, bin));
-  await step("a database is backed up, tried and restored", () => backups(kube, bin), {
-    ignore: !ON_TEST_NODE,
-  });
 });

@@ -74,3 +74,20 @@ export class Pod {
     return container!;
   }
 }
+
+/** Waits until a Deployment's old pods are gone and its new ones are ready. Their label `app` must be its name. */
+export async function settledPods(kube: Kube, namespace: string, name: string): Promise<Pod[]> {
+  const get = async (path: string) => (await request(kube, "GET", path)).body;
+  let items: Manifest[] = [];
+  await until(`${name} has only its new pods`, async () => {
+    const { metadata, spec, status } = await get(`/apis/apps/v1/namespaces/${namespace}/deployments/${name}`);
+    ({ items } = await get(`/api/v1/namespaces/${namespace}/pods?labelSelector=app=${name}`));
+    const isUpdated = status.observedGeneration === metadata.generation &&
+      status.updatedReplicas === spec.replicas;
+    return isUpdated && items.length === spec.replicas &&
+      items.every((pod) => !pod.metadata.deletionTimestamp);
+  }, POD_TIMEOUT_MS);
+  const pods = items.map(({ metadata }) => new Pod(kube, namespace, metadata.name));
+  await Promise.all(pods.map((pod) => pod.ready()));
+  return pods;
+}

@@ -253,12 +253,13 @@ Deno.test(`the drill brings back ${NAMES.length} databases`, async (t) => {
           for (const method of ["PUT", "DELETE"] as const) denials.use(bucket.deny(method));
         }
       });
-      await reader.follow(GUIDE, "Rebuild the cluster");
+      await reader.follow(GUIDE, "Rebuild the cluster", { CA_FILE: `${kube.dir}/ca.crt` });
       await untilEach(site, NAMES, canUndelete);
       assertEquals(await leftovers(next), []);
       if (isRehearsal) await killInEachPhase("imported");
       await reader.follow(GUIDE, "Recover the databases");
       await assertRecovered([1, 3]);
+      assertStringIncludes((await site.secret("orders"))["ca.crt"]!, "CERTIFICATE");
     });
   }
 });

@@ -3,10 +3,10 @@ import { runOrThrow } from "./process.ts";
 
 const NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
 const SERVER_NAMES =
-  "subjectAltName=IP:127.0.0.1,IP:10.0.0.1,DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc";
+  "IP:127.0.0.1,IP:10.0.0.1,DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc";
 
 /** Writes `{ca,server,admin}.{crt,key}` and the token signing keys `sa.{key,pub}` to `dir`. */
-export async function makeCertificates(dir: string): Promise<void> {
+export async function makeCertificates(dir: string, serverNames = SERVER_NAMES): Promise<void> {
   const openssl = (...args: string[]) => runOrThrow("openssl", args, { cwd: dir });
   const signed = async (name: string, subject: string, extension: string) => {
     await Deno.writeTextFile(`${dir}/${name}.ext`, `${extension}\n`);
@@ -21,7 +21,7 @@ export async function makeCertificates(dir: string): Promise<void> {
     ...["-keyout", "ca.key", "-out", "ca.crt"],
     ...["-addext", "keyUsage=critical,keyCertSign"],
   );
-  await signed("server", "/CN=kube-apiserver", SERVER_NAMES);
+  await signed("server", "/CN=kube-apiserver", `subjectAltName=${serverNames}`);
   await signed("admin", "/O=system:masters/CN=admin", "extendedKeyUsage=clientAuth");
   await openssl("ecparam", "-genkey", "-noout", "-name", "prime256v1", "-out", "sa.key");
   await openssl("ec", "-in", "sa.key", "-pubout", "-out", "sa.pub");

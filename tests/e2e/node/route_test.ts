@@ -1,0 +1,218 @@
+/** Follows the administrator's guides in order, in real pods, and restarts an application after each. */
+import { dirname } from "node:path";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { shellEnv, startShell } from "../../docs/run.ts";
+import { blockWith, codeBlocks, read, readSection } from "../../docs/support.ts";
+import { client } from "../deploy/support.ts";
+import { Reader } from "../docs/reader.ts";
+import { helmBinary, parseManifests, ROOT, succeeds } from "../support/helm.ts";
+import { JOB_NAMESPACE, NAME, SYSTEM } from "../support/installed.ts";
+import type { Kube } from "../support/kube.ts";
+import { GATE, INSTALLATIONS } from "../support/local_jobs.ts";
+import { Namespace, until } from "../support/namespace.ts";
+import { messageOf } from "../support/operator.ts";
+import { installPlugin } from "../support/plugin.ts";
+import { startS3 } from "../support/s3.ts";
+import { inOrder } from "../support/steps.ts";
+import { Application } from "./application.ts";
+import { connect, ON_TEST_NODE, POD_TIMEOUT_MS, uninstall } from "./cluster.ts";
+import { settledPods } from "./pod.ts";
+import { issueCertificate, startTlsServer } from "./tls_server.ts";
+
+const SETUP = "docs/tasks/administrator/set-up-server.md";
+const BACKUPS = "docs/tasks/administrator/set-up-backups.md";
+const PRODUCTION = "docs/tasks/administrator/prepare-for-production.md";
+const RECOVER = "docs/tasks/administrator/recover.md";
+const PASSWORD = "operator-0123456789";
+/** Where pods reach an S3 server in the test's process. The address is the test node's, in its private network. */
+const S3_ADDRESS = ["172.30.0.2", 9000] as const;
+
+/** Replaces what the guides ask their reader to replace. The node already has the image. */
+function fillIn(text: string): string {
+  return text.replace(/^docker .*/, "")
+    .replace("REGISTRY/", "")
+    .replace("=HOST", `=db1.${SYSTEM}.svc`)
+    .replace("example.com", `${SYSTEM}.svc`)
+    .replace(/(?<=[=:])PASSWORD|(?<=')…/, PASSWORD)
+    .replace("--version=18", "--version=17");
+}
+
+/** Returns what a tenant's code could read in the container of the only Job. */
+async function visibleInJob(kube: Kube): Promise<string> {
+  const pods = async () => (await client(kube).ok(`get pods -n ${JOB_NAMESPACE} -o name`)).trim().split("\n");
+  await until("only one Job's pod is left", async () => (await pods()).length === 1, POD_TIMEOUT_MS);
+  // A short-lived process can end before its environment is read.
+  const look = "cat /proc/[0-9]*/{environ,cmdline} $(find /tmp /stream -type f) || true";
+  return await succeeds(
+    kube.kubectl("exec", "-n", JOB_NAMESPACE, ...await pods(), "-c", "copy", "--", "bash", "-c", look),
+  );
+}
+
+Deno.test("the administrator's route keeps an application working", { ignore: !ON_TEST_NODE }, async (t) => {
+  const step = inOrder(t);
+  await using kube = await connect();
+  await uninstall(kube);
+  await using s3 = await startS3(...S3_ADDRESS);
+  const bucket = await s3.newBucket();
+  const admin = client(kube);
+  const namespace = new Namespace(kube, "default");
+  const application = new Application(kube);
+  await admin.ok(`create namespace ${SYSTEM}`);
+  const CA_FILE = await issueCertificate(kube);
+  const [first, second] = await Promise.all([
+    startTlsServer(kube, "db1", 16),
+    startTlsServer(kube, "db2", 17),
+  ]);
+  const programs = [dirname(kube.kubectlBin), dirname(await helmBinary()), `${INSTALLATIONS}/17/bin`];
+  const env = {
+    ...shellEnv(await installPlugin(kube.dir), ...programs),
+    ...bucket.secret,
+    ...first.env,
+    KUBECONFIG: kube.kubeconfig,
+    KUBECACHEDIR: `${kube.dir}/cache`,
+    AWS_REGION: "us-east-1",
+    BUCKET: bucket.name,
+    KEY_FILE: `${kube.dir}/backups.key`,
+    DUMP_FILE: `${kube.dir}/server.sql`,
+    CA_FILE,
+    PGPASSWORD: PASSWORD,
+    BACKUP_PASSWORD: "backup",
+    POOLER_PASSWORD: "pooler",
+    LOST: first.address,
+  };
+  const shell = { directory: ROOT, env };
+  const reader = new Reader(shell, fillIn);
+  const createLogin = fillIn(await blockWith(SETUP, "CREATE ROLE"));
+  const ordersHas = (path: string) =>
+    admin.ok(`wait edb/orders --for=jsonpath=${path} --timeout=${POD_TIMEOUT_MS}ms`);
+  const assertSurvivesRestart = async () => {
+    await application.restart();
+    await application.assertWorks();
+  };
+
+  await step("set up a server", async () => {
+    await first.sql(createLogin);
+    await reader.run(await blockWith(SETUP, "helm install"));
+    await settledPods(kube, SYSTEM, NAME);
+    await reader.follow(SETUP, "3. Store the login");
+    await reader.follow(SETUP, "4. Create a class and a database");
+    await application.deploy();
+    await application.query(GATE);
+    await assertSurvivesRestart();
+  });
+
+  await step("set up backups, which does not end while no Job can start", async () => {
+    await admin.ok(`create quota cpu -n ${JOB_NAMESPACE} --hard=limits.cpu=4`);
+    await admin.ok(`wait quota/cpu -n ${JOB_NAMESPACE} --for=jsonpath={.status.hard}`);
+    await reader.follow(BACKUPS, "Turn backups on");
+    await reader.follow(BACKUPS, "Add a lifecycle rule");
+    const { Rules } = await s3.client.getBucketLifecycleConfiguration({ Bucket: bucket.name });
+    assertEquals(Rules![0]!.NoncurrentVersionExpiration, { NoncurrentDays: 30 });
+    const blocked = await namespace.reaches("orders", "BackedUp", "False/BackupFailed");
+    assertStringIncludes(messageOf(blocked, "BackedUp"), "limits.cpu");
+
+    await using backup = startShell(`${await blockWith(BACKUPS, "edb backup")}echo SUCCEEDED`, shell);
+    await until("the command names the quota", () => backup.output().includes("limits.cpu"), POD_TIMEOUT_MS);
+    await admin.ok(`delete quota cpu -n ${JOB_NAMESPACE}`);
+    await backup.finished;
+    assertStringIncludes(backup.output(), "SUCCEEDED");
+    await assertSurvivesRestart();
+  });
+
+  await step(
+    "prepare for production: the application can restart after each step to verify-full",
+    async () => {
+      await reader.follow(PRODUCTION, "Set limits");
+      for (
+        const { language, text } of codeBlocks(
+          await readSection(PRODUCTION, "Verify the server's certificate"),
+        )
+      ) {
+        if (language === "yaml") await application.patch(parseManifests(text)[0]!);
+        else {
+          await reader.run(text);
+          await application.restart();
+        }
+        await application.assertWorks();
+      }
+      assertEquals(await application.sslmode(), "verify-full");
+    },
+  );
+
+  await step("a full trial runs the tenant's code without the bucket's keys", async () => {
+    await first.sql("CREATE ROLE hold");
+    await reader.follow(BACKUPS, "Let trials load the rows", { FREE_GB: "20", WAL_GB: "1" });
+    const sleepers = "SELECT wait_event FROM pg_stat_activity";
+    await until(
+      "the trial waits",
+      async () => (await first.sql(sleepers)).includes("PgSleep"),
+      POD_TIMEOUT_MS,
+    );
+    const visible = await visibleInJob(kube);
+    assertStringIncludes(visible, "STREAM_DIR=");
+    for (const key of [env.AWS_ACCESS_KEY_ID, env.AWS_SECRET_ACCESS_KEY, "AGE-SECRET-KEY"]) {
+      assert(!visible.includes(key), key);
+    }
+    await first.sql("DROP ROLE hold");
+    await ordersHas('{.status.restorePoints[?(@.trial=="Full")].verifiedAt}');
+    await namespace.waitFor("orders", ({ status }) => status?.internal?.scheduledTransfer === undefined);
+  });
+
+  await step("prepare for production: a restricted operator lets a namespace go", async () => {
+    await reader.follow(PRODUCTION, "Let your own roles connect");
+    await first.sql(await blockWith("docs/reference/postgres.md", "REVOKE"));
+    const team = await Namespace.create(kube);
+    await team.provision("cart", { version: "16", backupPolicy: "None" });
+    const isAdmitted = "SELECT bool_and(has_database_privilege('backup', oid, 'CONNECT')) FROM pg_database";
+    await until(
+      "the backup role can connect",
+      async () => await first.sql(isAdmitted) === "t",
+      POD_TIMEOUT_MS,
+    );
+    await reader.follow(PRODUCTION, "Back up the server");
+    await reader.follow(PRODUCTION, "Restrict the operator", {
+      HOSTS: `${first.address},${S3_ADDRESS.join(":")}`,
+    });
+    await settledPods(kube, SYSTEM, NAME);
+    const access = await admin.run(
+      `auth can-i get secrets -n kube-system --as=system:serviceaccount:${SYSTEM}:${NAME}`,
+    );
+    assertEquals(access.stdout.trim(), "no");
+
+    // Kubernetes empties a namespace in no particular order. This is the worst one.
+    await team.kubectl("delete rolebindings --all");
+    await admin.ok(`delete namespace ${team.name} --wait=false`);
+    await assertSurvivesRestart();
+    await reader.follow(BACKUPS, "Take a backup");
+    await admin.ok(`wait --for=delete namespace/${team.name} --timeout=${POD_TIMEOUT_MS}ms`);
+    assertEquals(
+      await admin.ok(`get events -n ${JOB_NAMESPACE} --field-selector=type=Warning,reason!=FailedCreate`),
+      "",
+    );
+  });
+
+  await step("lose the server, and recover", async () => {
+    await first.destroy();
+    await reader.follow(RECOVER, "Fence the lost server");
+    await second.sql(createLogin);
+    const [createRoles] = (await blockWith(PRODUCTION, "CREATE ROLE")).split("ROLES=");
+    await reader.run(`${createRoles}true`, second.env);
+    await reader.run(await blockWith(RECOVER, "allowNet"), { NEW: second.address });
+    await settledPods(kube, SYSTEM, NAME);
+    const [url] = /postgres:\/\/edb_operator[^`]+/.exec(await read(RECOVER))!;
+    await reader.follow(RECOVER, "Replace the server", { URL: fillIn(url) });
+    // This restarts the application.
+    await reader.follow(RECOVER, "Recover the databases");
+    await application.assertWorks();
+    assertEquals(await application.sslmode(), "verify-full");
+  });
+
+  await step("backups go on, and their Jobs leave nothing", async () => {
+    await reader.follow(BACKUPS, "Take a backup");
+    await namespace.deleteAll();
+    const isClean = async () => await admin.ok(`get jobs,pods,secrets -n ${JOB_NAMESPACE} -o name`) === "";
+    await until("no Job, pod or Secret is left", isClean, POD_TIMEOUT_MS);
+  });
+
+  await uninstall(kube);
+});
