@@ -96,6 +96,8 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     await settledPods(kube, SYSTEM, NAME);
     await reader.follow(SETUP, "3. Store the login");
     await reader.follow(SETUP, "4. Create a class and a database");
+    // A database that is being updated sees a change of its class only at the next poll, by default after 5 minutes.
+    await admin.ok('patch edbclass postgres --type=merge -p {"spec":{"pollInterval":"30s"}}');
     await application.deploy();
     await application.query(GATE);
     await assertSurvivesRestart();
@@ -119,25 +121,20 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     await assertSurvivesRestart();
   });
 
-  await step(
-    "prepare for production: the application can restart after each step to verify-full",
-    async () => {
-      await reader.follow(PRODUCTION, "Set limits");
-      for (
-        const { language, text } of codeBlocks(
-          await readSection(PRODUCTION, "Verify the server's certificate"),
-        )
-      ) {
-        if (language === "yaml") await application.patch(parseManifests(text)[0]!);
-        else {
-          await reader.run(text);
-          await application.restart();
-        }
-        await application.assertWorks();
-      }
-      assertEquals(await application.sslmode(), "verify-full");
-    },
-  );
+  await step("prepare for production: the application survives each step to verify-full", async () => {
+    await reader.follow(PRODUCTION, "Set limits");
+    const section = await readSection(PRODUCTION, "Verify the server's certificate");
+    const [publish, mount, changeMode] = codeBlocks(section).map(({ text }) => text);
+    await reader.run(publish!);
+    await assertSurvivesRestart();
+    await application.patch(parseManifests(mount!)[0]!);
+    await application.assertWorks();
+    await reader.run(changeMode!);
+    const hasMode = async () => (await namespace.secret("orders-connection"))!.sslmode === "verify-full";
+    await until("the Secret has the new mode", hasMode, POD_TIMEOUT_MS);
+    await assertSurvivesRestart();
+    assertEquals(await application.sslmode(), "verify-full");
+  });
 
   await step("a full trial runs the tenant's code without the bucket's keys", async () => {
     await first.sql("CREATE ROLE hold");
