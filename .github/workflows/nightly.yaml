@@ -15,7 +15,7 @@ jobs:
       options: --privileged --init --cgroupns=host
       volumes: [/tmp]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: ./.github/actions/ci

@@ -1,5 +1,5 @@
 /**
- * `assets.ts IMAGE TAG FOLDER` writes the chart package and `install.yaml` of a release. Both refer to the
+ * `assets.ts IMAGE FOLDER` writes the chart package and `install.yaml` of a release. Both refer to the
  * published image. Needs Helm.
  *
  * @module
@@ -7,13 +7,9 @@
 import { execFileSync } from "node:child_process";
 import { cpSync } from "node:fs";
 import { CHART, renderInstallManifest } from "./install_manifest.ts";
-import { OPERATOR_VERSION } from "./versions.ts";
 
-/** Writes the files to `folder`. `image` has no tag. Throws if the Git tag is not this version's. */
-export function writeAssets(image: string, tag: string, folder: string, helm = "helm"): void {
-  if (tag !== `v${OPERATOR_VERSION}`) {
-    throw new Error(`The tag is ${tag}, but deno.json has version ${OPERATOR_VERSION}. Correct one of them.`);
-  }
+/** Writes the files to `folder`. `image` has no tag. */
+export function writeAssets(image: string, folder: string, helm = "helm"): void {
   const chart = Deno.makeTempDirSync();
   try {
     cpSync(CHART, chart, { recursive: true });
@@ -27,7 +23,7 @@ export function writeAssets(image: string, tag: string, folder: string, helm = "
 }
 
 if (import.meta.main) {
-  const [image, tag, folder] = Deno.args;
-  if (!image || !tag || !folder) throw new Error("Usage: assets.ts IMAGE TAG FOLDER");
-  writeAssets(image, tag, folder);
+  const [image, folder] = Deno.args;
+  if (!image || !folder) throw new Error("Usage: assets.ts IMAGE FOLDER");
+  writeAssets(image, folder);
 }

@@ -7,12 +7,13 @@ inputs:
 runs:
   using: composite
   steps:
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
+        micromamba-version: 2.9.0-0
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
     # The end-to-end groups download nearly the same files, so they share one cache.
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         key: ${{ inputs.group == 'checks' && 'checks' || 'e2e' }}-${{ hashFiles('.ci/run', 'deno.lock', 'tests/e2e/deno.lock') }}
         path: |
@@ -24,7 +25,7 @@ runs:
       shell: bash
       env:
         GROUP: ${{ inputs.group }}
-    - uses: actions/upload-artifact@v4
+    - uses: actions/upload-artifact@v6
       if: always()
       with:
         name: logs-${{ inputs.group }}-${{ github.run_attempt }}

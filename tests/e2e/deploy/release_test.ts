@@ -1,5 +1,5 @@
 /** The workflows, and the files that the release workflow publishes. */
-import { assertEquals, assertThrows } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { globSync } from "node:fs";
 import { writeAssets } from "../../../tools/release/assets.ts";
 import { OPERATOR_VERSION } from "../../../tools/release/versions.ts";
@@ -15,16 +15,15 @@ Deno.test("actionlint accepts the workflows", async () => {
 });
 
 Deno.test("the released plugin has the permissions of the documented installation", () => {
-  const [released, documented] = [".github/workflows/release.yaml", "deno.json"]
+  const [released, documented] = [".github/workflows/checks.yaml", "deno.json"]
     .map((path) => /--allow-run=kubectl\S*( --\S+)*/.exec(Deno.readTextFileSync(ROOT + path))![0]);
   assertEquals(released, documented);
 });
 
-Deno.test("the released chart and install.yaml run the published image, and need the version's tag", async () => {
+Deno.test("the released chart and install.yaml run the published image", async () => {
   const [image, binary, folder] = ["ghcr.io/example/fork", await helmBinary(), await Deno.makeTempDir()];
   try {
-    assertThrows(() => writeAssets(image, "v99.0.0", folder, binary), Error, "v99.0.0");
-    writeAssets(image, `v${OPERATOR_VERSION}`, `${folder}/new`, binary);
+    writeAssets(image, `${folder}/new`, binary);
     const chart = `${folder}/new/${NAME}-${OPERATOR_VERSION}.tgz`;
     const rendered = await succeeds(helm(["template", NAME, chart, "--kube-version=1.30.0"]));
     for (const text of [rendered, await Deno.readTextFile(`${folder}/new/install.yaml`)]) {
