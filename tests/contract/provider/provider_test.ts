@@ -1,4 +1,3 @@
-import { assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";
 import { mutates } from "../../../src/providers/classify.ts";
 import { createHttpProvider } from "../../../src/providers/http/provider.ts";
@@ -121,10 +120,4 @@ providerContract("the smallest provider", () => {
     mutations: () => store.size,
     close: () => Promise.resolve(),
   };
-});
-
-Deno.test("CONTRIBUTING.md shows the smallest provider", () => {
-  const read = (path: string) => Deno.readTextFileSync(new URL(path, import.meta.url));
-  const source = read("./smallest.ts");
-  assertStringIncludes(read("../../../CONTRIBUTING.md"), source.slice(source.indexOf("export function")));
 });

@@ -1,4 +1,4 @@
-/** The smallest provider, which CONTRIBUTING.md shows. */
+/** The smallest provider, which docs/contributing/changes.md gives as the example. */
 import {
   type CallOptions,
   type Database,

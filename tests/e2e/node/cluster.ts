@@ -28,7 +28,7 @@ export function connect(): Promise<Kube> {
   const kubeconfig = Deno.env.get("TEST_KUBECONFIG");
   if (!kubeconfig) {
     throw new Error(
-      "TEST_KUBECONFIG is not set. Run `deno task test:node`, or see CONTRIBUTING.md to use kind.",
+      "TEST_KUBECONFIG is not set. Run `deno task test:node`, or see docs/contributing/testing.md to use kind.",
     );
   }
   return Kube.connect(kubeconfig);

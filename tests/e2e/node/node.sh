@@ -10,7 +10,7 @@
 #
 # NODE_DIR holds all files, and NODE_LIFETIME is the number of seconds after which the node stops by itself.
 # The node has its own network, mount, PID, IPC, UTS and cgroup namespaces, and no link to the host's network.
-# It cannot change host-wide sysctls. See CONTRIBUTING.md for the requirements.
+# It cannot change host-wide sysctls. See docs/contributing/testing.md for the requirements.
 set -euo pipefail
 self=$(readlink -f "$0")
 here=${self%/*}
@@ -69,7 +69,7 @@ create_cgroups() {
 }
 
 cmd_up() {
-  [ "$(id -u)" = 0 ] || fail "The test node needs root. To use another cluster, see CONTRIBUTING.md."
+  [ "$(id -u)" = 0 ] || fail "The test node needs root. To use another cluster, see docs/contributing/testing.md."
   ! is_up || fail "A node is already up in $NODE_DIR. Run \"$0 down\", or set NODE_DIR to start another."
   cmd_down
   cmd_tools

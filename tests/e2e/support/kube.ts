@@ -45,7 +45,7 @@ export async function findBinary(name: string): Promise<string> {
     if (await Deno.stat(path).then((file) => file.isFile, () => false)) return path;
   }
   throw new Error(
-    `Cannot find ${name} in KUBEBUILDER_ASSETS or on the PATH. See CONTRIBUTING.md to install it.`,
+    `Cannot find ${name} in KUBEBUILDER_ASSETS or on the PATH. See docs/contributing/testing.md to install it.`,
   );
 }
 
