@@ -7,7 +7,9 @@ import type * as z from "zod";
 
 const MAX_NAMED_FIELDS = 3;
 
-/** Returns the paths of all fields that are set, such as `status.servers.address`. The entries of a list share theirs. */
+/**
+ * Returns the paths of all fields that are set, such as `status.servers.address`. Paths omit array indexes.
+ */
 export function fieldPaths(value: unknown, path = "status"): string[] {
   if (value === undefined || value === null) return [];
   if (typeof value !== "object") return [path];
@@ -17,7 +19,10 @@ export function fieldPaths(value: unknown, path = "status"): string[] {
   return [path, ...children];
 }
 
-/** Returns the outermost paths that a write sent and its response lacks, although the operator's `schema` has them. */
+/**
+ * Returns the paths of the fields that are in `sent` and in the operator's `schema`, but not in `stored`. If
+ * a whole object is missing, only its own path is returned.
+ */
 export function droppedFields(schema: z.ZodType, sent: object, stored: object = {}): string[] {
   const known = new Set(fieldPaths(schema.safeParse(sent).data ?? sent));
   const dropped = [...known.difference(new Set(fieldPaths(stored)))];

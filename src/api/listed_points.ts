@@ -1,5 +1,7 @@
 /**
- * Reads and updates `status.restorePoints` by where the data is, because the operator reads each place at another time.
+ * Reads and updates `status.restorePoints` in three groups: the bucket, earlier servers and the current
+ * server. The operator reads these at different times, so it must be able to update one group and keep the
+ * others.
  *
  * @module
  */

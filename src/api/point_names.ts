@@ -22,7 +22,7 @@ export function pointName(kind: "Replaced" | "Moved" | "Returned", time: string 
   return `${kind.toLowerCase()}/${new Date(time).toISOString().replace(/[-:]/g, "")}`;
 }
 
-/** Returns the ID in a backup's name, or `undefined` for any other name. */
+/** Returns `ID` for a restore point named `backup/ID`, or `undefined` for any other kind of restore point. */
 export function backupIdOf(name: string | undefined): string | undefined {
   return name?.startsWith(BACKUP_PREFIX) ? name.slice(BACKUP_PREFIX.length) : undefined;
 }

@@ -45,7 +45,9 @@ export function restorePointsOf(
   return points.reverse().sort((a, b) => Date.parse(b.dataTime) - Date.parse(a.dataTime));
 }
 
-/** Returns whether the name of a restore point is that of a resource, which has no slash. */
+/**
+ * Returns whether a restore point's name refers to a copy. All other names have a slash, as in `backup/ID`.
+ */
 export function isCopyName(name: string): boolean {
   return !name.includes("/");
 }
@@ -83,8 +85,9 @@ function momentOf(copy: ExternalDatabase): string {
 }
 
 /**
- * Returns the point to suggest to a person for a restore in place. No command takes it unless it is named.
- * Nobody knows how new a returned database is, and an empty backup never stands in for one with data.
+ * Returns the restore point that messages suggest for a restore in place. It is never restored automatically.
+ * A `Returned` point is not suggested, because the age of its data is unknown. An empty backup is suggested
+ * only if no backup has data.
  */
 export function suggestedPoint(points: readonly RestorePoint[]): RestorePoint | undefined {
   const candidates = points.some(isBackupWithData) ? points.filter(({ empty }) => !empty) : points;

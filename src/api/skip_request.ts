@@ -1,5 +1,5 @@
 /**
- * The annotation `skip-database`, in which a person names the data that a resource does without.
+ * The annotation `skip-database`, in which a user lists the earlier databases that a resource should ignore.
  *
  * Its value lists database IDs, separated by commas. It can also list the resource's own UID, which names no data
  * and only ends a wait for something that cannot be read.
@@ -18,7 +18,10 @@ export function skipEntries({ metadata }: Pick<ExternalDatabase, "metadata">): s
   return metadata.annotations?.[ANNOTATION.skipDatabase]?.split(/[\s,]+/, MAX_ENTRIES).filter(Boolean) ?? [];
 }
 
-/** Returns whether the annotation has the resource's UID. A manifest that is applied again gets another UID. */
+/**
+ * Returns whether the user has chosen not to wait for a server or bucket that cannot be read, by listing the
+ * resource's UID. A re-created resource has another UID, so a value that remains in Git has no effect on it.
+ */
 export function endsWait(object: ExternalDatabase): boolean {
   return skipEntries(object).includes(object.metadata.uid);
 }

@@ -97,8 +97,9 @@ export interface BackupsView {
   /** The trusted series with the resource's name or database, of any tenant. Undefined until they have been read. */
   readonly series: readonly SeriesContents[] | undefined;
   /**
-   * The series of other databases that should still exist under this name, even if they were dismissed. Only a resource
-   * without a database also gets those of untrusted clusters.
+   * The series of other databases with the resource's name that were neither purged nor renamed, including
+   * dismissed ones. Series from clusters outside `previousClusters` are included only while the resource has
+   * no database.
    */
   readonly unended?: readonly SeriesContents[];
 }
@@ -227,7 +228,11 @@ export function inheritedEffectsEndAt(view: View): number {
   return view.leaderSince + (view.cleanHandover ? 0 : view.provider?.effectBoundMs ?? 0);
 }
 
-/** Returns whether the server of the database with this ID is gone: it is not listed, and no silent server may be it. */
+/**
+ * Returns whether the class no longer lists the server of the database with this ID. That is certain only
+ * once every listed server, apart from spares, has reported a different identity. A server that has never
+ * responded could still be the database's server.
+ */
 export function isGone({ servers }: Pick<View, "servers">, id: string | undefined): boolean {
   if (id === undefined || servers === undefined) return false;
   return servers.every(({ identity, spare }) => identity === undefined ? spare : identity !== serverOf(id));

@@ -29,7 +29,7 @@ export function leftBehindIn(status: Status) {
   return unlessEmpty(pointsByPlace(status).leftBehind);
 }
 
-/** Returns the name of the point that a replaced PostgreSQL database is. */
+/** Converts the name of a replaced database on a PostgreSQL server to the name of its restore point. */
 export function pointOfDatabase(database: string): string {
   return pointName("Replaced", Number(database.split("_").at(-1)));
 }

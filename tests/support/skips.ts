@@ -1,5 +1,6 @@
 /**
- * Skips earlier databases as a user does: in a manifest, or with the command in a message.
+ * Test helpers that set and remove the `skip-database` annotation, either in a manifest or by following the
+ * advice in a condition's message.
  *
  * @module
  */
@@ -18,7 +19,10 @@ export function annotateArguments(message: string): string[] | undefined {
   return /"kubectl (annotate [^"]+)"/.exec(message)?.[1]?.split(" ");
 }
 
-/** Waits until a resource's `Synced` condition has a `kubectl annotate` command, and does what that does. */
+/**
+ * Waits until the message of the resource's `Synced` condition recommends a `kubectl annotate` command. Then
+ * sets or removes the `skip-database` annotation, as that command would.
+ */
 export async function followSkipAdvice(world: World, name = "orders"): Promise<void> {
   await world.until(`${name} to advise an annotation`, () => !!annotateArguments(world.message(name)));
   const [key, value] = annotateArguments(world.message(name))!.at(-1)!.split("=");
@@ -27,14 +31,17 @@ export async function followSkipAdvice(world: World, name = "orders"): Promise<v
   else world.store.annotate(world.get(name)!.metadata, { [key]: value });
 }
 
-/** Removes the annotation. */
+/** Removes the `skip-database` annotation from a resource. */
 export function removeSkip(world: World, name = "orders"): void {
   const { metadata } = world.get(name)!;
   const { [ANNOTATION.skipDatabase]: _, ...annotations } = metadata.annotations ?? {};
   world.store.meta(metadata, { annotations });
 }
 
-/** Like `provision`, for a manifest that skips the database `id`. */
+/**
+ * Creates a resource that skips the database `id`, waits until it is available, and returns its database's
+ * ID.
+ */
 export async function provisionSkipping(
   world: World,
   id: string,

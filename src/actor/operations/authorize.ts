@@ -162,7 +162,7 @@ function mayOwn(resource: ExternalDatabase, database: Database): boolean {
   if (resource.metadata.deletionTimestamp !== undefined && !hasFinalizer(resource)) return false;
   const { providerId, internal } = resource.status ?? {};
   if (providerId === undefined) return !isRetained(database);
-  // A server that goes back in time reopens the database that a move had left behind.
+  // If the old server is restored from a snapshot from before a move, its database is no longer locked.
   const isReopened = isSameDatabase(providerId, database.id) && isOriginal(database) === true &&
     !isReleased(database) && !isLeftBehind(database);
   return providerId === database.id || isReopened || internal?.repointingTo === database.id ||

@@ -1,5 +1,6 @@
 /**
- * Records which earlier data a resource does without, so that the decision outlasts the annotation and the resource.
+ * Records which earlier databases a resource has skipped, so that the decision still applies after the
+ * annotation is removed or the resource is deleted.
  *
  * @module
  */
@@ -41,7 +42,10 @@ export function recordSkips(run: OperationRun): Promise<void> {
   });
 }
 
-/** Records the skips of other clusters' backups. Call it before a create, because the resource then stops seeing them. */
+/**
+ * Records the skips of other clusters' backups in the bucket. Call it before creating the database, because a
+ * resource that has a database no longer sees those backups.
+ */
 export async function recordForeignSkips(
   { env, stores, signal }: OperationRun,
   namespaceUid: string,
@@ -53,8 +57,9 @@ export async function recordForeignSkips(
 }
 
 /**
- * Records that a lost database's backup was loaded into another database, if that is what the source was. Returns the
- * status with which a resource of the same name does without the lost database from then on.
+ * If a transfer loaded a lost database's backup into a different database, marks the lost one as restored in
+ * the bucket. If the lost database had this resource's name, returns a status change that records it as
+ * skipped.
  */
 export async function recordRestored(
   run: OperationRun,
@@ -76,7 +81,8 @@ export async function recordRestored(
     }
   } catch (error) {
     if (!(error instanceof BucketError)) throw error;
-    // A restore must also end with keys that can only read. Without the record, the class still reports the backups.
+    // A restore must finish even if the bucket's credentials are read-only. Without the marker, the class
+    // keeps reporting the database as unrecovered.
     env.log.log("warn", "Cannot record a restore in the bucket", {
       code: "BucketFailed",
       error: error.message,

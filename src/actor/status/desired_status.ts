@@ -142,7 +142,7 @@ function progressConditions(
   return progress === undefined ? [] : [{ ...main[progress.cause], type: progress.type, status: "True" }];
 }
 
-/** Reports an outdated CRD in `Synced`, unless that asks a user for something else. */
+/** Reports an outdated CRD in `Synced`, unless `Synced` already has a problem that a user must fix. */
 function withOutdatedCrd({ resource: { droppedFields } }: Context, report: StateReport): StateReport {
   if (droppedFields.length === 0 || needsUserAction(report.synced.reason)) return report;
   return { ...report, synced: unknown("CrdOutdated", outdatedCrdMessage(droppedFields)) };

@@ -18,7 +18,10 @@ import { emitStatusEvents } from "./events.ts";
 /** A deletion gets a write that changes only `providerState` once it has lasted this many milliseconds. */
 const SHORT_DELETION_MS = 10_000;
 
-/** How often the status is written while the CRD is outdated, in milliseconds. No watch shows its upgrade. */
+/**
+ * The interval between status writes while the CRD is outdated, in milliseconds. The operator notices that
+ * the CRD was upgraded only when a write keeps all its fields.
+ */
 const CRD_RETRY_MS = 30_000;
 
 /**
@@ -39,7 +42,10 @@ export class StatusWriter {
     return changedStatusFields(object.status, status).some((field) => !endsSoon || field !== "providerState");
   }
 
-  /** Brings the status up to date. Once it has reported an outdated CRD, it fails, and is thus repeated after a delay. */
+  /**
+   * Brings the status up to date. While the CRD is outdated, it throws after the write, so that the operation
+   * is retried after {@linkcode CRD_RETRY_MS}.
+   */
   async refresh(): Promise<void> {
     const { env, stores: { resource } } = this.run;
     resource.expireDroppedFields(env.clock.monotonic());

@@ -17,7 +17,10 @@ import { endWaitAdvice, freshStartAdvice, otherTenant } from "./predecessors.ts"
 import { causeThen } from "./provider_failure.ts";
 import { recoveryAdvice } from "./recovery_advice.ts";
 
-/** Returns the condition of a new resource whose earlier database has only its backups left, if it is one. */
+/**
+ * Returns the `AwaitingRecovery` condition if the resource is new, and an earlier database with its name
+ * exists only as backups.
+ */
 export function backupsExist(ctx: Context): ConditionValue | undefined {
   const choice = choiceOf(ctx);
   if (choice?.outcome !== "awaitRecovery") return undefined;
@@ -37,7 +40,11 @@ export function backupsExist(ctx: Context): ConditionValue | undefined {
   return no("AwaitingRecovery", causeThen(cause, otherClusters(lost), freshStartAdvice(ctx)));
 }
 
-/** A manifest that staging shares with production can skip production's own database. */
+/**
+ * Returns a notice if the `skip-database` annotation names a lost database, because that can be a mistake.
+ * For example, staging adds the annotation to ignore production's backups. If both clusters apply the same
+ * manifest, a rebuilt production cluster then skips its own database.
+ */
 function skippedBackups(ctx: Context): string | undefined {
   const skipped = situationOf(ctx).lost.find((each) => isNamed(ctx.object, each));
   if (skipped === undefined) return undefined;
@@ -46,7 +53,11 @@ function skippedBackups(ctx: Context): string | undefined {
     `If you want that one, run "${unskipCommand(ctx.object)}".`;
 }
 
-/** Lists every unlisted cluster, because the one with the newest backup is more likely staging than the lost one. */
+/**
+ * Returns a sentence that names the clusters that have backups of these databases and are not in
+ * `previousClusters`. It names all of them, because the newest backup is more likely to come from a running
+ * staging cluster than from the lost cluster.
+ */
 function otherClusters(lost: readonly LostDatabase[]): string | undefined {
   const foreign = lost.flatMap(({ series }) => series).filter(({ origin }) => origin === "other");
   const clusters = [...Map.groupBy(foreign, ({ cluster }) => cluster)].map(([cluster, series]) => {

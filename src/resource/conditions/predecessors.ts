@@ -28,7 +28,7 @@ import type { Predecessor } from "../view.ts";
 import { type ConditionValue, no } from "./condition.ts";
 import { causeThen } from "./provider_failure.ts";
 
-/** Returns the condition of a new resource that gets no database because of a predecessor, if it is one. */
+/** Returns the condition to report if a predecessor prevents a new resource from getting a database. */
 export function databaseExists(ctx: Context): ConditionValue | undefined {
   const choice = choiceOf(ctx);
   if (choice?.outcome === "blocked") return blocked(ctx, choice.predecessor, choice.obstacle);
@@ -156,7 +156,7 @@ export function freshStartAdvice(ctx: Context): string {
   return `For ${newDatabaseText(object)} instead, ${first}run "${command}".`;
 }
 
-/** Returns a sentence with the command that ends the wait for a place that cannot be read. */
+/** Returns a sentence with the command that stops waiting for a server or bucket that cannot be read. */
 export function endWaitAdvice(object: ExternalDatabase): string {
   const command = skipCommand(object, [object.metadata.uid]);
   return `For ${newDatabaseText(object)} without waiting, run "${command}".`;

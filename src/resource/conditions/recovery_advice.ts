@@ -58,7 +58,7 @@ export function missingDataAdvice(ctx: Context): string | undefined {
   return hasOwnData ? recoveryAdvice(ctx) : restoreAdvice(ctx);
 }
 
-/** Returns that advice, if there is any, and then `otherwise`. */
+/** Returns {@linkcode missingDataAdvice}, if there is any, followed by the alternative in `otherwise`. */
 export function restoreFirst(ctx: Context, otherwise: string): string {
   const advice = missingDataAdvice(ctx);
   return advice === undefined ? otherwise : `${advice} Otherwise: ${otherwise}`;

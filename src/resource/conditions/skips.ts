@@ -1,5 +1,5 @@
 /**
- * Reports what is left to decide about earlier data once a resource has a database.
+ * Reports earlier data that a user must still restore or skip, after a resource already has a database.
  *
  * @module
  */
@@ -21,7 +21,10 @@ import { type ConditionValue, no, storedCondition } from "./condition.ts";
 import { backupObstacle } from "./loss.ts";
 import { causeThen } from "./provider_failure.ts";
 
-/** Returns the `Synced` condition of a resource that may not have the data that its tenant means, or may lose it. */
+/**
+ * Returns a `Synced` condition if earlier data was found after the resource got a new database, or if the
+ * `skip-database` annotation names the resource's current database.
+ */
 export function dataInDoubt(ctx: Context): ConditionValue | undefined {
   return predecessorFound(ctx) ?? backupsFound(ctx) ?? skipsOwnDatabase(ctx);
 }

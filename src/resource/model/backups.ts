@@ -31,8 +31,12 @@ export function backupPolicyOf(object: ExternalDatabase): "Scheduled" | "None" {
 }
 
 /**
- * Returns whether a backup is the tenant's. Like a snapshot, it is never in use. It also is if one of the `known`
- * databases shows that the tenant has undeleted the backup's database since.
+ * Returns whether a backup belongs to the tenant. Its tags are checked by the rules for a database that no
+ * resource is using, as a snapshot's are.
+ *
+ * A backup from before the namespace was re-created has the old namespace's UID. It also belongs to the
+ * tenant if one of the `known` databases shows that the tenant has since undeleted the database that was
+ * backed up.
  */
 export function isBackupOf(
   tenant: Tenant & { readonly namespaceUid: string },

@@ -31,7 +31,7 @@ import { desiredSpec, requestedId, specOf, specProblem } from "./spec.ts";
 import type { Tenant } from "./tenancy.ts";
 import { matchVersion } from "./versions.ts";
 
-/** Whether a place has been read, has not answered yet, or has answered with an error. */
+/** The state of the operator's attempt to list a class's databases or to read its bucket. */
 export type Reading = "read" | "pending" | "failing";
 
 /** A resource, and what the operator knows about earlier data. */
@@ -39,7 +39,10 @@ export interface Situation {
   readonly object: ExternalDatabase;
   readonly tenant: Tenant;
   readonly class: Pick<ClassView, "name" | "recovery">;
-  /** The list of the class's databases. Other classes only have to answer, even if with an error. */
+  /**
+   * Whether the class's databases have been listed. This stays `pending` until every other class has also
+   * tried to list its databases, but a failure in another class is ignored.
+   */
   readonly databases: Reading;
   /** The class's bucket. If the class has none, it counts as read. */
   readonly bucket: Reading;
@@ -57,7 +60,10 @@ export type Choice =
   | { readonly outcome: "adopt" }
   | { readonly outcome: "awaitDatabases" }
   | { readonly outcome: "awaitBucket" }
-  /** A person must recover or skip `lost`. `outdated` is an older state of one, which a server still has. */
+  /**
+   * A user must recover or skip the `lost` databases. `outdated` is set if a server still has one of them as
+   * it was before a move or a recovery.
+   */
   | {
     readonly outcome: "awaitRecovery";
     readonly lost: readonly LostDatabase[];
@@ -95,9 +101,9 @@ export function chooseDatabase(situation: Situation): Choice {
   return { outcome: "create" };
 }
 
-/** The sole match is undeleted, unless the bucket has a later state of that very database. */
+/** Chooses to undelete the database, unless the bucket shows that a move or a recovery has replaced it. */
 function undeleteUnlessOutdated(database: Database, situation: Situation): Choice {
-  // A failing bucket does not keep a resource from data that exists.
+  // Wait only for the bucket's first response. A bucket outage must not block the undelete.
   if (situation.bucket === "pending") return { outcome: "awaitBucket" };
   const lost = situation.lost.filter((each) => isSameDatabase(firstIdOf(each), firstIdOf(database)));
   return lost.length > 0
@@ -105,7 +111,11 @@ function undeleteUnlessOutdated(database: Database, situation: Situation): Choic
     : { outcome: "undelete", database };
 }
 
-/** Returns whether the resource waits for a place that may have its data. Its own UID ends only the wait for a failing one. */
+/**
+ * Returns whether the resource must wait for a list of databases, or a bucket, that may contain its data.
+ * After a read has failed, a user can end the wait by adding the resource's UID to the `skip-database`
+ * annotation.
+ */
 export function mustAwait(place: Reading, object: ExternalDatabase): boolean {
   if (place === "read" || isFreshCopy(object)) return false;
   return place === "pending" || !endsWait(object);
@@ -126,7 +136,8 @@ export function expectsDataOf(object: ExternalDatabase, candidate: Candidate, te
   if (isRequested(object, candidate)) return true;
   if (skips(object, candidate)) return false;
 
-  // A copy that the plugin made only reuses a name. It expects nothing but the result of the same request.
+  // A copy from `kubectl edb copy` is unrelated to earlier databases that had its name. It expects only a
+  // database that was created for the same copy request.
   const request = copyRequestOf(object);
   if (request !== undefined) {
     return hasSameName(object, candidate) && candidate.tags[TAG.copyRequest] === request.id;
@@ -163,7 +174,8 @@ export function isSkipped(database: Skippable | LostDatabase, situation: Situati
   const { object, tenant, predecessors, lost, class: { recovery } } = situation;
   if (skips(object, database)) return true;
   if ("series" in database && isSkippedInBucket(database, situation)) return true;
-  // Otherwise, the record is on the database that the earlier resource got instead, and ends with its purge.
+  // An earlier resource recorded its skips in a tag of the database that it got instead. Those skips apply
+  // until that database is purged.
   return [...predecessors, ...lost].some((chosen) =>
     hasSkipped(chosen, database) && hasSameName(object, chosen) && belongsTo(tenant, { recovery, ...chosen })
   );
@@ -190,7 +202,10 @@ export function matchesAmong(expected: readonly Predecessor[], { object, tenant 
   return matches.filter((each) => !matches.some((other) => hasReplaced(other, each)));
 }
 
-/** Returns the only match. Until the namespace's UID is known, which can rule out the others, returns the first. */
+/**
+ * Returns the match if there is exactly one. While the namespace's UID is unknown, returns the first of
+ * several, because the UID may still rule out the others.
+ */
 export function soleMatch(matches: readonly Predecessor[], tenant: Tenant): Predecessor | undefined {
   return matches.length > 1 && tenant.namespaceUid !== undefined ? undefined : matches[0];
 }
@@ -225,7 +240,10 @@ function obstacleOf(predecessor: Predecessor, situation: Situation): Obstacle | 
     : undefined;
 }
 
-/** Returns the obstacle that is in the database itself, if any. `recovery` is from the database's class. */
+/**
+ * Returns why the database's tags, state or settings prevent this resource from undeleting it, if they do.
+ * `recovery` is the `spec.recovery` of the database's class.
+ */
 export function undeleteObstacle(
   database: Database,
   { object, tenant, class: own }: Pick<Situation, "object" | "tenant" | "class">,
@@ -284,7 +302,10 @@ function mayWantFreshData(object: ExternalDatabase, database: Database): boolean
   return isHandWritten && requestedId(object) === undefined && isReleased(database);
 }
 
-/** Returns whether a resource got `later` after it had lost the database whose move left `old` behind. */
+/**
+ * Returns whether `later` supersedes `old`: both belonged to the same resource, and only `old` was left
+ * behind by a move. This happens if the moved database was lost, and the resource then got a new one.
+ */
 function hasReplaced(later: Predecessor, old: Predecessor): boolean {
   const isOld = ({ database }: Predecessor) => database !== undefined && isLeftBehind(database);
   return isOld(old) && !isOld(later) && later.tags[TAG.uid] === old.tags[TAG.uid];

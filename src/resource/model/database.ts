@@ -29,7 +29,10 @@ export function absenceOf(id: string, { lacksRecord }: ProviderError, sentAt: nu
   return { kind: "absent", id, sentAt, ...(lacksRecord && { lacksRecord }) };
 }
 
-/** A recovery onto the same server makes a database with the lost one's ID. That counts only once it is opened. */
+/**
+ * Treats the target of an unfinished recovery as absent. A recovery onto the same server creates a database
+ * with the ID of the lost one, which the resource must not use until the recovery has committed.
+ */
 export function withoutRecoveryTarget(observation: Observation): Observation {
   if (observation.kind === "absent") return observation;
   const { database: { id, copy }, sentAt } = observation;

@@ -1,14 +1,16 @@
 /**
- * Until when is this data kept? The status, the purger and the purge of replaced data all ask {@linkcode keptUntil}.
- * Backups have their own rules, in `account/backups/expiry.ts`.
+ * Decides how long data is kept after it was taken out of service. The status, the purger and the purge of
+ * replaced data all use {@linkcode keptUntil}. Backups have their own rules, in `account/backups/expiry.ts`.
  * A deletion or a move *locks* a database: it disables the logins, and records when to drop it.
  *
- * A time is the earliest one. A due purge still waits while a resource records the database, names it, waits for it or
- * is restoring it (`account/upkeep/purge_dependents.ts`), and while many databases are missing. The purger extends the lock of
- * a long overdue database, and of a previous cluster's. The provider refuses to drop a database that is in use.
+ * An expiry time is the earliest time at which the data can be dropped. The purge is delayed while a resource
+ * records the database, names it, waits for it or is restoring it (see `account/upkeep/purge_dependents.ts`),
+ * and while many databases are missing. The purger also extends the lock if the purge is long overdue, or if
+ * the database is from a previous cluster. The provider refuses to drop a database that is in use.
  *
- * One event overrides every answer about replaced and left-behind data: when a deleted resource's own database is
- * dropped, that data goes with it, except for an import's original.
+ * There is one exception to these rules. When a deleted resource's database is dropped, the data that its
+ * restores replaced and its moves left behind is dropped too, except for the original of an imported
+ * database.
  *
  * @module
  */
@@ -20,7 +22,10 @@ import { isOriginal } from "./ownership.ts";
 export interface ResourceFacts {
   /** Its recovery window, but at least a day. Unset if it has `deletionProtection` or the policy `Retain`. */
   readonly windowSeconds: number | undefined;
-  /** The status passes `true`, so that it goes on showing the expiry during an outage. */
+  /**
+   * Whether the resource is Ready. Code that builds the status passes `true`, so that the expiry time stays
+   * visible during an outage.
+   */
   readonly isReady: boolean;
 }
 
@@ -36,7 +41,10 @@ export type Successor =
   /** It no longer exists. That stays so if `onMissing: Recreate` gives the resource a new database. */
   | "gone";
 
-/** Data that is out of service. An optional fact can only turn a time into a reason to keep the data. */
+/**
+ * Data that is out of service. The optional fields never change the expiry time. They can only add a reason
+ * to keep the data, so a caller must supply those that apply before it drops anything.
+ */
 export type KeptData = (ReplacedData | WholeDatabase) & {
   /** Unset for a deleted resource's own database. */
   readonly successor?: Successor | undefined;
@@ -44,7 +52,10 @@ export type KeptData = (ReplacedData | WholeDatabase) & {
   readonly resource?: ResourceFacts | undefined;
 };
 
-/** What a restore replaced, on the live database's server. After a move, it shares the answer of the old database. */
+/**
+ * Data that a restore replaced, on the same server as the live database. After a move, it is kept as long as
+ * the database that the move left behind.
+ */
 interface ReplacedData {
   readonly replaced: ReplacedDatabase;
   readonly resource: ResourceFacts;
@@ -101,7 +112,8 @@ export function keptUntil(data: KeptData): Expiry {
 
   const { resource, successor } = data;
   if (resource !== undefined) {
-    // Without a resource that wants it, even the last data expires.
+    // This may be the only data left, so keep it. This rule applies only while a resource has it as a restore
+    // point.
     if (successor === "gone") return { keep: "lastData" };
     if (resource.windowSeconds === undefined) return { keep: "resourceProtected" };
     if (!resource.isReady) return { keep: "resourceNotReady" };
@@ -124,7 +136,9 @@ function windowEnd(data: KeptData): WindowEnd | undefined {
   }
   const { windowSeconds: promised, replacedAt, ageSeconds } = data.replaced;
   if (promised === undefined) return undefined;
-  // A later edit can lengthen the window that the restore promised, but never shortens it.
+  // The restore recorded the recovery window that applied at that time. Use the longer of that and the
+  // current window, so that reducing `spec.recoveryWindow` does not drop the data earlier than the user was
+  // told.
   const seconds = Math.max(promised, data.resource.windowSeconds ?? 0);
   return { expiresAt: Date.parse(replacedAt) + seconds * 1_000, isDue: ageSeconds >= seconds };
 }

@@ -1,5 +1,6 @@
 /**
- * Sums up the series in a bucket as databases. One database has a series in each cluster that has backed it up.
+ * Groups the series in a bucket by database. A *series* is a folder with the backups of one database. Each
+ * cluster that has backed up the database has its own series.
  *
  * @module
  */
@@ -22,7 +23,8 @@ export interface LostDatabase extends Skippable {
 /** Returns the databases of these series. */
 export function databasesIn(all: readonly SeriesContents[]): LostDatabase[] {
   return [...Map.groupBy(all, ({ databaseKey }) => databaseKey)].map(([databaseKey, series]) => {
-    // A rehearsal in another cluster backs up the same database, and must not speak for it.
+    // Another cluster that rehearses a recovery writes backups with the same database key. Take the ID and
+    // the tags from such a backup only if neither this cluster nor a previous one has a series.
     const listed = series.filter(({ origin }) => origin !== "other");
     const isForeign = listed.length === 0;
     const [newest] = (isForeign ? series : listed).flatMap(({ backups }) => backups).sort(newestFirst);

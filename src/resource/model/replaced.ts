@@ -18,12 +18,12 @@ export function replacedWindowSeconds(object: ExternalDatabase): number | undefi
   return secondsOf(replacedWindow(specOf(object), policies));
 }
 
-/** Returns a resource as it will be once it is ready. The status shows the expiry that applies then. */
+/** Returns the input for `keptUntil` as if the resource were Ready. The status shows the resulting expiry. */
 export function factsWhenReady(object: ExternalDatabase): ResourceFacts {
   return { windowSeconds: replacedWindowSeconds(object), isReady: true };
 }
 
-/** Returns a resource as its status describes it, for a caller that does not know its class's defaults. */
+/** Returns the input for `keptUntil` from `status.policies`, for a caller that lacks the class's defaults. */
 export function publishedFacts(object: ExternalDatabase): ResourceFacts {
   return {
     windowSeconds: secondsOf(replacedWindow(specOf(object), object.status?.policies)),

@@ -1,8 +1,10 @@
 /**
- * Compares the databases that a person has named, and the records of that, with a database.
+ * Checks whether a user has skipped a database, and builds the records that outlast the `skip-database`
+ * annotation.
  *
- * A skip is recorded in the `skipped` tag of the database that the resource got instead, and the status repeats that
- * tag. An entry is a checksum of the skipped database and its owner, so it lapses once a resource takes that back.
+ * A skip is recorded in the `skipped` tag of the database that the resource got instead, and copied to
+ * `status.internal.skipped`. A record is a list of checksums, separated by spaces. Each covers the skipped
+ * database and the UID of its resource, so it stops matching once another resource takes over that database.
  *
  * @module
  */
@@ -24,7 +26,7 @@ export function isNamed(object: ExternalDatabase, database: Skippable): boolean 
   );
 }
 
-/** Returns whether the resource names the database, or did so for a database that it has had. */
+/** Returns whether the resource skips the database, by its annotation or by the record in its status. */
 export function skips(object: ExternalDatabase, database: Skippable): boolean {
   return isNamed(object, database) || isRecordedIn(object.status?.internal?.skipped, database);
 }
@@ -34,7 +36,10 @@ export function hasSkipped(chosen: Pick<Database, "tags">, other: Skippable): bo
   return isRecordedIn(chosen.tags[TAG.skipped], other);
 }
 
-/** Returns the record of these skips and of earlier records. If it is full, the last ones are left out. */
+/**
+ * Returns a record that merges `skipped` with the `earlier` records. If not all entries fit in a tag, those
+ * from the last arguments are omitted.
+ */
 export function skipRecord(
   skipped: readonly Skippable[],
   ...earlier: (string | undefined)[]
@@ -44,14 +49,19 @@ export function skipRecord(
 }
 
 /**
- * Returns the record that makes the tenant's own left-behind databases restore points of the one that was chosen
- * instead. A skip alone must not, because anyone can skip another tenant's database.
+ * Returns additional entries for the `skipped` tag, for the tenant's `own` databases that a move left behind.
+ * These entries make them restore points of the tagged database. An ordinary entry must not give that access,
+ * because anyone can skip another tenant's database.
  */
 export function successionRecord(own: readonly Skippable[]): string | undefined {
   return own.map(successionEntryOf).join(" ") || undefined;
 }
 
-/** Returns whether the tag of `chosen` has the {@linkcode successionRecord} of `old`. */
+/**
+ * Returns whether the tenant that owns `old` skipped it and got `chosen` instead, so that `old` can be a
+ * restore point of `chosen`. This reads the entry that {@linkcode successionRecord} adds to the `skipped`
+ * tag.
+ */
 export function hasTakenPlaceOf(chosen: Pick<Database, "tags">, old: Skippable): boolean {
   return chosen.tags[TAG.skipped]?.split(" ").includes(successionEntryOf(old)) ?? false;
 }

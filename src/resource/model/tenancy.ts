@@ -63,8 +63,9 @@ export function lostByTag(tags: Tags, clusterId: string, inherited: boolean): Re
 }
 
 /**
- * Returns the change of tags with which a database's backups follow it into a re-created namespace. They do so only in
- * an undelete, and never in an adoption.
+ * Returns the patch of the `undeleted-from` tag for a database that a namespace with another UID takes over.
+ * An undelete adds the old namespace to the tag, which lets the new one read the existing backups. An
+ * adoption removes the tag, because it gives no access to those backups.
  */
 export function undeletedFromTag(
   tags: Tags,

@@ -32,14 +32,17 @@ export function situationOf(ctx: Context): Situation {
     databases: readingOf(predecessors !== undefined, partialPredecessors !== undefined),
     bucket: readingOf(backups === undefined || backups.series !== undefined, backups?.problem !== undefined),
     predecessors: predecessors ?? partialPredecessors ?? [],
-    // A server that has not been read may have any database.
+    // No database counts as lost until all servers have been read, because an unread server may have it.
     lost: predecessors === undefined
       ? []
       : databasesIn(backups?.unended ?? []).filter((each) => isLost(view, each)),
   };
 }
 
-/** Returns the resource's tenant. After a restart, the tags of its database save a read of the namespace. */
+/**
+ * Returns the resource's tenant. If the namespace has not been read since a restart, its UID comes from the
+ * tags of the resource's database.
+ */
 export function tenantOf(ctx: Context): Tenant {
   const { object: { metadata: { namespace, uid } }, resource, view: { clusterId } } = ctx;
   const { tags = {} } = presentDatabase(ctx) ?? {};
@@ -52,7 +55,12 @@ function readingOf(isRead: boolean, hasFailed: boolean): Reading {
   return hasFailed ? "failing" : "pending";
 }
 
-/** Returns whether no listed server has the database, or only as it was before a move or a recovery. */
+/**
+ * Returns whether a database that has backups is lost. Usually, that means that no listed server has it.
+ *
+ * It is also lost if a move or a recovery took it to a server that is now gone, and the listed servers have
+ * only the outdated database from before that transfer.
+ */
 function isLost(view: View, backedUp: LostDatabase): boolean {
   const { id, databaseKey, newest, isForeign } = backedUp;
   if (!view.isHeld?.(databaseKey)) return true;

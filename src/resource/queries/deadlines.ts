@@ -42,10 +42,16 @@ export function clamp(value: number, min: number, max: number): number {
   return Math.min(Math.max(value, min), max);
 }
 
-/** Whose changes can unblock a resource: those of any resource or database in its namespace, or only with its name. */
+/**
+ * Which changes can unblock a resource. With `namespace`, a change to any resource or database in its
+ * namespace can. With `name`, only a change to one with the same namespace and name can.
+ */
 export type BlockingScope = "namespace" | "name";
 
-/** Returns `undefined` unless a resource has no database, and the databases or backups of others decide which it gets. */
+/**
+ * Returns which changes must wake a resource that has no database yet. Returns `undefined` if it has one, or
+ * if no predecessor or earlier backup affects it.
+ */
 export function blockingScope({ object, view }: Context): BlockingScope | undefined {
   if (object.status?.providerId !== undefined) return undefined;
   if ((view.predecessors ?? view.partialPredecessors)?.length) return "namespace";

@@ -41,7 +41,10 @@ export function moveObstacle(ctx: Context): string | undefined {
     "Remove that field, also from your manifest, and move again. The resource keeps its database.";
 }
 
-/** Returns the problem of the server that a move or a recovery fills, unless the transfer can wait for its end. */
+/**
+ * Returns why the destination server of a move or a recovery is unavailable, if it is. A recent timeout is
+ * ignored, unless the transfer may be keeping applications from logging in.
+ */
 export function destinationOutage(ctx: Context, { kind, target, phase }: OpenTransfer): string | undefined {
   if (!changesServer(kind) || ctx.view.servers === undefined) return undefined;
   const server = serverView(ctx.view, target);
@@ -50,7 +53,10 @@ export function destinationOutage(ctx: Context, { kind, target, phase }: OpenTra
   return mayBeBusy(ctx, server) && !keepsApplicationsOut ? undefined : server.problem?.message;
 }
 
-/** Returns whether a server has only just begun to time out. */
+/**
+ * Returns whether a server whose probe timed out may be overloaded rather than down. The operator assumes so
+ * for {@linkcode OUTAGE_PATIENCE_MS} after the last change in the state of any of the class's servers.
+ */
 function mayBeBusy({ view }: Context, { isHanging }: ServerView): boolean {
   return isHanging === true && view.now < (view.serversChangedAt ?? LONG_AGO) + OUTAGE_PATIENCE_MS;
 }

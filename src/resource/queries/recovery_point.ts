@@ -14,7 +14,9 @@ import { isBucketPending } from "./backups.ts";
 import { awaitsRecovery, lostBackups, lostSeries } from "./loss.ts";
 import { restorePointsStatus } from "./restore_points.ts";
 
-/** Why a backup is recovered only if a person names it, if at all. */
+/**
+ * Why the operator does not choose a backup for a recovery. A user can still request it, but it may not load.
+ */
 export type BackupFlaw = "unreadable" | "trialFailed" | "needsAdministrator" | "recreated" | "emptied";
 
 /** What is known about the newest data of a lost database. */
@@ -72,7 +74,10 @@ function flawOf(
   return point.empty && all.some(isBackupWithData) ? "emptied" : undefined;
 }
 
-/** Returns the name of the newest backup that cannot be read, unless `point` is newer. Only its ID tells its time. */
+/**
+ * Returns the name of the newest backup that cannot be read, unless `point` is newer. The backup's time comes
+ * from its ID, because its manifest is not available.
+ */
 function unreadableAfter(ctx: Context, point: RestorePoint | undefined): string | undefined {
   const firstId = recordedFirstId(ctx.object);
   const keys = firstId === undefined

@@ -35,7 +35,10 @@ export function restorePointsStatus(ctx: Context): ListedPoint[] | undefined {
   return withPoints(ctx.object.status, { backups: backupsStatus(ctx), leftBehind: leftBehindStatus(ctx) });
 }
 
-/** Returns the points on earlier servers. Until every server has been listed, it keeps the entries that the operator has not seen. */
+/**
+ * Returns the restore points on earlier servers. Until every server has been listed, existing status entries
+ * are kept even if their database has not been found.
+ */
 export function leftBehindStatus(ctx: Context): ListedPoint[] {
   const { object, view: { predecessors } } = ctx;
   const leftBehind = oldDatabases(ctx);

@@ -65,7 +65,10 @@ export function serverProblem(ctx: Context): ConditionValue | undefined {
   return reason === "ProviderUnavailable" ? no(reason, message) : unknown(reason, message);
 }
 
-/** For a replaced server, the class's condition has the identities, and the fix if its data was carried over. */
+/**
+ * Returns the condition of a resource whose server is gone. If another server now responds at its address,
+ * the message refers to the class's Ready condition, which explains what to do if the data was migrated.
+ */
 function lostWithServer(ctx: Context, cause: string, isReplaced: boolean): ConditionValue {
   const replaced =
     `The server at ${ctx.object.status?.endpoint} was replaced. Ask an administrator to check ` +

@@ -1,5 +1,6 @@
 /**
- * Finds the earlier data that a resource does without: what it has skipped, and what nobody has decided about yet.
+ * Finds the earlier databases that a resource does not use: those that it has skipped, and those that a user
+ * must still restore or skip.
  *
  * @module
  */
@@ -20,7 +21,7 @@ import type { Predecessor } from "../view.ts";
 import { situationOf, tenantOf } from "./choice.ts";
 import { presentDatabase } from "./observation.ts";
 
-/** Returns the predecessors that a resource does without when it gets the database `id`, or a new one. */
+/** Returns the predecessors that stay unused when the resource gets the database `id`, or a new one. */
 export function unusedPredecessors(ctx: Context, id?: string): readonly Predecessor[] {
   const { object, tenant, predecessors } = situationOf(ctx);
   return predecessors.filter((each) =>
@@ -33,10 +34,11 @@ export function skippedTagOf(
   ctx: Context,
   taken?: { id: string; tag: string | undefined },
 ): string | undefined {
-  // A copy only reuses a name. It does not take the place of the database that had it.
+  // A copy from `kubectl edb copy` is unrelated to earlier databases that had its name, so it skips none.
   if (copyRequestOf(ctx.object) !== undefined) return undefined;
   const situation = situationOf(ctx);
-  // To select one of the tenant's databases is to skip the others.
+  // If the resource takes an existing database, record the tenant's other candidates as skipped. The user
+  // then does not have to choose again after deleting and reapplying the resource.
   const passedOver = taken === undefined
     ? []
     : unusedPredecessors(ctx, taken.id).filter((each) => belongsTo(situation.tenant, each));
@@ -66,13 +68,16 @@ function skippedIn(situation: Situation): (Predecessor | LostDatabase)[] {
   return [...situation.predecessors, ...situation.lost].filter((each) => isSkipped(each, situation));
 }
 
-/** A lost database that the resource does without, and why. */
+/** A lost database that the resource no longer needs, and the reason to record in the bucket. */
 export interface Dismissed {
   readonly lost: LostDatabase;
   readonly reason: "Skipped" | "Replaced";
 }
 
-/** Returns what the bucket does not record yet. Returns nothing while the bucket cannot be written. */
+/**
+ * Returns the skipped or replaced databases that have no dismissal marker in the bucket yet. Returns none
+ * while the bucket cannot be written.
+ */
 export function unrecordedDismissals(ctx: Context): Dismissed[] {
   if (ctx.view.backups?.problem !== undefined) return [];
   const situation = situationOf(ctx);
@@ -97,7 +102,10 @@ export function latePredecessors(ctx: Context): readonly Predecessor[] {
   );
 }
 
-/** Returns the lost databases with the name of a resource that has another one, unless someone has dealt with them. */
+/**
+ * For a resource that already has a database, returns the lost databases with its name that have not been
+ * skipped, restored or replaced.
+ */
 export function lateLostDatabases(ctx: Context): readonly LostDatabase[] {
   const { object } = ctx;
   if (object.status?.adopted || copyRequestOf(object) !== undefined) return [];
@@ -107,7 +115,7 @@ export function lateLostDatabases(ctx: Context): readonly LostDatabase[] {
   );
 }
 
-/** Returns whether there is earlier data for a resource with a database to report or to record. */
+/** Returns whether a resource that has a database must still report earlier data, or record a skip. */
 export function hasUnsettledData(ctx: Context): boolean {
   return [latePredecessors, lateLostDatabases, unrecordedDismissals].some((find) => find(ctx).length > 0) ||
     outdatedSkippedTag(ctx) !== undefined;

@@ -120,7 +120,11 @@ export function untrackedTransfer(ctx: Context): OpenTransfer | undefined {
   };
 }
 
-/** Only its owner ends a transfer. A resource from an older backup only learns the ID that a move has given. */
+/**
+ * Returns whether this resource may end a transfer that is missing from its status. Only the database's owner
+ * may. A resource that was restored from an older cluster backup may only follow a move to the database's new
+ * ID.
+ */
 function mayEndUntracked(ctx: Context, database: Database): boolean {
   const { object, cache } = ctx;
   const { providerId, internal } = object.status ?? {};

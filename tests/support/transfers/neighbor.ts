@@ -20,9 +20,14 @@ export interface NeighborOptions {
   readonly className: string;
   readonly ageIdentity: string;
   readonly backups?: Partial<NonNullable<ClassSpec["backups"]>>;
-  /** A rehearsal lists the first cluster, and staging does not. */
+  /**
+   * Include the first cluster's ID to simulate a recovery rehearsal. Omit it to simulate a staging cluster.
+   */
   readonly previousClusters?: string[];
-  /** Receives a change outside the neighbor's folder. The other oracles know only one cluster's data. */
+  /**
+   * Called if the neighbor changes an object outside its own folder. Failures of the other oracles are
+   * ignored, because those know only one cluster's data.
+   */
   readonly fail: (oracle: string, what: string) => void;
 }
 

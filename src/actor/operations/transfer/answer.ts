@@ -84,7 +84,10 @@ export function checkTransfer(run: OperationRun): Promise<void> {
   });
 }
 
-/** After a timeout, the earlier check can still be running on the server, which makes the next one `busy`. */
+/**
+ * Returns whether a check should be retried instead of refused. That includes `busy` after a failed attempt,
+ * because a check that timed out can still be running on the server.
+ */
 function isInterruption({ ctx }: OperationRun, { code, errorClass }: ProviderError): boolean {
   return code === TIMED_OUT || (errorClass === "busy" && ctx.backoff.answerFailure !== undefined);
 }

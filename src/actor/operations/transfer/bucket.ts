@@ -52,7 +52,10 @@ export interface OpenedBackup {
   readonly dataTime: string;
 }
 
-/** Reads what is beside a backup's dump. It reads the manifest again too, because the last list can be an hour old. */
+/**
+ * Reads a backup's description, and prepares its download. It also checks that the manifest can still be
+ * read, because the cached list can be an hour old.
+ */
 export function openBackup(
   { env, ctx, signal }: OperationRun,
   { folder, digests, dataTime }: Backup,

@@ -72,7 +72,7 @@ export async function prepareTransfer(run: OperationRun): Promise<void> {
   });
 }
 
-/** An outdated CRD can have stored only a part of the accepted transfer. */
+/** Throws if an outdated CRD made the API server drop fields of the transfer from the status. */
 function requireWholeRecord({ stores }: OperationRun, { kind }: OpenTransfer): void {
   const prefix = isScheduled(kind) ? "status.internal.scheduledTransfer." : "status.transfer.";
   const dropped = stores.resource.droppedFields.filter((path) => path.startsWith(prefix));
