@@ -1,5 +1,5 @@
 /**
- * Has the operator read a class's servers and bucket, for the commands that must not rely on its last poll.
+ * Asks the operator to read a class's servers and bucket now, for commands that cannot rely on its last poll.
  *
  * @module
  */
@@ -9,7 +9,10 @@ import type { Invocation } from "../invocation.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
 import { poll, watchedClass } from "../waiting/poll.ts";
 
-/** How long the operator has to answer, in milliseconds. A silent server and a silent bucket each cost a timeout. */
+/**
+ * How long the operator has to answer, in milliseconds. It allows for both a server and the bucket to time
+ * out.
+ */
 const ANSWER_TIMEOUT_MS = 300_000;
 
 /** Returns the command's class once its status is newer than this call. Throws if the operator does not answer. */
@@ -23,7 +26,8 @@ export async function refreshClass(invocation: Invocation): Promise<ExternalData
       ? { op: "add", path: "/metadata/annotations", value: { [ANNOTATION.reconcile]: value } }
       : { op: "add", path: `/metadata/annotations/${ANNOTATION.reconcile.replace("/", "~1")}`, value },
   ]);
-  // Another command can replace the request. The answer to that one is just as new.
+  // Accept any new value. If another command overwrites the annotation, the operator answers that later
+  // request instead, and the status is still newer than this call.
   const earlier = [before.metadata.annotations?.[ANNOTATION.reconcile], before.status?.lastHandledReconcile];
   const isDone = ({ status }: ExternalDatabaseClass) => !earlier.includes(status?.lastHandledReconcile);
   const after = await poll(invocation, { read, isDone, limitMs: ANSWER_TIMEOUT_MS });

@@ -13,7 +13,9 @@ import { newProgram } from "./program.ts";
 /** The last line of an answer is a `ShellCompDirective` of Cobra, the library behind kubectl's completion. */
 const DIRECTIVE = { files: ":0", noFiles: ":4" };
 
-/** Some shells evaluate a candidate, and tenants can write some of the names. */
+/**
+ * The completions that are safe to offer. Some shells evaluate them, and tenants control some of the names.
+ */
 const SAFE = /^[\w./:=-]+$/;
 
 /** What the complete words of a command line have selected. */
@@ -60,7 +62,7 @@ function positionAfter(words: readonly string[]): Position {
       queue.next();
     }
   }
-  // The extra word is the value of a last flag that has none yet.
+  // Append an empty value, so that parsing succeeds if the last word is a flag that requires one.
   root.parseOptions([...words, ""]);
   return { command, operands, options, kubectlFlags };
 }

@@ -57,7 +57,7 @@ function usageError({ message }: CommanderError, advice: readonly string[]): Err
   return new DetailedError(problem, [...suggestion, "", ...advice]);
 }
 
-/** Later errors, and those of kubectl, would repeat the password. */
+/** Throws if the text looks like a URL, before another error message can print the password in it. */
 function refuseUrl(text: string): void {
   if (!/:\/\/|:\S*@/.test(text)) return;
   throw new Error("Other users can see a URL in an argument. server add reads it from the standard input.");

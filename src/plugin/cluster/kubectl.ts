@@ -143,7 +143,9 @@ export class Kubectl {
     const args = [FIELD_MANAGER, "--type=json", `--patch=${patch}`, "--", DATABASES, name];
     const text = await this.#attempt("patch", args);
     if (text !== undefined) return JSON.parse(text);
-    // The API server does not say whether a test has failed, and the response may only have been lost.
+    // The error does not show whether a `test` operation of the JSON patch failed. The patch may even have
+    // been applied, and only its response lost. Read the resource to find out, and retry if the annotation is
+    // unchanged.
     const current = await this.find(name);
     if (current?.metadata.uid !== uid) return undefined;
     const found = current.metadata.annotations?.[key] ?? null;

@@ -1,8 +1,9 @@
 /**
  * Keeps a command's view of the cluster current with one long run of kubectl.
  *
- * Each run lists before it watches, so a reconnect misses no state, and a user who may not watch polls instead. A list
- * cannot report a deletion, so an object that the run has not reported is read directly.
+ * `kubectl get --watch` lists the objects before it watches them, so each reconnect delivers their current
+ * state. For a user without the `watch` permission, the reconnects amount to polling. A list does not report
+ * deletions, so an object that kubectl has not reported recently is read with a separate request.
  *
  * @module
  */
@@ -75,7 +76,7 @@ export class Watch<T extends Versioned> {
     );
   }
 
-  /** Takes the response to a request, which can be ahead of the watch. */
+  /** Stores an object from the response to a direct request, which can be newer than the last watch event. */
   record(object: T): void {
     const entry = this.#merge(object);
     if (entry.currentAt !== "watched") entry.currentAt = this.options.clock.monotonic();

@@ -40,7 +40,10 @@ function displacedPoints(before: ExternalDatabase, after: ExternalDatabase): str
   return requestedBackups(before).filter((name) => !remaining.includes(name));
 }
 
-/** Returns the names of the requested backups. Until its removal, a displaced one is listed as expiring at its own time. */
+/**
+ * Returns the names of the requested backups that are kept. A backup that exceeds the limit stays in the
+ * status until it is removed, with `expiresAt` equal to `dataTime`.
+ */
 function requestedBackups({ status }: ExternalDatabase): string[] {
   const { backups } = pointsByPlace(status);
   const kept = backups.filter(({ requested, expiresAt, dataTime }) => requested && expiresAt !== dataTime);

@@ -35,7 +35,8 @@ export async function recover(invocation: Invocation): Promise<number> {
   const startable = ({ resources }: Survey) => resources.filter(isNew).filter(chosenPoint);
   const mayGoOn = (survey: Survey) => {
     const { length } = startable(survey);
-    // The operator needs minutes to read the backups of a large class. Only a question must wait for all of them.
+    // The operator needs minutes to read the backups of a large class. With --yes, start as soon as a batch
+    // is ready. Otherwise, wait for all resources, so that the user confirms the complete plan.
     if (invocation.yes && length >= width) return true;
     return survey.undecided.length === 0 && (length > 0 || isSettled(survey));
   };

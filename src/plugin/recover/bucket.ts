@@ -14,7 +14,10 @@ export function isBucketChecked({ status, hasBucket }: Survey): boolean {
   return !hasBucket || status.backups?.complete === true;
 }
 
-/** Returns lines about the databases that exist only in the bucket, or may. There are none only if all are back. */
+/**
+ * Returns lines about the databases that exist only in the bucket, and a line if the operator has not
+ * finished looking for them. Any line means that the recovery is incomplete.
+ */
 export function bucketProblems(survey: Survey): string[] {
   const { status: { backups, conditions }, resources } = survey;
   const { unrecovered = [], unrecoveredCount = 0 } = backups ?? {};

@@ -29,7 +29,10 @@ export interface Attempts {
   readonly failures: Map<string, string>;
 }
 
-/** Returns whether a moment's wait would not change the summary. */
+/**
+ * Returns whether the summary can be printed: the bucket has been checked and no resource is still starting,
+ * or an outage makes it pointless to wait for that.
+ */
 export function isSettled(survey: Survey): boolean {
   const { resources, status } = survey;
   const isStarting = (resource: ExternalDatabase) =>

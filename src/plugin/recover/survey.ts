@@ -24,7 +24,10 @@ export interface Survey {
   readonly undecided: readonly ExternalDatabase[];
 }
 
-/** Returns the first survey that `isDone` or, once the operator makes no more progress, the last one. */
+/**
+ * Waits until a survey satisfies `isDone`, and returns it. If the number of undecided resources stops
+ * falling, returns the latest survey instead.
+ */
 export async function awaitSurvey(
   invocation: Invocation,
   isDone: (survey: Survey) => boolean,

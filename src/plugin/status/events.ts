@@ -1,5 +1,5 @@
 /**
- * What a status takes from Events.
+ * The parts of `kubectl edb status` that come from Kubernetes Events.
  *
  * @module
  */
@@ -13,7 +13,10 @@ export function eventTable(events: readonly CoreEvent[], now: number): string[] 
   return table(["LAST SEEN", "TYPE", "REASON", "MESSAGE"], eventRows(events, now));
 }
 
-/** Only the operator knows the locked databases. A tenant can see the Event of a deletion, until that expires. */
+/**
+ * Returns the error message for a resource that does not exist. A tenant cannot list locked databases, so the
+ * advice comes from the Event of the deletion, if that Event has not expired.
+ */
 export async function notFound(kubectl: ClusterAccess, name: string): Promise<string> {
   const last = (await kubectl.events(`kind=${KIND}`, `name=${name}`)).toSorted((a, b) =>
     seenAt(a) - seenAt(b)

@@ -43,7 +43,7 @@ export function historyLines(history: readonly HistoryEntry[]): string[] {
   const entries = history.flatMap(({ phase, message, notices = [] }, index) => [
     rows[index]!,
     ...(message === undefined ? [] : [`  ${message}`]),
-    // Any other transfer has lost nothing.
+    // The notices describe what a transfer leaves out, which matters only if it completed.
     ...(phase === "Complete" ? notices.map((notice) => `  Warning: ${notice}`) : []),
   ]);
   return [header!, ...entries];

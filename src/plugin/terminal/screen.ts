@@ -1,5 +1,5 @@
 /**
- * Decides what a command shows, and when: lines, warnings, progress, and its last words if it is stopped.
+ * Manages a command's output: results, warnings, progress, and the notes to print if it is interrupted.
  *
  * @module
  */
@@ -7,13 +7,13 @@ import type { Clock } from "../../util/clock.ts";
 import type { Row, Step } from "./step.ts";
 import type { Streams } from "./streams.ts";
 
-/** How long a step must last before its detail is worth a line, in milliseconds. */
+/** How long a step must last before its detail is printed, in milliseconds. */
 const LASTING_MS = 5_000;
 
 /** The label of a batch's last row. */
 export const TOTAL = "Total";
 
-/** How a command speaks about one resource, or about itself. */
+/** The output functions for a whole command, or for one resource of a batch. */
 export interface Reporter {
   /** Prints one line of the result on the standard output. */
   readonly print: (line: string) => void;
@@ -110,7 +110,9 @@ export class Screen {
     if (this.#rows.delete(label)) this.#draw();
   }
 
-  /** The total is hidden while nothing runs, because a drain then asks its next question. */
+  /**
+   * Redraws the progress rows. The total is hidden while nothing runs, so that it cannot overwrite a prompt.
+   */
   #draw(): void {
     const { running = [], total = [] } = Object.groupBy(
       this.#rows.values(),

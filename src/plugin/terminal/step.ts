@@ -4,7 +4,7 @@
  * @module
  */
 
-/** One moment of a wait. */
+/** The progress to display while a command waits. */
 export interface Step {
   /** A few words, such as `Loading`. They never come from the cluster. */
   readonly phase: string;
@@ -12,9 +12,12 @@ export interface Step {
   readonly amount?: string | undefined;
   /** The share that is done, from 0 to 1, if that is known. */
   readonly fraction?: number | undefined;
-  /** Sentences on what holds up the phase. They are printed only if they last. */
+  /** What the phase is waiting for. It is printed only if it stays the same for several seconds. */
   readonly detail?: string | undefined;
-  /** Whether the phase usually passes at once. A log then has it only if it lasts. */
+  /**
+   * Whether the phase usually ends at once. Without a terminal, it is then printed only after several
+   * seconds.
+   */
   readonly isBrief?: boolean | undefined;
 }
 

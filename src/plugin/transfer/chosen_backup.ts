@@ -18,7 +18,10 @@ export interface ChosenBackup {
   readonly description: string;
 }
 
-/** Resolves `backup/ID` or `backup/latest`, and prints what speaks against that backup. Returns `undefined` if `from` is neither. */
+/**
+ * Resolves `backup/ID` or `backup/latest`. Warns if the backup is empty, failed its trial or is from an
+ * earlier database. Returns `undefined` if `from` names no backup.
+ */
 export function chooseBackup(
   invocation: Invocation,
   database: ExternalDatabase,

@@ -21,7 +21,10 @@ export interface Incoming {
   readonly description: string;
 }
 
-/** Prints what speaks against the point. Throws if there is no such point. `resources` include those of the namespace. */
+/**
+ * Returns the selected restore point, and prints any warnings about it. Throws if it does not exist.
+ * `resources` must include all resources of the target's namespace.
+ */
 export function chosenData(
   invocation: Invocation,
   target: ExternalDatabase,
@@ -69,7 +72,7 @@ function chosenCopy(invocation: Invocation, target: ExternalDatabase, source: Ex
   }
   if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
   if (!isItsCopy) warn(`${copy} is not a copy of ${name}.`);
-  // The operator's check cannot see in the copy what was left out of it.
+  // Repeat the warnings from when the copy was made. The operator's check cannot detect what it left out.
   const made = source.status?.transferHistory?.find(({ kind, phase }) =>
     kind === "Copy" && phase === "Complete"
   );

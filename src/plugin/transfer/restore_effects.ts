@@ -1,5 +1,5 @@
 /**
- * What a restore means besides the swap: whether applications need a restart.
+ * Decides whether applications need a restart after a restore.
  *
  * @module
  */

@@ -42,7 +42,7 @@ export async function check(
   const checking = { ...invocation, timeoutMs: Math.min(invocation.timeoutMs, CHECK_TIMEOUT_MS) };
   const requested = await send(invocation, database, requestFor(invocation, database, intent));
   const { answer, answered } = await awaitAnswer(checking, requested, advice);
-  // Usually, the second request has replaced this one by then.
+  // Remove the check's annotation when the command ends, unless the actual request has replaced it by then.
   invocation.atEnd(() => removeRequest(invocation, answered, answer));
   if (answer.phase === "Checked") return answer;
   throw failure(invocation, answered, answer);
@@ -118,7 +118,10 @@ function requestFor(
   return { ...intent, uid, providerId: status!.providerId!, generation, time };
 }
 
-/** The watch can lag, so an earlier request is replaced only if it is still the one in `database`. */
+/**
+ * Writes the request to the transfer annotation. `database` can be stale, so an existing annotation is
+ * replaced only if it still has the value in `database`.
+ */
 async function send(
   invocation: Invocation,
   database: ExternalDatabase,

@@ -14,7 +14,9 @@ import type { Step } from "../terminal/step.ts";
 
 /** How often the deadlines are checked while nothing changes, in milliseconds. */
 const TICK_MS = 1_000;
-/** How long a wait outlasts an API server that fails, as during its upgrade, and the pause between its reads. */
+/**
+ * How long to retry reads while the API server fails, as during its upgrade, and the pause between attempts.
+ */
 const OUTAGE = { limitMs: 300_000, pauseMs: 10_000 };
 /** How long `Stalled` must last to count as a refusal. At first, it can describe the time before the request. */
 const STALLED_MS = 5_000;
