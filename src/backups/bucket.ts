@@ -29,7 +29,7 @@ export class BucketError extends Error {
   }
 }
 
-/** A list ends here, so that whoever can write to the bucket cannot exhaust the operator's memory. */
+/** The most objects that a list returns, so that a bucket's writers cannot exhaust the operator's memory. */
 export const MAX_OBJECTS = 200_000;
 
 /** With more objects in a cluster's folder, no backup begins there, so that its list stays complete. */

@@ -15,7 +15,7 @@ import { contentsOf, isTrusted, type Origin, type SeriesContents, summaryOf } fr
 /** How many documents one call reads at once. */
 const CONCURRENT_READS = 8;
 
-/** As `since`, it accepts a list of any age. */
+/** The value of a `since` parameter that accepts a cached list of any age. */
 export const ANY_LIST = 0;
 
 /** Which documents of a series to read. See {@linkcode summaryOf}. */
@@ -43,9 +43,9 @@ export class Catalog {
   /** By database key. */
   readonly #contents = new Map<string, SeriesContents[]>();
   readonly #listing = new Listing((databaseKey) => this.#contents.delete(databaseKey));
-  /** By folder, which is a cluster's or a name's. */
+  /** The last list of each folder. A key is `CLUSTER/` or `CLUSTER/NAMESPACE/NAME/`. */
   readonly #lists = new Map<string, FolderList>();
-  /** The folders of names that may differ from their last list, and whose they are. */
+  /** The `CLUSTER/NAMESPACE/NAME/` folders that must be listed again, each with its origin. */
   readonly #stale = new Map<string, Origin>();
 
   constructor(readonly bucket: Bucket, readonly cluster: string, previousClusters: readonly string[]) {
@@ -98,7 +98,10 @@ export class Catalog {
     return isComplete ? ignored + this.#countHeld("own") : Infinity;
   }
 
-  /** Returns whether the trusted series of a name are known. The list of an overfull folder can end before them. */
+  /**
+   * Returns whether the folders for a resource's name have been listed, for this cluster and the previous
+   * ones. A truncated list of a cluster's folder does not count, because it may have ended before that name.
+   */
   isNameListed(key: ObjectKey): boolean {
     return this.#trusted.every((cluster) => this.#isNameListedIn(cluster, key, ANY_LIST));
   }
@@ -138,7 +141,7 @@ export class Catalog {
     }
   }
 
-  /** Has the next {@linkcode listTrusted} or {@linkcode listOthers} list a name's folder again. */
+  /** Marks a resource's folder to be listed again by {@linkcode listTrusted} or {@linkcode listOthers}. */
   markStale(place: ObjectKey & Pick<Series, "cluster">): void {
     this.#stale.set(nameFolder(place.cluster, place), this.#originOf(place.cluster));
   }
@@ -189,7 +192,10 @@ export class Catalog {
       .reduce((sum, { objects }) => sum + objects.size, 0);
   }
 
-  /** A failed change may have taken effect, and a failed read may have found damage. */
+  /**
+   * Runs a request, and marks the folder as stale if it fails. A failed write or delete may still have taken
+   * effect, and a failed read can mean that the object is missing or damaged.
+   */
   async #orStale<T>(
     place: ObjectKey & Pick<Series, "cluster"> | undefined,
     request: () => Promise<T>,

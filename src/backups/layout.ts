@@ -39,7 +39,10 @@ export function isClusterFolder(id: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(id);
 }
 
-/** Returns the part of a path that tells a database from others with its name. No transfer changes it, given `firstIdOf`. */
+/**
+ * Returns the path segment that distinguishes databases with the same resource name. Pass the result of
+ * `firstIdOf`, so that the key stays the same after a move or a recovery.
+ */
 export function databaseKeyOf(providerId: string): string {
   return checksum(lastingId(providerId)).slice(0, 20);
 }

@@ -9,7 +9,7 @@ import type { ListedObject } from "./bucket.ts";
 import { placeOf, type Series } from "./layout.ts";
 import { type Manifest, schemaOf } from "./manifest.ts";
 
-/** A place in the order of one listing's events. It is positive and, unlike a time, never occurs twice. */
+/** A logical timestamp from a counter that starts at 1. Unlike clock times, no two ticks are equal. */
 export type Tick = number;
 
 /** An object, and what is known of its content. */
@@ -30,7 +30,10 @@ export interface ListedSeries {
   wasRead: boolean;
 }
 
-/** A list that is under way. It may lack the `changes`, in which `undefined` stands for a deletion. */
+/**
+ * A list request in progress. `changes` collects this process's writes since it began, because the response
+ * may not include them. The value `undefined` stands for a deletion.
+ */
 export interface OpenList extends Disposable {
   readonly startTick: Tick;
   readonly changes: Map<string, Entry | undefined>;

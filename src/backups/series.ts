@@ -36,11 +36,17 @@ export interface SeriesContents extends Series {
   readonly incomplete: readonly Folder[];
   /** Set if the database was purged, or was about to be. */
   readonly ended: EndMarker | undefined;
-  /** Who does not need the database back. A later backup voids these. */
+  /**
+   * The markers of tenants that no longer need the database. Those older than the last trusted backup are
+   * omitted.
+   */
   readonly dismissals: readonly Dismissal[];
 }
 
-/** Returns whether a series is this cluster's or a previous one's. Any other only keeps a new resource from starting empty. */
+/**
+ * Returns whether a series was written by this cluster or by one in `previousClusters`. Other series are
+ * never restored, but they do prevent a new resource with the same name from starting with an empty database.
+ */
 export function isTrusted({ origin }: Pick<SeriesContents, "origin">): boolean {
   return origin !== "other";
 }
@@ -69,7 +75,8 @@ export function contentsOf(
     const { place, origin, lastBackupAt } = series;
     const hasName = (each: ListedSeries) => keyText(each.place) === keyText(place);
     const history = isTrusted(series) ? trusted : all.filter((each) => each.place.cluster === place.cluster);
-    // A cluster keeps what it records about another's backups at the same path in its own folder.
+    // A cluster writes only to its own folder. Its markers and trial results for another cluster's backups
+    // are therefore in its own series with the same name.
     const recorders = trusted.filter(hasName);
     const endedElsewhere = valuesOf<EndMarker>(recorders, END_MARKER)
       .find(({ time }) => Date.parse(time) >= lastBackupTime(series));
@@ -87,7 +94,10 @@ export function contentsOf(
   });
 }
 
-/** Returns those of a series' objects that tell whose it is and whether it has ended: its newest backup and its markers. */
+/**
+ * Returns the objects of a series' newest backup, and its markers. They are enough to determine the
+ * database's owner, and whether it was purged.
+ */
 export function summaryOf<T extends ListedObject>(objects: readonly T[]): T[] {
   const newest = newestFolder(objects);
   const isMarker = (key: string) => key.endsWith(END_MARKER) || key.endsWith(DISMISSAL);

@@ -1,5 +1,6 @@
 /**
- * The work on one open bucket. Each round tests it, lists it if that is due, surveys it, and removes what has expired.
+ * Maintains the operator's view of one bucket. Each *round* checks access to the bucket, lists it if a list
+ * is due, looks for databases that exist only as backups (the *survey*), and removes expired backups.
  *
  * @module
  */
@@ -46,11 +47,11 @@ export interface ConnectionOptions extends SweepOptions {
 /** What a connection needs from its keeper. */
 interface Owner {
   readonly settings: BackupSettings | undefined;
-  /** Runs `work`, and then wakes the resources for which it has changed something. */
+  /** Runs `work`, and then wakes each resource whose view of the bucket has changed. */
   announcing<T>(work: () => Promise<T>): Promise<T>;
 }
 
-/** What is known about one URL, with one version of its Secret and of `previousClusters`. */
+/** The state of one bucket. It is replaced when the URL, the Secret or `previousClusters` changes. */
 export class BucketConnection {
   /** Set once the bucket is open. */
   opened: { readonly catalog: Catalog; readonly reader: ResourceReader } | undefined;
@@ -65,11 +66,11 @@ export class BucketConnection {
   /** The number of objects in this cluster's folder. */
   ownObjects = 0;
   survey: Survey | undefined;
-  /** When the last list began that has been surveyed or has failed, in monotonic milliseconds. */
+  /** The start time of the last list that was surveyed or failed, in monotonic milliseconds. */
   checkedAt: number = LONG_AGO;
   readonly #trigger: PollTrigger;
   readonly #queues: Record<Lane, ReadQueue>;
-  /** The lanes whose reads the last round lacked. */
+  /** The lanes in which the last round queued reads. Another round starts when one of them is drained. */
   readonly #awaited = new Set<Lane>();
   /** When the whole bucket last became due for a list, in monotonic milliseconds and as a tick. */
   #due = { at: LONG_AGO, since: ANY_LIST };
@@ -88,7 +89,8 @@ export class BucketConnection {
     this.#queues = readQueues({
       ...options,
       signal,
-      // A command can be waiting for the list, which needs the processor as much as the reads do.
+      // Only urgent reads run during a list. Both use much CPU, and a plugin command may be waiting for the
+      // list.
       isPaused: (lane) => this.isDown || (this.#isListing && lane !== "urgent"),
       onFailure: (error) => {
         this.#warn("Cannot read a database's backups", error);
@@ -101,7 +103,7 @@ export class BucketConnection {
     });
   }
 
-  /** Whether trusted documents that the class may report on are still to be read. */
+  /** Whether the class's status still depends on unread documents of this cluster or a previous one. */
   get isReading(): boolean {
     return this.checkedAt === LONG_AGO || this.#awaited.has("survey") || this.#awaited.has("routine");
   }
@@ -112,7 +114,7 @@ export class BucketConnection {
     return series.flatMap(({ unreadable }) => unreadable).sort((a, b) => a.folder < b.folder ? -1 : 1);
   }
 
-  /** Begins the next round soon, unless that is a retry. */
+  /** Starts the next round soon, unless the connection is backing off after a failure. */
   requestRound(): void {
     if (!this.#isBackingOff) this.#trigger.request();
   }
@@ -216,7 +218,10 @@ export class BucketConnection {
     this.problem = undefined;
   }
 
-  /** Any answer will do. The probe exists only briefly, and another class may be testing the same folder. */
+  /**
+   * Checks that the bucket responds to reads. A missing or unreadable probe object is not an error, because
+   * the object exists only briefly, and another class may be testing the same folder.
+   */
   async #readProbe({ bucket, cluster }: Catalog): Promise<void> {
     await bucket.read(`${cluster}/${PROBE}`, this.signal).catch((error: unknown) => {
       if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
@@ -233,7 +238,7 @@ export class BucketConnection {
     }
   }
 
-  /** Without a catalog, it returns what was last known. */
+  /** Surveys the bucket. Without a catalog, returns the previous survey, marked as incomplete. */
   #survey(catalog: Catalog | undefined): Survey {
     const { settings } = this.owner;
     if (catalog === undefined || settings === undefined) {

@@ -25,9 +25,12 @@ import type { ClassScope } from "../scope.ts";
 
 /** What is known about one database that has objects in the bucket. Times are in milliseconds. */
 export interface BackedUpDatabase {
-  /** Those in this cluster's folder, one for each name that its resources have had. */
+  /** The database's series in this cluster's folder, one for each name that its resources have had. */
   readonly series: readonly SeriesContents[];
-  /** Whether another cluster's folder may have backups of it, for which this cluster's markers count too. */
+  /**
+   * Whether another cluster's folder may have backups of the database. This cluster's markers also apply to
+   * those backups, so they are still needed when its own backups are gone.
+   */
   readonly hasBackupsElsewhere: boolean;
   /** The database, if a server was seen to have its data. It can be locked or retained. */
   readonly database: Database | undefined;
@@ -43,7 +46,9 @@ export interface Expiry {
   readonly backups: readonly Backup[];
   /** What failed attempts and interrupted removals have left. */
   readonly leftovers: readonly Folder[];
-  /** The markers that are wrong, or have outlasted their backups, if they exist. */
+  /**
+   * The markers to delete, because the database is in use again or has no backups left. Some may not exist.
+   */
   readonly markers: readonly { readonly series: Series; readonly file: string }[];
 }
 

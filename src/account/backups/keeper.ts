@@ -76,17 +76,23 @@ export class BackupKeeper {
     this.connect(this.#open);
   }
 
-  /** Soon removes what has expired. */
+  /** Requests a round that removes expired backups, and returns without waiting for it. */
   requestSweep(): void {
     this.#connection?.requestRound();
   }
 
-  /** Soon lists the whole bucket. That is done once {@linkcode checkedAt} has reached the time of this call. */
+  /**
+   * Requests a list of the whole bucket. It has ended once {@linkcode checkedAt} reaches the time of this
+   * call.
+   */
   requestList(): void {
     this.#connection?.requestList();
   }
 
-  /** When the last finished or failed list that {@linkcode report} reflects began, in monotonic milliseconds. */
+  /**
+   * The start time of the list that {@linkcode report} is based on, in monotonic milliseconds. A failed list
+   * counts.
+   */
   get checkedAt(): number {
     return this.#connection?.checkedAt ?? LONG_AGO;
   }
@@ -119,7 +125,10 @@ export class BackupKeeper {
     };
   }
 
-  /** Returns what a resource's statechart knows about the bucket, if the class has one. What it lacks is then read. */
+  /**
+   * Returns what a resource's statechart knows about the bucket, if the class has one. As a side effect,
+   * queues a read of the resource's backups if they are not cached.
+   */
   view(object: ExternalDatabase): BackupsView | undefined {
     const { settings } = this;
     if (settings === undefined) return undefined;
@@ -127,7 +136,7 @@ export class BackupKeeper {
     if (!opened?.catalog.isListed) return { settings, problem, series: undefined };
     const read = opened.reader.view(this.#latest(object), isDown);
     if (read !== undefined) return { settings, problem, limitProblem: limitProblem(ownObjects), ...read };
-    // A bucket that only refuses writes will still answer.
+    // If only writes fail, the queued read can still succeed, so do not report the bucket's problem yet.
     return { settings, problem: isDown ? problem : opened.reader.problemOf(object), series: undefined };
   }
 
@@ -173,7 +182,7 @@ export class BackupKeeper {
     this.requestSweep();
   }
 
-  /** Runs `work`, and then wakes the resources for which it has changed something. */
+  /** Runs `work`, and then wakes each resource whose view of the bucket has changed. */
   async announcing<T>(work: () => Promise<T>): Promise<T> {
     const { resources, onChecked } = this.options;
     const views = () => new Map([...resources.own()].map((each) => [each.metadata.uid, this.view(each)]));
@@ -181,7 +190,7 @@ export class BackupKeeper {
     const result = await work();
     onChecked();
     for (const [uid, view] of views()) {
-      // The reader wakes such a resource.
+      // If the resource's read is still queued, `ResourceReader` wakes it when that read ends.
       const isQueued = view?.series === undefined && view?.problem === undefined;
       if (!isQueued && !equal(before.get(uid), view)) resources.wake(uid);
     }
@@ -192,7 +201,10 @@ export class BackupKeeper {
     return this.options.resources.latest(object.metadata.uid) ?? object;
   }
 
-  /** A later backup voids a marker, and a wrong clock can have dated one in the future. */
+  /**
+   * Returns the timestamp for a new marker. A marker can be ignored if a backup is newer, so the result is
+   * never before the last backup, even if a wrong clock has dated that backup in the future.
+   */
   #markerTime(catalog: Catalog, databaseKey: string): string {
     const lastBackup = lastBackupTime(...catalog.ofDatabase(databaseKey).filter(isTrusted));
     return new Date(Math.max(this.options.clock.now(), lastBackup)).toISOString();

@@ -22,13 +22,16 @@ import type { Lane, ReadQueue } from "./read_queue.ts";
 /** A resource reports a read that has failed this many times in a row. */
 const REPORTED_FAILURES = 3;
 
-/** What one resource needs. */
+/** How recent one resource's view of the bucket must be, and the progress of loading it. */
 interface Need {
-  /** Whether it has no database and can get one. Another cluster may have written backups since the hourly list. */
+  /**
+   * Whether the resource has no database and is not paused. It then needs a fresh list, because another
+   * cluster may have written backups since the hourly list.
+   */
   readonly isNew: boolean;
-  /** Changes with each request to reconcile or for a transfer, which has the resource's name listed again. */
+  /** The values of the reconcile and transfer annotations. When they change, the folders are listed again. */
   request: string;
-  /** The list of its name must be newer than this. */
+  /** The folders for the resource's name must have been listed after this tick. */
   since: Tick;
   /** The last `since` for which its series were listed and read. */
   loadedSince: Tick;
@@ -59,19 +62,22 @@ export class ResourceReader {
       return undefined;
     }
     if (need.isNew) {
-      // During an outage, the last list has to do. It lacks only what other clusters have written since.
+      // During an outage, fall back to the last full list. It lacks only what other clusters have written
+      // since.
       const hasList = need.loadedSince !== ANY_LIST || (isBucketDown && this.catalog.isFullyListed);
       if (!hasList || all.some(({ reading }) => reading === "outdated")) return undefined;
     }
     return { series: all.filter(isTrusted), unended: earlier.filter(isUnended) };
   }
 
-  /** Returns why a resource's series cannot be read, if that has lasted. */
+  /**
+   * Returns why a resource's series cannot be read, after {@linkcode REPORTED_FAILURES} failures in a row.
+   */
   problemOf({ metadata }: ExternalDatabase): string | undefined {
     return this.#needs.get(metadata.uid)?.problem;
   }
 
-  /** Lists and reads what a resource lacks, without waiting for a turn. */
+  /** Lists and reads the resource's series now, bypassing the queues. Does nothing if they are up to date. */
   async load(object: ExternalDatabase, signal: AbortSignal): Promise<void> {
     const need = this.#needOf(object);
     while (!this.#isLoaded(object, need, this.#seriesOf(object, need).all)) {

@@ -19,7 +19,7 @@ export interface Survey extends Pick<ClassBackupsStatus, "complete" | "unrecover
   readonly unclaimed: readonly SeriesContents[];
 }
 
-/** Returns whether the summary of these series has been read. If not, it has that done. */
+/** Returns whether the summary of these series has been read. If not, queues the read. */
 type Require = (series: readonly SeriesContents[]) => boolean;
 
 /** Surveys a listed bucket. Every server must have been read. */

@@ -26,7 +26,10 @@ export interface SweepOptions {
   readonly resources: AccountResources;
 }
 
-/** Sweeps this cluster's folder. `require` returns whether series have been read, and otherwise has that done. */
+/**
+ * Removes expired objects from this cluster's folder. `require` returns whether the given series have been
+ * read, and queues the read if not.
+ */
 export async function sweep(
   { clock, log, scope, inventory, resources }: SweepOptions,
   catalog: Catalog,
@@ -45,7 +48,7 @@ export async function sweep(
     const database = inventory.get(ids.get(databaseKey) ?? "");
     const resource = resources.latest(database?.tags[TAG.uid] ?? "");
     const series = ownSeries(databaseKey);
-    // Of a database that is neither here nor purged, nothing expires, so its documents are not needed.
+    // If a database is on no server and was not purged, its backups never expire, so they need not be read.
     const mayExpire = database !== undefined ||
       series.some((each) => catalog.has(each, END_MARKER) || each.lastBackupAt === undefined);
     return expiryOf({

@@ -12,7 +12,7 @@ import { hasTakenPlaceOf } from "../../resource/model/skips.ts";
 import type { Inventory } from "./inventory.ts";
 import type { ClassScope } from "../scope.ts";
 
-/** Who has restore points: a database, which may be missing, and the resource that has or last had it. */
+/** The owner of restore points: a database, which may be missing, and its current or last resource. */
 export interface PointHolder {
   readonly id: string;
   /** See {@linkcode firstIdOf}. */

@@ -133,7 +133,10 @@ export class OldDatabaseGuard implements PollConsumer {
 
 const KEEP_OUT = "Make sure that no application writes to it by mistake.";
 
-/** A deleted database counts after a recovery, because the returned one then stays for as long as it does. */
+/**
+ * Returns whether the successor still has its data. After a recovery, a locked successor counts too, because
+ * the old database on the returned server is kept for as long as the successor exists.
+ */
 function hasData({ state, problem, transfers }: Database, { isRecovery }: CompletedMove): boolean {
   if (problem || transfers?.recreatedAt) return false;
   return state === "Available" || (state === "Locked" && isRecovery === true);

@@ -60,7 +60,11 @@ function needsOldDatabase(object: ExternalDatabase, purge: DuePurge): boolean {
   return keep !== undefined && keep !== "imported";
 }
 
-/** Returns whether a resource has an old database's successor or, if that is gone, has a claim to its data. */
+/**
+ * Returns whether a database that a move left behind belongs to this resource. It does if the resource has
+ * the moved database. If that is gone, it does if the resource has the old one as a restore point or expects
+ * its data.
+ */
 function isResourceOf(object: ExternalDatabase, purge: DuePurge): boolean {
   const { database: { id }, successor, inventory } = purge;
   if (isSameDatabase(object.status?.providerId, id)) return true;

@@ -200,7 +200,8 @@ export class Purger {
     }
     purge.seenDueAt = clock.monotonic();
 
-    // The other facts cost requests: first the successor, and then the resources, just before each change.
+    // The remaining checks need requests, so they come last. The successor is read now, and the namespace's
+    // resources are checked just before each change.
     const successor = await this.#readSuccessor(database, signal);
     const expiry = keptUntil({ ...data, successor });
     if (expiry.keep !== undefined) return OBSTACLES[expiry.keep];

@@ -14,7 +14,7 @@ import { retryBriefly } from "../store/retry.ts";
 
 const MAX_KEY_CHARACTERS = MAX_OBJECTS * 250;
 
-/** Each costs a new resource one request. */
+/** The limit on top-level folders. For every new resource, the operator sends one list request per folder. */
 const MAX_FOLDERS = 1_000;
 
 /** See `OpenBucket`. */

@@ -1,5 +1,5 @@
 /**
- * Repeats failed requests, so that one error wastes neither hours of a Job's work nor the earlier pages of a list.
+ * Retries failed requests, so that one transient error does not restart a long Job or a list with many pages.
  *
  * @module
  */

@@ -51,7 +51,10 @@ export function backupsReady(bucket: BucketReport): Verdict {
   );
 }
 
-/** Returns whether the stored `BackupsReady` may rest on more than this process has read so far. */
+/**
+ * Returns whether to keep the stored `BackupsReady` condition, because this process has not yet read enough
+ * of the bucket to confirm or replace it. This happens after a restart.
+ */
 export function knowsLess(bucket: BucketReport, stored: Verdict): boolean {
   const { status } = backupsReady(bucket);
   if (status !== "True") return status === "Unknown";

@@ -1,5 +1,6 @@
 /**
- * Answers the reconcile annotation of a class, with which a command has the servers and the bucket read again.
+ * Handles the reconcile annotation of a class. The plugin sets it to make the operator read the servers and
+ * the bucket again, and then waits for the value to appear in `status.lastHandledReconcile`.
  *
  * @module
  */
@@ -17,10 +18,15 @@ interface Request {
   serversReadAt?: number;
 }
 
-/** How long an answer waits for resources to report that the poll lacked their databases, in milliseconds. */
+/**
+ * How long a request waits for resources with a missing database to stop reporting Ready, in milliseconds.
+ */
 const REPORT_PATIENCE_MS = 60_000;
 
-/** Follows the requests for one class. A failed read also answers one, because the status then has its cause. */
+/**
+ * Tracks the reconcile requests of one class. A request counts as handled even if a read fails, because the
+ * class's status then reports the failure.
+ */
 export class ClassRefresh {
   /** The value for `status.lastHandledReconcile`, if this process has answered a request. */
   handled: string | undefined;

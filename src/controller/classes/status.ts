@@ -200,7 +200,10 @@ export function statusFingerprint(state: ClassState): string {
   return withoutVarying(JSON.stringify(shown)) + JSON.stringify([state.handledReconcile, bucket]);
 }
 
-/** Returns whether a stored condition stays for now. Reading a bucket can be slow, and a restart is no news about it. */
+/**
+ * Returns whether to keep a stored condition until the bucket has been read. That can take a while, and the
+ * condition should not change only because the operator restarted.
+ */
 function awaitsBucket(state: ClassState, stored: Condition): boolean {
   if (state.bucket === undefined) return false;
   if (stored.type === "BackupsReady") return knowsLess(state.bucket, stored);

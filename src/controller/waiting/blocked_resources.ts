@@ -33,7 +33,10 @@ export class BlockedResources {
     this.#current.set(keys[scope], (this.#current.get(keys[scope]) ?? new Set()).add(runner));
   }
 
-  /** Soon wakes the blocked resources that a change of this resource, or of a database with its name, can affect. */
+  /**
+   * Schedules a reconcile of the blocked resources that may depend on the `changed` resource or its
+   * databases.
+   */
   wakeFor(changed: ObjectKey): void {
     for (const key of Object.values(keysOf(changed))) this.#markOutdated(key);
   }

@@ -162,7 +162,10 @@ function contentOf({ metadata, spec }: Watched): readonly unknown[] {
   return [generation, deletionTimestamp, finalizers, annotations, spec];
 }
 
-/** Ignores a field that only one has. During a CRD's upgrade, a watch that began earlier still drops the new fields. */
+/**
+ * Compares two values deeply, ignoring fields that only one of them has. After a CRD upgrade, a watch that
+ * began earlier still omits the new fields, so the same resourceVersion can arrive with and without them.
+ */
 function sharedFieldsAgree(a: unknown, b: unknown): boolean {
   if (!isContainer(a) || !isContainer(b)) return a === b;
   if (Array.isArray(a) && a.length !== b.length) return false;

@@ -11,7 +11,10 @@ import { identifier } from "../statements.ts";
 import { cannotRestore } from "../transfer/checks.ts";
 import type { Step } from "../transfer/step.ts";
 
-/** How many characters of statements fit into a refusal, which `MAX_ADVICE` limits. One statement always does. */
+/**
+ * The most characters of SQL in a refusal. It keeps the message within `MAX_ADVICE`, and fits any one
+ * statement.
+ */
 const MAX_SQL = 540;
 
 const POLICY_RULE = "A role in a policy must exist.";
@@ -19,7 +22,10 @@ const POLICY_RULE = "A role in a policy must exist.";
 const EXISTING = `SELECT rolname::text AS name, ${IS_TENANTS_OWN("r.oid")} AS "isTenants"
   FROM pg_roles r WHERE rolname = ANY($1)`;
 
-/** Throws `rejected` unless the server has each role that the source needs. `waived` are those that a person gives up. */
+/**
+ * Throws `rejected` unless the server has each role that the source needs. `waived` lists the roles from
+ * `--without-role`, which may be missing unless a row-level security policy names them.
+ */
 export async function requireRoles(
   { session }: Step,
   source: Blueprint,
