@@ -5,8 +5,8 @@
  */
 import { removalCommand } from "../../api/backups.ts";
 import { formatQuantity } from "../../api/quantity.ts";
-import { alignColumns } from "../../util/columns.ts";
 import { isLost, nameOf } from "../cluster/resource.ts";
+import { table } from "../status/format.ts";
 import type { Survey } from "./survey.ts";
 
 /** Returns whether the operator has compared the whole bucket with the servers, or the class has no bucket. */
@@ -56,10 +56,10 @@ export function bucketNotes({ status, hasBucket }: Survey): string[] {
     { id, lastBackupAt, databases, bytes, server = "unknown" },
   ) => [id, lastBackupAt, `${databases}`, formatQuantity(bytes), server]) ?? [];
   if (rows.length === 0) return [];
-  const table = alignColumns([["CLUSTER", "LAST BACKUP", "DATABASES", "SIZE", "SERVER"], ...rows]);
+  const lines = table(["CLUSTER", "LAST BACKUP", "DATABASES", "SIZE", "SERVER"], rows);
   return [
     "Note: The bucket also has backups of other clusters, which are not recovered:",
-    ...table.map((line) => `  ${line.trimEnd()}`),
+    ...lines.map((line) => `  ${line}`),
     "Only if this cluster replaces one of them, add its ID to the class's spec.recovery.previousClusters.",
   ];
 }

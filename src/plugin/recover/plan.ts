@@ -5,10 +5,10 @@
  */
 import { type RestorePoint, restorePointsOf } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
-import { alignColumns } from "../../util/columns.ts";
 import { formatDuration } from "../../util/format_duration.ts";
 import { nameOf } from "../cluster/resource.ts";
 import type { Invocation } from "../invocation.ts";
+import { table } from "../status/format.ts";
 import { chosenPoint } from "./survey.ts";
 
 /** Prints a row for each lost resource, and what a person must know before agreeing. */
@@ -18,7 +18,7 @@ export function printPlan({ clock, print }: Invocation, lost: readonly ExternalD
     const age = point === undefined ? "" : formatDuration(clock.now() - Date.parse(point.dataTime));
     return [nameOf(resource), chosenPoint(resource) ?? "none", age];
   });
-  for (const line of alignColumns([["RESOURCE", "RESTORE POINT", "AGE"], ...rows])) print(line.trimEnd());
+  for (const line of table(["RESOURCE", "RESTORE POINT", "AGE"], rows)) print(line);
   for (const each of lost.filter(hasOnlyEmptyBackups)) {
     print(`${nameOf(each)} has only empty backups, so its database will be empty.`);
   }

@@ -6,6 +6,7 @@
 import { ANNOTATION, TAG } from "../../api/constants.ts";
 import { unskipCommand } from "../../api/skip_request.ts";
 import { newestFirst } from "../../backups/manifest.ts";
+import { isTrusted } from "../../backups/series.ts";
 import { quote } from "../../util/text.ts";
 import type { Context } from "../context.ts";
 import type { LostDatabase } from "../model/lost_databases.ts";
@@ -59,7 +60,7 @@ function skippedBackups(ctx: Context): string | undefined {
  * staging cluster than from the lost cluster.
  */
 function otherClusters(lost: readonly LostDatabase[]): string | undefined {
-  const foreign = lost.flatMap(({ series }) => series).filter(({ origin }) => origin === "other");
+  const foreign = lost.flatMap(({ series }) => series).filter((each) => !isTrusted(each));
   const clusters = [...Map.groupBy(foreign, ({ cluster }) => cluster)].map(([cluster, series]) => {
     const last = series.map(({ lastBackupAt }) => lastBackupAt).sort().at(-1);
     return `${quote(cluster)} (last backup ${last})`;

@@ -5,7 +5,7 @@
  * @module
  */
 import { type Backup, newestFirst } from "../../backups/manifest.ts";
-import type { SeriesContents } from "../../backups/series.ts";
+import { isTrusted, type SeriesContents } from "../../backups/series.ts";
 import type { Skippable } from "./skips.ts";
 
 /**
@@ -25,9 +25,9 @@ export function databasesIn(all: readonly SeriesContents[]): LostDatabase[] {
   return [...Map.groupBy(all, ({ databaseKey }) => databaseKey)].map(([databaseKey, series]) => {
     // Another cluster that rehearses a recovery writes backups with the same database key. Take the ID and
     // the tags from such a backup only if neither this cluster nor a previous one has a series.
-    const listed = series.filter(({ origin }) => origin !== "other");
-    const isForeign = listed.length === 0;
-    const [newest] = (isForeign ? series : listed).flatMap(({ backups }) => backups).sort(newestFirst);
+    const trusted = series.filter(isTrusted);
+    const isForeign = trusted.length === 0;
+    const [newest] = (isForeign ? series : trusted).flatMap(({ backups }) => backups).sort(newestFirst);
     const { id = databaseKey, tags = {} } = newest?.database ?? {};
     return { id, tags, databaseKey, newest, series, isForeign };
   });

@@ -7,6 +7,7 @@ import { parseDuration } from "../../api/duration.ts";
 import { MIN_REPLACED_WINDOW, replacedWindow } from "../../api/replaced_window.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Database, ReplacedDatabase, TransferRecord } from "../../providers/provider.ts";
+import { storedCondition } from "../conditions/condition.ts";
 import { type Expiry, keptUntil, type ResourceFacts } from "./kept_until.ts";
 import { deletionPolicyOf } from "./policies.ts";
 import { recoveryWindowOf } from "./recovery_window.ts";
@@ -36,8 +37,7 @@ function secondsOf(window: string | undefined): number | undefined {
 }
 
 function isReady(object: ExternalDatabase): boolean {
-  return object.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") ===
-    true;
+  return storedCondition(object, "Ready")?.status === "True";
 }
 
 /** Returns until when one of a record's replaced databases is kept. */
