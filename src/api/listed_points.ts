@@ -21,7 +21,7 @@ export interface PointsByPlace {
 }
 
 /** Returns where a point's data is. */
-export function placeOf({ kind, providerId }: ListedPoint): keyof PointsByPlace {
+export function placeOfPoint({ kind, providerId }: ListedPoint): keyof PointsByPlace {
   if (kind === "Backup") return "backups";
   return providerId === undefined ? "replaced" : "leftBehind";
 }
@@ -32,7 +32,7 @@ export function pointsByPlace(status: Status): PointsByPlace {
     backups: [],
     leftBehind: [],
     replaced: [],
-    ...Object.groupBy(status?.restorePoints ?? [], placeOf),
+    ...Object.groupBy(status?.restorePoints ?? [], placeOfPoint),
   };
 }
 

@@ -5,7 +5,7 @@
  * @module
  */
 import { copyRequestOf } from "./copy_request.ts";
-import { placeOf } from "./listed_points.ts";
+import { placeOfPoint } from "./listed_points.ts";
 import type { ListedPoint } from "./point_schema.ts";
 import { isSameDatabase, recordedFirstId } from "./provider_id.ts";
 import type { ExternalDatabase } from "./schema.ts";
@@ -36,7 +36,7 @@ export function restorePointsOf(
     ...point,
     ...(point.kind === "Backup" &&
       { isOfEarlierDatabase: firstId !== undefined && !isSameDatabase(point.providerId, firstId) }),
-    intent: placeOf(point) === "replaced"
+    intent: placeOfPoint(point) === "replaced"
       ? { kind: "Undo", point: point.name }
       : { kind: "Restore", point: point.name },
   }));

@@ -50,10 +50,10 @@ function backupsFound(ctx: Context): ConditionValue | undefined {
   const late = lateLostDatabases(ctx);
   if (late.length === 0) return undefined;
   const cause = "Another database with this namespace and name has backups, but is on no listed server.";
-  return undecided(ctx, `${cause} ${restoreAdvice(ctx, late) ?? backupObstacle(ctx, late)}`, late);
+  return undecided(ctx, `${cause} ${lostBackupAdvice(ctx, late) ?? backupObstacle(ctx, late)}`, late);
 }
 
-function restoreAdvice(ctx: Context, late: readonly LostDatabase[]): string | undefined {
+function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string | undefined {
   const backups = backupsOf(ctx)?.filter((each) =>
     late.some(({ databaseKey }) => databaseKey === each.databaseKey)
   );
