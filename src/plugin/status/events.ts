@@ -18,13 +18,16 @@ export function eventTable(events: readonly CoreEvent[], now: number): string[] 
  * advice comes from the Event of the deletion, if that Event has not expired.
  */
 export async function notFound(kubectl: ClusterAccess, name: string): Promise<string> {
-  const last = (await kubectl.events(`kind=${KIND}`, `name=${name}`)).toSorted((a, b) =>
-    seenAt(a) - seenAt(b)
-  )
+  const events = await kubectl.events(`kind=${KIND}`, `name=${name}`);
+  const last = oldestFirst(events)
     .findLast(({ reason = "" }) => ["Locked", "Retained", "Deleted"].includes(reason));
   const advice = last?.message ??
     "If it was deleted within its recovery window, apply its manifest again to undo the deletion and get the data back.";
   return `NotFound: there is no ${KIND} ${name} in this namespace. ${advice}`;
+}
+
+function oldestFirst(events: readonly CoreEvent[]): CoreEvent[] {
+  return events.toSorted((a, b) => seenAt(a) - seenAt(b));
 }
 
 function seenAt({ series, eventTime, metadata }: CoreEvent): number {
@@ -32,7 +35,7 @@ function seenAt({ series, eventTime, metadata }: CoreEvent): number {
 }
 
 function eventRows(events: readonly CoreEvent[], now: number): string[][] {
-  return events.toSorted((a, b) => seenAt(a) - seenAt(b)).map((event) => {
+  return oldestFirst(events).map((event) => {
     const { series, type = "", reason = "", message = "" } = event;
     const age = formatDuration(Math.max(0, now - seenAt(event)));
     return [series ? `${age} (x${series.count})` : age, type, reason, message];
