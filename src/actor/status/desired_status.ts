@@ -252,7 +252,8 @@ function setRestorePoints(status: Draft, ctx: Context): void {
     : undefined;
   if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;
   else drop(status.internal, "lastBackupAt");
-  const [newest, problem] = [newestData(ctx), whyNoRecoveryPoint(ctx)];
+  const newest = newestData(ctx);
+  const problem = whyNoRecoveryPoint(ctx.object, newest);
   if (newest?.kind === "usable") status.recoveryPoint = newest.point.name;
   else drop(status, "recoveryPoint");
   if (problem !== undefined) status.recoveryProblem = problem;

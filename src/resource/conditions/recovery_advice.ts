@@ -4,10 +4,11 @@
  * @module
  */
 import { restoreCommand, UNLOADABLE_ADVICE } from "../../api/restore_points.ts";
+import type { ExternalDatabase } from "../../api/schema.ts";
 import type { Context } from "../context.ts";
 import { openTransfer } from "../model/transfer.ts";
 import { awaitsRecovery } from "../queries/loss.ts";
-import { type BackupFlaw, newestData } from "../queries/recovery_point.ts";
+import { type BackupFlaw, type NewestData, newestData } from "../queries/recovery_point.ts";
 import { restoreAdvice } from "../queries/restore_points.ts";
 
 /** Each completes a sentence whose subject is the backup. */
@@ -24,16 +25,19 @@ export function recoveryAdvice(ctx: Context): string {
   const { object } = ctx;
   if (openTransfer(object)?.kind === "Recovery") return "A recovery is under way.";
   const newest = newestData(ctx);
-  if (newest?.kind !== "usable") return whyNoRecoveryPoint(ctx) ?? "The operator is reading its backups.";
+  if (newest?.kind !== "usable") {
+    return whyNoRecoveryPoint(object, newest) ?? "The operator is reading its backups.";
+  }
   const { point } = newest;
   const data = point.empty ? "empty backup" : "data";
   return `If it is lost, recover the ${data} of ${point.dataTime} with "${restoreCommand(object, point)}".`;
 }
 
 /** Returns `status.recoveryProblem`. */
-export function whyNoRecoveryPoint(ctx: Context): string | undefined {
-  const { object } = ctx;
-  const newest = newestData(ctx);
+export function whyNoRecoveryPoint(
+  object: ExternalDatabase,
+  newest: NewestData | undefined,
+): string | undefined {
   if (newest === undefined || newest.kind === "usable") return undefined;
   const { name, namespace } = object.metadata;
   const list = `To list the restore points, run "kubectl edb status ${name} -n ${namespace}".`;
