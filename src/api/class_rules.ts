@@ -33,13 +33,12 @@ export function unsupportedClassFields({ classTags, backups }: ProviderSummary):
 export function providerRules(provider: ProviderSummary): Rule<unknown>[] {
   const { name, settings = {} } = provider;
   const names = Object.keys(settings);
+  const requirement = names.length === 0 ? "must be empty" : `can list only ${names.join(", ")}`;
   const parameters: Rule<unknown> = {
     cel: (spec) =>
       `${spec}.provider != '${name}' || !has(${spec}.allowed) || !has(${spec}.allowed.parameters) || ` +
       `${spec}.allowed.parameters.all(p, p.name in ${JSON.stringify(names)})`,
-    message: `with provider ${name}, allowed.parameters ${
-      names.length === 0 ? "must be empty" : `can list only ${names.join(", ")}`
-    }`,
+    message: `with provider ${name}, allowed.parameters ${requirement}`,
   };
   const refusals = unsupportedClassFields(provider).map((field): Rule<unknown> => ({
     cel: (spec) => `${spec}.provider != '${name}' || !has(${spec}.${field})`,
@@ -86,9 +85,8 @@ export const KEEP_COVERS_INTERVAL: Rule<{ keep?: string | undefined; interval?: 
 /** The rules of a label selector. */
 export const SELECTOR_RULES: readonly Rule<unknown>[] = [{
   cel: (selector) =>
-    `!has(${selector}.matchLabels) || ${selector}.matchLabels.all(key, ${LABEL_KEY.cel("key")} && ${
-      LABEL_VALUE.cel(`${selector}.matchLabels[key]`)
-    })`,
+    `!has(${selector}.matchLabels) || ${selector}.matchLabels.all(key, ${LABEL_KEY.cel("key")} && ` +
+    `${LABEL_VALUE.cel(`${selector}.matchLabels[key]`)})`,
   message: "must have valid label keys and values in matchLabels, such as example.com/team: team-a",
 }, {
   cel: (selector) =>

@@ -72,9 +72,9 @@ export function emitRecorded(
       ? ["Renamed", `Database ${quote(id)} was renamed to ${quote(identifier)}.`]
       : [
         "SwitchedOver",
-        `The name ${quote(identifier)} moved from database ${quote(previous)} to ${
-          quote(id)
-        }, as in a blue/green switchover. This resource now manages the new database. The previous database is no longer managed.`,
+        `The name ${quote(identifier)} moved from database ${quote(previous)} to ${quote(id)}, ` +
+        "as in a blue/green switchover. This resource now manages the new database. " +
+        "The previous database is no longer managed.",
       ];
     return emit(env, after, { type: "Normal", reason, action: "Record", note });
   }

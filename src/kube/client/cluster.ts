@@ -34,9 +34,9 @@ export function createCluster(transport: Transport): Cluster {
   const within = (namespace: string | undefined) =>
     source(transport, {
       description: `${PLURAL} in ${namespace ? `namespace ${namespace}` : "all namespaces"}`,
-      path: `/apis/${API_VERSION}${
-        namespace ? `/namespaces/${encodeURIComponent(namespace)}` : ""
-      }/${PLURAL}`,
+      path: namespace
+        ? `/apis/${API_VERSION}/namespaces/${encodeURIComponent(namespace)}/${PLURAL}`
+        : `/apis/${API_VERSION}/${PLURAL}`,
       decode: toObject,
       get: (key, via) => objects.getNamespacedCustomObject({ ...RESOURCE, ...key }, via),
       list: (page, via) =>

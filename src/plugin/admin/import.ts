@@ -81,10 +81,9 @@ function likelyServer(
   if (server !== undefined) return namedServer(name, servers, server);
   if (ID.test(database)) return servers.find(({ identity }) => identity === serverOf(database));
   if (servers.length > 1) {
+    const address = servers[0]!.address;
     tell(
-      `-- If the database is not on ${
-        servers[0]!.address
-      }, repeat the command with its server as the last argument.`,
+      `-- If the database is not on ${address}, repeat the command with its server as the last argument.`,
     );
   }
   return servers[0];

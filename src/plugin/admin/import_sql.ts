@@ -8,14 +8,13 @@
 export function postgresImportSql(database: string, operator: string): string[] {
   const literal = (text: string) => `${text.includes("\\") ? "E" : ""}'${text.replace(/['\\]/g, "$&$&")}'`;
   const identifier = (text: string) => `"${text.replaceAll('"', '""')}"`;
+  const name = literal(database);
   let quote = "$$";
   while (`${database} ${operator}`.includes(quote)) quote = `$q${quote.slice(1)}`;
   // The operator would refuse such an owner anyway, and must not gain its privileges.
   return `GRANT CONNECT ON DATABASE ${identifier(database)} TO ${identifier(operator)};
 DO ${quote} DECLARE o pg_roles; BEGIN
-  SELECT r.* INTO STRICT o FROM pg_roles r JOIN pg_database ON datdba = r.oid WHERE datname = ${
-    literal(database)
-  };
+  SELECT r.* INTO STRICT o FROM pg_roles r JOIN pg_database ON datdba = r.oid WHERE datname = ${name};
   IF o.oid < 16384 OR o.rolsuper OR o.rolcreaterole OR o.rolreplication OR o.rolbypassrls
     OR o.oid IN (SELECT member FROM pg_auth_members) OR (SELECT count(*) FROM pg_database WHERE datdba = o.oid) > 1
   THEN RAISE WARNING 'The owner % has another database or other privileges, so this database needs a new owner.', o.rolname

@@ -45,11 +45,10 @@ export function withoutResource(
 
 function adviceFor({ state, purgeAt }: HeldDatabase): string {
   const toMove = "To move it, apply its manifest again, and repeat the drain, unless it was imported.";
+  const kept = purgeAt === undefined ? "" : ` It is kept until at least ${purgeAt}.`;
   switch (state) {
     case "Moved":
-      return `A move left it behind, as a restore point.${
-        purgeAt === undefined ? "" : ` It is kept until at least ${purgeAt}.`
-      }`;
+      return `A move left it behind, as a restore point.${kept}`;
     case "Returned":
       return "It has the writes that its recovery lacked, and does not expire. Its team can copy it from its restore point.";
     case "Retained":

@@ -88,11 +88,11 @@ export function refusedRole(platform: readonly string[], listed: readonly string
 function regrant(name: string, owner: string, before: readonly string[], after: readonly string[]): string[] {
   const on = `CONNECT ON DATABASE ${identifier(name)}`;
   const statements = [
-    ...before.filter((role) => !after.includes(role) && role !== owner).map((role) =>
-      `DO ${
-        literal(`BEGIN REVOKE ${on} FROM ${identifier(role)}; EXCEPTION WHEN undefined_object THEN NULL; END`)
-      }`
-    ),
+    ...before.filter((role) => !after.includes(role) && role !== owner).map((role) => {
+      const revoke = `REVOKE ${on} FROM ${identifier(role)}`;
+      const body = `BEGIN ${revoke}; EXCEPTION WHEN undefined_object THEN NULL; END`;
+      return `DO ${literal(body)}`;
+    }),
     ...after.map((role) => `GRANT ${on} TO ${identifier(role)}`),
   ];
   return statements.length === 0 ? [] : [asRole(owner, statements.join("; "))];
@@ -146,14 +146,13 @@ export async function storeGrants(
   classId: string,
   roles: readonly string[],
 ): Promise<StoreGrants> {
+  const lacksGrant = LACKS_GRANT("accepted");
   const [row] = await session.query<
     Record<"name" | "owner" | "note", string> & Record<"accepted" | "here" | "elsewhere", string[]> & {
       lacks: boolean;
     }
   >(
-    `SELECT datname::text AS name, pg_get_userbyid(datdba)::text AS owner, accepted, ${
-      LACKS_GRANT("accepted")
-    } AS lacks,
+    `SELECT datname::text AS name, pg_get_userbyid(datdba)::text AS owner, accepted, ${lacksGrant} AS lacks,
       ${STORE_GUESTS("store.oid = d.oid", roles)} AS here,
       ${STORE_GUESTS("store.oid <> d.oid", roles)} AS elsewhere,
       coalesce(obj_description(to_regnamespace('${STORE}'), 'pg_namespace'), '') AS note

@@ -97,10 +97,9 @@ export function dismissVisitor(visitor: string): string {
 
 /** Makes the operator a member of its own roles again. On PostgreSQL 14, a role can revoke itself from anyone. */
 export function rejoin(roles: readonly string[]): string {
+  const anyRole = among(roles);
   const body = `DECLARE lost name; BEGIN
-    FOR lost IN SELECT rolname FROM pg_roles WHERE rolname = ${
-    among(roles)
-  } AND NOT pg_has_role(oid, 'MEMBER')
+    FOR lost IN SELECT rolname FROM pg_roles WHERE rolname = ${anyRole} AND NOT pg_has_role(oid, 'MEMBER')
     LOOP EXECUTE format('GRANT %I TO CURRENT_USER WITH ADMIN OPTION', lost); END LOOP;
   END`;
   return `DO ${literal(body)}`;
@@ -309,10 +308,9 @@ export function endTenantSessions(
   const isTarget = (role: string) =>
     `${role} = ${among(roles)} OR (datname = ${literal(database)} AND ${IS_CREATED(role)}
       AND NOT ${role} = ${among(spared)})`;
+  const isTargetRole = isTarget("rolname");
   return terminate(`${sessions(isTarget("usename"))} UNION ALL
-    SELECT pid, rolname FROM pg_locks l JOIN pg_database d ON d.oid = l.objid JOIN pg_roles ON ${
-    isTarget("rolname")
-  }
+    SELECT pid, rolname FROM pg_locks l JOIN pg_database d ON d.oid = l.objid JOIN pg_roles ON ${isTargetRole}
     WHERE locktype = 'object' AND classid = 'pg_database'::regclass
       AND pid NOT IN (SELECT pid FROM pg_stat_activity WHERE usesysid IS NOT NULL)`);
 }

@@ -13,14 +13,13 @@ import { allLogins, enabledIn, type LoginRecord, numberOf, slotOf, userAt, witho
 import { DEFAULT_PREFIX, MAX_NAME_BYTES } from "./names.ts";
 
 /** Names that the operator generates, and those that mean something to a server, a pooler or a cloud service. */
-const RESERVED = new RegExp(`^(${
-  [
-    ".*_[a-z2-7]{20}|.*_[0-9a-f]{28}|edb_.*|externaldatabase",
-    "public|none|all|user|(current|session|system)_(user|role)|replication|event_scheduler",
-    "root|admin|postgres|mysql|mariadb|debian-sys-maint|pgbouncer|pg_.*",
-    "rds(_.*|[a-z]*admin)|aws_.*|azure(_.*|su)|(cloudsql|alloydb).*",
-  ].join("|")
-})$`);
+const RESERVED_PATTERNS = [
+  ".*_[a-z2-7]{20}|.*_[0-9a-f]{28}|edb_.*|externaldatabase",
+  "public|none|all|user|(current|session|system)_(user|role)|replication|event_scheduler",
+  "root|admin|postgres|mysql|mariadb|debian-sys-maint|pgbouncer|pg_.*",
+  "rds(_.*|[a-z]*admin)|aws_.*|azure(_.*|su)|(cloudsql|alloydb).*",
+];
+const RESERVED = new RegExp(`^(${RESERVED_PATTERNS.join("|")})$`);
 
 /** The class parameters that limit chosen names. */
 export interface UsernameParameters {

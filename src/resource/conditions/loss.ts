@@ -91,8 +91,7 @@ export function backupObstacle(ctx: Context, lost: readonly LostDatabase[]): str
     return "They cannot be read. Ask an administrator to check the class's ageIdentity and its condition BackupsReady.";
   }
   const { database } = newest;
+  const className = quote(database.tags[TAG.className] ?? "");
   return otherTenant(ctx, database, ctx.view.class.recovery, true) ??
-    `To recover it, delete this resource and apply it with the className ${
-      quote(database.tags[TAG.className] ?? "")
-    }.`;
+    `To recover it, delete this resource and apply it with the className ${className}.`;
 }

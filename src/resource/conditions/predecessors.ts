@@ -63,13 +63,13 @@ function blocked(ctx: Context, predecessor: Predecessor, obstacle: Obstacle): Co
         : "delete this resource and apply it with that className";
       return because(`is in class ${quote(className)}. To get it back, ${how}`);
     }
-    case "renamed":
+    case "renamed": {
+      const secret = quote(sharedSecret(object, predecessor) ?? "");
       return because(
         `is from resource ${resourceOf(predecessor)}, which also had Secret ` +
-          `${
-            quote(sharedSecret(object, predecessor) ?? "")
-          }. To keep its data, set spec.providerId to its ID`,
+          `${secret}. To keep its data, set spec.providerId to its ID`,
       );
+    }
     case "specMismatch":
       return because(`is not undeleted because ${specMismatch(object, database!)}. Correct the spec`);
     case "notRequested":
@@ -104,6 +104,7 @@ function movedAway(ctx: Context, { className, recovery = {} }: Predecessor, old:
     : `Ask an administrator to list that server in the Secret of class ${quote(className)}.`;
   const tenancy = otherTenant(ctx, old, recovery);
   const canRestore = tenancy === undefined && old.transfers?.left !== undefined;
+  const restore = canRestore && restoreCommand(ctx.object, old.transfers.left);
   return no(
     "DatabaseExists",
     [
@@ -111,10 +112,7 @@ function movedAway(ctx: Context, { className, recovery = {} }: Predecessor, old:
       fix,
       tenancy,
       freshStartAdvice(ctx),
-      canRestore &&
-      `You can then get back the data from before the move with "${
-        restoreCommand(ctx.object, old.transfers.left)
-      }".`,
+      restore && `You can then get back the data from before the move with "${restore}".`,
     ].filter(Boolean).join(" "),
   );
 }

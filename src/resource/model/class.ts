@@ -240,12 +240,11 @@ function only(values: readonly string[] = []): string {
  */
 export function adjustedDuration(object: ExternalDatabase): string | undefined {
   const { rotation, recoveryWindow } = specOf(object);
+  const className = quote(object.class?.name ?? "");
   const adjusted = (field: string, wanted: string | undefined, applied: string | undefined, limit: string) =>
     wanted === undefined || wanted === applied
       ? undefined
-      : `spec.${field} is ${wanted}, but class ${
-        quote(object.class?.name ?? "")
-      } allows ${limit}, and ${applied} applies. ${LIMIT_ADVICE}`;
+      : `spec.${field} is ${wanted}, but class ${className} allows ${limit}, and ${applied} applies. ${LIMIT_ADVICE}`;
   const interval = rotationIntervalOf(object);
   const { min, max } = allowedWindows(object);
   return adjusted("rotation.interval", rotation?.interval, interval, `at least ${interval}`) ??

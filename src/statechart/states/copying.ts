@@ -39,9 +39,8 @@ export const copyIncomplete: StateConfig = waiting({
       `Database ${quotedId(ctx)} is an unfinished copy and cannot be used. ` +
         (ctx.object.status?.endpoint === undefined
           ? "To finish it, set spec.restoreFrom.database and managementPolicy Full. Otherwise, delete this resource."
-          : `It was complete before, so it is not copied again. ${
-            restoreFirst(ctx, "Ask an administrator to restore a later backup.")
-          }`),
+          : "It was complete before, so it is not copied again. " +
+            restoreFirst(ctx, "Ask an administrator to restore a later backup.")),
     ),
   on: { "secret.outdated": IGNORE },
 });

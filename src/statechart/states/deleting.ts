@@ -192,9 +192,8 @@ export const Deleting: StateConfig = {
         isAdoptionUnfinished(ctx) ? deleting(ctx) : no(
           "Conflict",
           (conflictOf(presentDatabase(ctx)) ??
-            `Cannot delete database ${
-              quotedId(ctx)
-            } because it does not have this resource's tags. Restore its ${TAG.uid} tag.`) +
+            `Cannot delete database ${quotedId(ctx)} because it does not have this resource's tags. ` +
+              `Restore its ${TAG.uid} tag.`) +
             " To remove the resource and keep the database instead, set the annotation " +
             `${ANNOTATION.abandon}=${ctx.object.metadata.uid}.`,
         ),

@@ -447,9 +447,8 @@ function unhealthy(ctx: Context): ConditionValue {
     case "Failed":
       return no(
         "DatabaseFailed",
-        `Database ${id} has failed. It may hold data, so the operator does not replace it. ${
-          databaseOf(ctx).problem?.kind === "DataLost" ? restoreFirst(ctx, REPAIR) : REPAIR
-        }`,
+        `Database ${id} has failed. It may hold data, so the operator does not replace it. ` +
+          (databaseOf(ctx).problem?.kind === "DataLost" ? restoreFirst(ctx, REPAIR) : REPAIR),
       );
     case "Locked":
       return lockedCondition(databaseOf(ctx), "Apply that resource again, or delete this one.");

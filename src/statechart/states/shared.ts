@@ -291,9 +291,8 @@ function switchoverConflict(ctx: Context): ConditionValue {
   return no(
     "Conflict",
     successor === undefined
-      ? `Database ${quotedId(ctx)} was renamed to ${
-        quote(databaseOf(ctx).identifier ?? "")
-      }, as in a blue/green switchover. ` +
+      ? `Database ${quotedId(ctx)} was renamed to ${quote(databaseOf(ctx).identifier ?? "")}, ` +
+        "as in a blue/green switchover. " +
         `Waiting for an instance named ${quote(status?.identifier ?? "")} with this resource's tags. ` +
         "Finish the blue/green switchover, or rename the database back."
       : `Deletion is blocked because the name of database ${quotedId(ctx)} ` +

@@ -175,11 +175,8 @@ export const transferMachine = chart.createMachine({
     preparing: forwardStep("prepareTransfer", {
       description:
         "Makes the empty target and two temporary logins, and creates the Job. An undo needs none of them.",
-      timing:
-        `Makes up to ${MAX_ATTEMPTS} attempts. Waits ${
-          formatDuration(RETRY_MS)
-        } after the first, and three ` +
-        "times as long after each further one.",
+      timing: `Makes up to ${MAX_ATTEMPTS} attempts. Waits ${formatDuration(RETRY_MS)} after the first, ` +
+        "and three times as long after each further one.",
       dueAt: (ctx) => Math.max(nextAttemptAt(ctx), updateSettlesAt(ctx), endsKnownAt(ctx)),
       synced: preparing,
       on: followedBy("job.created", "target.filled", "transfer.interrupted"),

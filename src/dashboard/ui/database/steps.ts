@@ -110,15 +110,13 @@ export function detailText(detail: DatabaseDetail, now: number): string {
     ...Object.entries(policies).map(([name, value]) => `${name.padEnd(12)} ${displayText(value)}`),
     "",
     ...conditions.map((each) =>
-      `${each.type}=${each.status} ${each.reason}: ${displayText(each.message)}${
-        each.since ? ` (since ${each.since})` : ""
-      }`
+      `${each.type}=${each.status} ${each.reason}: ${displayText(each.message)}` +
+      (each.since ? ` (since ${each.since})` : "")
     ),
     "",
     ...fields.map((each) =>
-      `${each.field}: desired ${displayText(each.desired) || "–"}, observed ${
-        displayText(each.observed) || "–"
-      } (${each.result})`
+      `${each.field}: desired ${displayText(each.desired) || "–"}, ` +
+      `observed ${displayText(each.observed) || "–"} (${each.result})`
     ),
     "",
     historyText(detail.history),

@@ -51,13 +51,13 @@ const HAZARDS = `${OF_OTHERS}
 const unsafeBecause = (hazard: string) =>
   `A dump cannot bypass forced row-level security because of ${hazard}.`;
 
-/** Fails if the login has `BYPASSRLS` and that is unsafe. The program checks again, because it can start much later. */
-export const REQUIRE_SAFE_BYPASS = `DO ${
-  literal(`DECLARE hazard text := (${HAZARDS} LIMIT 1); BEGIN
+const BYPASS_CHECK = literal(`DECLARE hazard text := (${HAZARDS} LIMIT 1); BEGIN
   IF hazard IS NOT NULL AND (SELECT rolbypassrls FROM pg_roles WHERE rolname = session_user) THEN
     RAISE ${literal(unsafeBecause("%"))}, hazard;
-  END IF; END`)
-}`;
+  END IF; END`);
+
+/** Fails if the login has `BYPASSRLS` and that is unsafe. The program checks again, because it can start much later. */
+export const REQUIRE_SAFE_BYPASS = `DO ${BYPASS_CHECK}`;
 
 const FINDINGS = `SELECT array(${OF_OTHERS} AND ${IS_DUMPED} LIMIT 4) AS others,
   array(${SECURED} AND ${IS_DUMPED} AND relforcerowsecurity LIMIT 4) AS forced,
@@ -107,9 +107,8 @@ async function requireBypass(
   const name = printable(found.name, 63);
   // The owner cannot connect to what a move has left behind.
   const suspension = isLeftBehind(database)
-    ? `The forcing must be suspended, and the target gets it back. ${
+    ? "The forcing must be suspended, and the target gets it back. " +
       askToRun(SUSPEND, `in database ${name}`)
-    }`
     : "Stop the applications that rely on the forcing. The target gets it back. " +
       `As the owner of ${name}, suspend it: ${SUSPEND};`;
   // For backups, the forcing would have to stay suspended, and the application would see the hidden rows.

@@ -94,10 +94,11 @@ export async function planSharing(
   const rule = sameNamespace
     ? "Those roles belong to a tenant, or the target's server lacks them."
     : "A copy to another namespace gives no access to other roles.";
-  const describe = (all: readonly Mention[]) =>
-    `${listed([...new Set(all.flatMap(({ objects }) => objects))])} for ${
-      listed(all.map(({ role }) => role))
-    }`;
+  const describe = (all: readonly Mention[]) => {
+    const objects = new Set(all.flatMap(({ objects }) => objects));
+    const roles = all.map(({ role }) => role);
+    return `${listed([...objects])} for ${listed(roles)}`;
+  };
   const policies = source.policies.filter(({ role }) => grantees.get(role) !== role);
   if (policies.length > 0) {
     throw cannotCopy(

@@ -35,10 +35,9 @@ export const CANNOT_END = `NOT (SELECT rolsuper FROM pg_roles WHERE rolname = se
 
 /** Returns a query that describes each session in a database that the operator cannot end. */
 export function foreignSessions(name: string): string {
+  const database = literal(name);
   return `SELECT format('session %s of role %I, which the operator cannot end', pid, rolname) AS obstacle
-  FROM pg_stat_activity JOIN pg_roles r ON r.oid = usesysid WHERE datname = ${
-    literal(name)
-  } AND ${CANNOT_END}`;
+  FROM pg_stat_activity JOIN pg_roles r ON r.oid = usesysid WHERE datname = ${database} AND ${CANNOT_END}`;
 }
 
 /** Throws `busy` if the query finds an obstacle in the database with this name. */
@@ -97,12 +96,11 @@ export function requireNoDataLeft(found: CatalogEntry): void {
 }
 
 function stillKept({ name: live, owner }: CatalogEntry, name: string, isLost: boolean): ProviderError {
+  const liveName = identifier(live);
   const cause = !isLost
     ? "The operator has no record of creating the data that a restore replaced."
     : "Data that a restore replaced is still kept. To get it back, an administrator can run: " +
-      `GRANT ALL ON DATABASE ${name} TO ${identifier(owner)}; ALTER DATABASE ${name} RENAME TO ${
-        identifier(live)
-      };`;
+      `GRANT ALL ON DATABASE ${name} TO ${identifier(owner)}; ALTER DATABASE ${name} RENAME TO ${liveName};`;
   const text = `${cause} To discard it, an administrator can run: DROP DATABASE ${name};`;
   return new ProviderError("rejected", printable(text, 512), { code: "ReplacedData" });
 }

@@ -134,13 +134,13 @@ async function open(step: Step, transfer: TransferRef, login: TemporaryLogin): P
   const move = requireStage(ledger, transfer, "accepted");
   const blueprint = await describe(step, found);
   const save = saveLedger(found, { ...ledger, move: { ...move, digest: digestOf(blueprint) } });
+  const expected = startSignal(transfer);
   return {
     ...blueprint,
     record: { ...found.record, transfers: { ...ledger, recreatedAt: withRecreation(found)?.recreatedAt } },
     connection: await admit(step, found, transfer.owner, { ...login, forcing: blueprint.forcing }, save),
-    mayStart: `(SELECT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolname = session_user) = ${
-      startSignal(transfer)
-    }`,
+    mayStart:
+      `(SELECT shobj_description(oid, 'pg_authid') FROM pg_roles WHERE rolname = session_user) = ${expected}`,
   };
 }
 
@@ -184,11 +184,8 @@ async function stopWriters(step: Step, transfer: TransferRef): Promise<void> {
   await session.mutate(`${endSessions}; SELECT pg_sleep(0.05); ${endSessions}`);
   const writes = await requireQuiet(session, found, own, users);
   const reader = identifier(copyLoginName(found.key, transfer.owner));
-  await session.mutate(
-    `${saveLedger(found, { ...ledger, move: { ...stopped, writes } })}; COMMENT ON ROLE ${reader} IS ${
-      startSignal(transfer)
-    }`,
-  );
+  const save = saveLedger(found, { ...ledger, move: { ...stopped, writes } });
+  await session.mutate(`${save}; COMMENT ON ROLE ${reader} IS ${startSignal(transfer)}`);
 }
 
 /** Implements `Target.abort`. The transaction that ends the request also enables the logins that it has stopped. */

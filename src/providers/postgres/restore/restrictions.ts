@@ -50,9 +50,8 @@ export async function carryRestrictions(
       for (const { statement } of rows) statements.push(statement);
     }
   }).catch(ignoreTenantError); // A damaged database is a reason to restore.
-  const body = `DECLARE statement text; BEGIN FOREACH statement IN ARRAY ARRAY[${
-    statements.map(literal)
-  }]::text[] LOOP
+  const literals = statements.map(literal);
+  const body = `DECLARE statement text; BEGIN FOREACH statement IN ARRAY ARRAY[${literals}]::text[] LOOP
     BEGIN EXECUTE statement;
     EXCEPTION WHEN syntax_error_or_access_rule_violation OR invalid_schema_name OR invalid_grant_operation THEN NULL; END;
   END LOOP; END`;

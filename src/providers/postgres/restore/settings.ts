@@ -82,9 +82,8 @@ export async function settingNotices(
   const all = await changesFor(session, found, replaced);
   const changes = all.filter(fits);
   const tooLong = all.filter((change) => !fits(change)).map(({ role, name }) =>
-    `The setting ${printable(name)} of ${
-      printable(role ?? found.name)
-    } is too long to carry over. Set it again afterward.`
+    `The setting ${printable(name)} of ${printable(role ?? found.name)} is too long to carry over. ` +
+    "Set it again afterward."
   );
   if (changes.length === 0) return tooLong;
   const blocks = changes.map((change, n) =>

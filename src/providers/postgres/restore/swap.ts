@@ -179,10 +179,9 @@ export function rebuildAccess(found: CatalogEntry, roles: readonly OwnRole[]): s
 
 /** Returns a query for what would make a rename fail even after the operator has ended all the sessions that it can. */
 function obstaclesIn(name: string): string {
+  const database = literal(name);
   return `${foreignSessions(name)} UNION ALL
-    SELECT format('the prepared transaction %L', gid) FROM pg_prepared_xacts WHERE database = ${
-    literal(name)
-  }`;
+    SELECT format('the prepared transaction %L', gid) FROM pg_prepared_xacts WHERE database = ${database}`;
 }
 
 /**

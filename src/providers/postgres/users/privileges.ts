@@ -24,10 +24,9 @@ export const RIGHTS: Readonly<Record<Access, Readonly<Record<string, string>>>> 
 
 /** Gives `role` access to what `creator` creates later. */
 export function grantLater(creator: string, role: string, access: Access): string[] {
+  const grantee = identifier(role);
   return Object.entries(RIGHTS[access]).map(([kind, rights]) =>
-    `ALTER DEFAULT PRIVILEGES FOR ROLE ${identifier(creator)} GRANT ${rights} ON ${kind} TO ${
-      identifier(role)
-    }`
+    `ALTER DEFAULT PRIVILEGES FOR ROLE ${identifier(creator)} GRANT ${rights} ON ${kind} TO ${grantee}`
   );
 }
 
