@@ -10,7 +10,7 @@ import { backoffMs } from "../util/backoff.ts";
 import { LONG_AGO, NOW } from "../util/clock.ts";
 import { equal } from "../util/equal.ts";
 import { jitter } from "../util/random.ts";
-import { sleep } from "../util/wait.ts";
+import { pause } from "../util/wait.ts";
 import { PollTrigger } from "./polling/poll_trigger.ts";
 import { ProviderError, type ProviderInfo } from "../providers/provider.ts";
 import type { ProviderFailure } from "../resource/conditions/provider_failure.ts";
@@ -144,7 +144,7 @@ export class AccountIdentity {
   async #refreshAfterBackoff(signal: AbortSignal): Promise<boolean> {
     const { clock } = this.options;
     const wait = this.#retryAt - clock.monotonic();
-    if (wait > 0) await sleep(clock, wait, signal).catch(() => {});
+    if (wait > 0) await pause(clock, wait, signal);
     return !signal.aborted && await this.refresh(signal);
   }
 

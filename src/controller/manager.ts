@@ -20,7 +20,7 @@ import { DEFAULT_POLL_INTERVAL, type View } from "../resource/view.ts";
 import { noTracing } from "../telemetry/tracing.ts";
 import { backoffMs } from "../util/backoff.ts";
 import { messageOf } from "../util/text.ts";
-import { aborted, sleep } from "../util/wait.ts";
+import { aborted, pause } from "../util/wait.ts";
 import { ClassRegistry } from "./classes/registry.ts";
 import type { OperatorDeps } from "./deps.ts";
 import { fencedCluster } from "./fenced_cluster.ts";
@@ -143,7 +143,7 @@ export class Operator implements OperatorParts {
         const message =
           "Failed to read the cluster ID. Check that the cluster is reachable with these credentials.";
         log.log("warn", message, { code: "ClusterIdentityFailed", error });
-        await sleep(clock, backoffMs(CLUSTER_ID_RETRY, attempt, random), signal).catch(() => {});
+        await pause(clock, backoffMs(CLUSTER_ID_RETRY, attempt, random), signal);
         if (signal.aborted) return false;
       }
     }

@@ -10,7 +10,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { Logger } from "../telemetry/log.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import { messageOf } from "../util/text.ts";
-import { sleep } from "../util/wait.ts";
+import { pause, sleep } from "../util/wait.ts";
 import type { ProviderError } from "../providers/provider.ts";
 import type { ObservedSecret } from "../resource/model/connection_secret.ts";
 import type { ClassRegistry } from "./classes/registry.ts";
@@ -239,7 +239,7 @@ export class Supervisor {
   async sweep(signal: AbortSignal): Promise<void> {
     const { clock, hibernateAfterMs = SWEEP_MS } = this.#o;
     while (!signal.aborted) {
-      await sleep(clock, SWEEP_MS, signal).catch(() => {});
+      await pause(clock, SWEEP_MS, signal);
       if (signal.aborted) return;
       this.#o.observer.onSweep();
       const now = clock.monotonic();

@@ -8,7 +8,7 @@ import type { ExternalDatabase } from "../api/schema.ts";
 import type { Services } from "../telemetry/services.ts";
 import { backoffMs } from "../util/backoff.ts";
 import { messageOf } from "../util/text.ts";
-import { sleep } from "../util/wait.ts";
+import { pause } from "../util/wait.ts";
 import type { Cluster } from "../kube/port.ts";
 import { reread } from "../kube/reflector/rewind.ts";
 
@@ -46,7 +46,7 @@ export class TombstoneVerifier {
           "Failed to check whether a deleted resource that reappeared in the watch exists; retrying",
           { code: "TombstoneCheckFailed", ...fields },
         );
-        await sleep(clock, backoffMs(BACKOFF, failures, random), signal).catch(() => {});
+        await pause(clock, backoffMs(BACKOFF, failures, random), signal);
       }
     }
   }

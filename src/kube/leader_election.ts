@@ -16,7 +16,7 @@ import { backoffMs } from "../util/backoff.ts";
 import { LONG_AGO } from "../util/clock.ts";
 import { jitter } from "../util/random.ts";
 import { messageOf } from "../util/text.ts";
-import { sleep, withDeadline } from "../util/wait.ts";
+import { pause, withDeadline } from "../util/wait.ts";
 import type { LeasePort, LeaseRecord, LeaseWrite } from "./client/lease.ts";
 import { KubeError } from "./port.ts";
 
@@ -206,7 +206,7 @@ export class LeaderElector {
       const slow = failures > 1
         ? backoffMs({ baseMs: this.#retry, capMs: this.#duration }, failures, random)
         : 0;
-      await sleep(clock, Math.max(slow, jitter(random, this.#retry * 1.1)), ended).catch(() => {});
+      await pause(clock, Math.max(slow, jitter(random, this.#retry * 1.1)), ended);
     }
     return false;
   }
@@ -218,7 +218,7 @@ export class LeaderElector {
       const until = this.#held?.monotonic ?? LONG_AGO;
       const left = until - clock.monotonic();
       if (left < MIN_REMAINING_MS) return "the lease was not renewed within its deadline";
-      await sleep(clock, Math.min(left, jitter(random, this.#retry)), ended).catch(() => {});
+      await pause(clock, Math.min(left, jitter(random, this.#retry)), ended);
       if (ended.aborted) return undefined;
       const time = until - clock.monotonic();
       // Check again, because the process may have been paused for much longer than the sleep.

@@ -10,7 +10,7 @@ import { backoffMs } from "../../util/backoff.ts";
 import { LONG_AGO, NEVER } from "../../util/clock.ts";
 import { jitter } from "../../util/random.ts";
 import { messageOf } from "../../util/text.ts";
-import { sleep } from "../../util/wait.ts";
+import { pause } from "../../util/wait.ts";
 import { eachPage } from "../../providers/paging.ts";
 import { type Database, ProviderError, serverOf, type UnreadableDatabase } from "../../providers/provider.ts";
 import { MIN_INTERVAL_MS, PollDemand } from "./poll_demand.ts";
@@ -151,7 +151,7 @@ export class Poller {
       ms < SYNC_WAIT.maxMs && resources?.isSynced() === false && !signal.aborted;
       ms += SYNC_WAIT.stepMs
     ) {
-      await sleep(clock, SYNC_WAIT.stepMs, signal).catch(() => {});
+      await pause(clock, SYNC_WAIT.stepMs, signal);
     }
   }
 

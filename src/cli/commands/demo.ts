@@ -9,7 +9,7 @@ import { bucketOpener } from "../../backups/open_bucket.ts";
 import { hostOf } from "../../util/address.ts";
 import { createProvider } from "../../providers/index.ts";
 import type { Clock } from "../../util/clock.ts";
-import { sleep } from "../../util/wait.ts";
+import { pause } from "../../util/wait.ts";
 import { DemoClient } from "../../demo/tools/tool.ts";
 import { serveEmbeddedApi } from "../../demo/kube_api/serve.ts";
 import { loadClusterConfig } from "../../kube/config/load.ts";
@@ -153,7 +153,7 @@ async function waitForSamples(
       const amount = ready >= count ? "All" : `${ready} of`;
       return resourceTable(rows, `${amount} ${count} are Ready after ${(elapsedMs / 1_000).toFixed(1)} s:`);
     }
-    await sleep(clock, READY_POLL_MS, signal).catch(() => {}); // The sleep rejects only on shutdown.
+    await pause(clock, READY_POLL_MS, signal);
   }
   return "";
 }

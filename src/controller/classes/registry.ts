@@ -22,7 +22,7 @@ import { backoffMs } from "../../util/backoff.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import { jitter } from "../../util/random.ts";
 import { messageOf, quote } from "../../util/text.ts";
-import { sleep } from "../../util/wait.ts";
+import { pause } from "../../util/wait.ts";
 import { KubeError } from "../../kube/port.ts";
 import { Reflector } from "../../kube/reflector/reflector.ts";
 import type { ClassView } from "../../resource/view.ts";
@@ -334,7 +334,7 @@ export class ClassRegistry {
         const wait = none
           ? jitter(random, NO_CRD_MS)
           : Math.min(remainingMs, backoffMs(RETRY, failures++, random));
-        await sleep(clock, wait, signal).catch(() => {});
+        await pause(clock, wait, signal);
       }
     }
     return false;

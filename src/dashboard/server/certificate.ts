@@ -7,7 +7,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import type { Clock } from "../../util/clock.ts";
 import type { Logger } from "../../telemetry/log.ts";
 import { messageOf } from "../../util/text.ts";
-import { sleep } from "../../util/wait.ts";
+import { pause } from "../../util/wait.ts";
 
 /** Paths of the certificate and private key. */
 export interface KeyPairFiles {
@@ -98,7 +98,7 @@ export async function watchKeyPair(options: WatchKeyPairOptions, signal: AbortSi
   let { current } = options;
   let lastError: string | undefined;
   while (!signal.aborted) {
-    await sleep(clock, RELOAD_INTERVAL_MS, signal).catch(() => {}); // Rejects only on shutdown.
+    await pause(clock, RELOAD_INTERVAL_MS, signal);
     if (signal.aborted) return;
     try {
       const pair = await readKeyPair(options);

@@ -8,7 +8,7 @@
  */
 import { isPermitted, type ListenAddress } from "../../util/address.ts";
 import type { Clock } from "../../util/clock.ts";
-import { sleep } from "../../util/wait.ts";
+import { pause } from "../../util/wait.ts";
 import type { KeyPair } from "./certificate.ts";
 
 /** The pause before a failed server is replaced, in milliseconds. */
@@ -58,7 +58,7 @@ export function openListener({ listen, clock, keyPair, handle, onError }: Listen
       } catch (error) {
         stop = undefined; // Aborting a server that has failed raises an uncatchable error.
         onError?.(error);
-        await sleep(clock, RELISTEN_MS, closed.signal).catch(() => {}); // Rejects only on close.
+        await pause(clock, RELISTEN_MS, closed.signal);
       }
     }
   }

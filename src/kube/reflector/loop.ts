@@ -12,7 +12,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import { LONG_AGO, MAX_TIMER_MS } from "../../util/clock.ts";
 import { messageOf } from "../../util/text.ts";
-import { DeadlineError, sleep, withDeadline } from "../../util/wait.ts";
+import { DeadlineError, pause, withDeadline } from "../../util/wait.ts";
 import { pagesOf } from "../list_all.ts";
 import { KubeError, type Watched, type WatchEvent } from "../port.ts";
 import { INSTALL_CRDS, isPersistent, type LoopOptions, reasonOf, SilentWatchError } from "./options.ts";
@@ -267,7 +267,7 @@ export class ReflectorLoop<T extends Watched = ExternalDatabase> {
         retryInMs: Math.round(wait),
       });
     }
-    await sleep(clock, wait, signal).catch(() => {}); // rejects only if the signal aborts
+    await pause(clock, wait, signal);
   }
 
   #reportMissingCrd(): void {
