@@ -61,7 +61,11 @@ export class LoginChecker {
           const run = { env, stores, ctx, signal, call: { signal, namespace: object.metadata.namespace } };
           if (!await checkLogin(run) || await checkImport(run, "poll")) runner.resync();
         } catch (error) {
-          if (error instanceof SupersededError || signal.aborted) continue;
+          if (signal.aborted) continue;
+          if (error instanceof SupersededError) {
+            runner.resync(); // The Secret may have changed, and a restricted operator has no watch that reports it.
+            continue;
+          }
           const { namespace, name } = object.metadata;
           const message = "Failed to test the credentials in a connection Secret";
           env.log.log("warn", message, {
