@@ -74,6 +74,7 @@ import "./scenarios/secrets/passwords_test.ts";
 import "./scenarios/secrets/pending_password_test.ts";
 import "./scenarios/secrets/rotation_test.ts";
 import "./scenarios/secrets/secret_contents_test.ts";
+import "./scenarios/secrets/unwatched_test.ts";
 import "./scenarios/secrets/users_test.ts";
 import "./scenarios/undelete/other_cluster_test.ts";
 import "./scenarios/undelete/rename_test.ts";
