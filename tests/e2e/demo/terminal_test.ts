@@ -24,6 +24,12 @@ const SKIP_NPX = `npx() { shift 5; '${
   [Deno.execPath(), ...denoFlags(PERMISSIONS)].join("' '")
 }' tools/demo.ts "$@"; }`;
 
+/**
+ * Each request cancels a trial, so without a reader's pauses, the first one can still run when the server is lost.
+ * The operator would then blame the crash on the trial, and `BackedUp` would be false.
+ */
+const AWAIT_TRIAL = "until kubectl get edb my-database -o json | grep verifiedAt; do sleep 1; done";
+
 /** Types one line, answers its question with yes, and returns the output. */
 async function succeeds(terminal: Terminal, line: string): Promise<string> {
   await terminal.enter(line);
@@ -57,7 +63,10 @@ async function followTutorial(first: Terminal): Promise<void> {
   await using terminal = await first.openSecond();
   await succeeds(terminal, `stty cols 80; ${SKIP_NPX}; ${HIDE_KUBECTL}`);
   const [_introduction, ...sections] = (await read("docs/tutorials/first-database.md")).split("\n## ");
-  await follow(terminal, sections.join("\n"));
+  for (const section of sections) {
+    if (section.includes("demo lose-server")) await succeeds(terminal, AWAIT_TRIAL);
+    await follow(terminal, section);
+  }
 
   await succeeds(terminal, "kubectl wait --for=condition=Ready edb/my-database --timeout=120s");
   await succeeds(terminal, `demo psql my-database "CREATE TABLE notes AS SELECT 'still here' AS note"`);

@@ -65,6 +65,9 @@ export async function startRig(
         const { metadata, status } = (await request(kube, "GET", `${CLASSES}/shared`)).body;
         return status?.observedGeneration === metadata.generation &&
           status.servers?.length === listed.length && status.servers.every((server: Manifest) =>
+            listed.some(({ port }) =>
+              server.address.endsWith(`:${port}`)
+            ) &&
             server.reachable && server.databases !== undefined &&
             server.address.endsWith(`:${cordoned?.port}`) === (server.cordoned === true)
           );

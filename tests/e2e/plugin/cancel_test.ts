@@ -53,6 +53,11 @@ async function interrupt(
   return output.stderr.trim().split("\n").at(-1)!;
 }
 
+/** The Job can be ahead of the status and of the plugin, whose last words depend on what it has seen. */
+function showsLoadOn(server: PostgresServer) {
+  return async (output: string) => output.includes("Loading...") && await isSleeping(server);
+}
+
 function noWatchIn(namespace: string): Promise<unknown> {
   return until(
     "the watch has ended",
@@ -63,7 +68,8 @@ function noWatchIn(namespace: string): Promise<unknown> {
 /** Runs a command in a terminal of 80 columns, and presses Ctrl-C once it has drawn `row`. Returns the raw output. */
 async function interruptInTerminal({ rig, ns }: App, line: string, row: RegExp): Promise<string> {
   await using child = new Deno.Command("script", {
-    args: ["-qec", `stty cols 80 rows 24; exec ${line} -n ${ns.name}`, "/dev/null"],
+    // An echoed ^C could land anywhere in the plugin's last words.
+    args: ["-qec", `stty cols 80 rows 24 -echo; exec ${line} -n ${ns.name}`, "/dev/null"],
     env: { ...envOf(rig), NO_COLOR: "1" },
     stdin: "piped",
     stdout: "piped",
@@ -134,7 +140,7 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
   await step("after Ctrl-C a move goes on, and the guide's command reopens the database", async () => {
     {
       await using _held = await hold(to);
-      assertMatch(await interrupt(app, MOVE, () => isSleeping(to)), /goes on.*kubectl edb cancel db/);
+      assertMatch(await interrupt(app, MOVE, showsLoadOn(to)), /goes on.*kubectl edb cancel db/);
       await assertRefused(app.write(), "login refused");
       assertMatch(await status(), /^Transfer: +Move to\s+\S+,\s+Filling/m);
       await follow(app, "docs/tasks/administrator/move-databases.md", "Cancel a move");
@@ -189,7 +195,7 @@ Deno.test("Ctrl-C and kubectl edb cancel", async (t) => {
     const before = await leftovers(from);
     {
       await using _held = await hold(from);
-      const note = await interrupt(app, "kubectl edb copy db saved", () => isSleeping(from));
+      const note = await interrupt(app, "kubectl edb copy db saved", showsLoadOn(from));
       const error = await failedCancel(app, /not complete/, "kubectl edb cancel saved");
       assertEquals(advised(error), advised(note));
       await succeeds(rig.shell(advised(note)));

@@ -55,6 +55,8 @@ Deno.test("on a bad day", async (t) => {
     await ns.reaches("orders", "BackedUp", "True");
     const secret = await site.secret("orders/reader");
     await whileHalted("rm -r data && mv snapshot data");
+    // If a poll has met the halted server, the resource first reports an outage.
+    await ns.waitFor("orders", ({ status }) => status?.recoveryPoint !== undefined);
     await sql(old, "CREATE ROLE hold");
     // The poll lists the unopened database under the lost one's ID, and must leave it alone.
     const pollDuringLoad = async () => {
