@@ -97,7 +97,7 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     await reader.follow(SETUP, "3. Store the login");
     await reader.follow(SETUP, "4. Create a class and a database");
     // A database that is being updated sees a change of its class only at the next poll, by default after 5 minutes.
-    await admin.ok('patch edbclass postgres --type=merge -p {"spec":{"pollInterval":"30s"}}');
+    await admin.ok('patch edbclass postgres --type=merge -p {"spec":{"defaults":{"pollInterval":"30s"}}}');
     await application.deploy();
     await application.query(GATE);
     await assertSurvivesRestart();
