@@ -20,7 +20,9 @@ function serveJsr({ url }: Request): Response {
 Deno.test("a release needs `deno task pin-jsr`, and a build is frozen once its lock file is complete", async () => {
   await using stack = new AsyncDisposableStack();
   const cwd = stack.adopt(await Deno.makeTempDir(), (path) => Deno.remove(path, { recursive: true }));
-  const jsr = stack.use(Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, serveJsr));
+  let isReachable = false;
+  const serve = (request: Request) => isReachable ? serveJsr(request) : new Response(null, { status: 403 });
+  const jsr = stack.use(Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, serve));
   for (const path of ["deno.json", "tools/release/lock.ts", ...LOCKS]) cpSync(ROOT + path, `${cwd}/${path}`);
   for (const path of LOCKS) {
     const { jsr: _, specifiers, ...rest } = JSON.parse(readFile(path));
@@ -44,6 +46,8 @@ Deno.test("a release needs `deno task pin-jsr`, and a build is frozen once its l
   assertEquals((await lock("npm")).out, "--frozen --import-map=npm.import_map.json");
   assertNotEquals((await lock("")).code, 0);
 
+  assertEquals((await deno("task", "pin-jsr")).code, 1);
+  isReachable = true;
   const pinned = await deno("task", "pin-jsr");
   assertEquals(pinned.code, 0, pinned.err);
   assertEquals([(await lock("pinned")).code, (await lock("jsr")).out], [0, "--frozen"]);

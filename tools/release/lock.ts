@@ -29,7 +29,7 @@ if (import.meta.main) {
   else if (mode !== "pinned") throw new Error(`Unknown source "${mode}". Use jsr or npm.`);
   else if (!isJsrPinned()) {
     console.error(
-      "deno.lock lacks the hashes of the JSR packages. Run `deno task pin-jsr` and commit the result.",
+      "deno.lock lacks the hashes of the JSR packages. Run `deno task pin-jsr` where jsr.io is reachable, and commit the result.",
     );
     Deno.exit(1);
   }
