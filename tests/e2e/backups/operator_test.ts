@@ -60,7 +60,7 @@ async function firstBackup({ rig, bucket, ns, ...w }: World) {
   );
 
   const sent = bucket.requests.length;
-  await rig.restart(() => ns.patch("db/status", { status: { backups: null } }));
+  await rig.restart(() => ns.patch("db/status", { status: { restorePoints: null } }));
   await w.verified(id);
   await w.swept();
   assertEquals(bucket.requests.slice(sent).filter((line) => /^(PUT|GET) .*description/.test(line)), []);
