@@ -40,7 +40,7 @@ Deno.test("connectRoles lets the platform back up and pool a server", async (t) 
     },
   };
   const guide = (await read(GUIDE)).replaceAll("edbclass postgres", "edbclass production")
-    .replace("externaldatabase-system patch secret postgres-servers", "default patch secret account");
+    .replaceAll("externaldatabase-system patch secret postgres-servers", "default patch secret account");
   const follow = (heading: string) =>
     runDocument(GUIDE, guide.split(/^## /m).find((text) => text.startsWith(heading))!, {
       directory: cluster.dir,
