@@ -206,7 +206,9 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
 
   // The remaining steps wait for calls to time out.
   await cluster.restart();
-  await rotates("on-b");
+  // A create waits until the new process has read every server. If `a` stopped before that, it would hold up creates.
+  await cluster.create("first", { ...spec, recoveryWindow: "0s" });
+  await cluster.delete("first");
 
   await step(
     "a stopped server shows after a failed call, stops no other work, and is noticed when it returns",
@@ -303,6 +305,8 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
       await b.process.halt();
       await cluster.rotatePassword("on-b", "outage");
       await notReady("on-b", addressOf(b));
+      // The resource reports its own failed call. The metric changes with the probe that follows.
+      await cluster.until("the server is down", async () => (await listed(b))?.reachable === false);
       await assertAlerts(`server="${addressOf(b)}"`);
       await cluster.delete("on-b", { wait: false });
       await cluster.until(

@@ -112,9 +112,10 @@ const SCENARIOS = {
   /** Deletes resources whose create was rejected, or that have deletion protection. */
   async deletion(cluster: InProcessCluster) {
     await cluster.apply("wrong", { version: "99" });
-    const { servers } = await cluster.backend.provider.info(CALL);
-
-    await cluster.reports("wrong", servers === undefined ? "CreateFailed" : "InvalidSpec");
+    await cluster.reports(
+      "wrong",
+      cluster.backend.provider.name === "aws-rds" ? "CreateFailed" : "InvalidSpec",
+    );
     await cluster.delete("wrong");
     assertEquals(await cluster.databases(), []);
 
