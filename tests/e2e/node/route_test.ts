@@ -204,8 +204,11 @@ Deno.test("the administrator's route keeps an application working", { ignore: !O
     assertEquals(await application.sslmode(), "verify-full");
   });
 
-  await step("backups go on, and their Jobs leave nothing", async () => {
+  await step("backups and restores go on, and their Jobs leave nothing", async () => {
     await reader.follow(BACKUPS, "Take a backup");
+    await application.query("DROP TABLE orders");
+    await reader.run("kubectl edb restore orders --from backup/latest --yes");
+    await application.assertWorks();
     await namespace.deleteAll();
     const isClean = async () => await admin.ok(`get jobs,pods,secrets -n ${JOB_NAMESPACE} -o name`) === "";
     await until("no Job, pod or Secret is left", isClean, POD_TIMEOUT_MS);

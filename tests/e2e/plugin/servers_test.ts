@@ -134,8 +134,13 @@ Deno.test("an administrator manages the servers of a class", async (t) => {
       await cluster.create("billing");
       await edb(0, `server remove production ${one} --lost --confirm=${one}`);
       const output = await edb(0, "server add production", login);
-      const published = (mode?: string) =>
-        cluster.until(`sslmode is ${mode}`, async () => (await cluster.secret("billing")).sslmode === mode);
+      const published = async (mode?: string) => {
+        await cluster.reconcile("billing");
+        await cluster.until(
+          `sslmode is ${mode}`,
+          async () => (await cluster.secret("billing")).sslmode === mode,
+        );
+      };
       await published(undefined);
       const [, options] = /Warning: .*"(.*)"/.exec(output)!;
       await edb(0, "server add production --replace", `${login}?${options}`);
