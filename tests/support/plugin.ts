@@ -80,6 +80,7 @@ export function accessTo(world: World, classes?: FakeClasses): ClusterAccess {
     patchClass: (name, operations) => classes!.patch(name, operations as JsonPatchOperation[]),
     namespace: () => fail("The test world has no servers to manage"),
     storedSecret: () => fail("The test world has no servers to manage"),
+    visibleSecret: () => fail("The test world has no servers to manage"),
     patchSecret: () => fail("The test world has no servers to manage"),
     create(manifest) {
       const { metadata, spec }: ExternalDatabase = JSON.parse(JSON.stringify(manifest));

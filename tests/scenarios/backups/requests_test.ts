@@ -129,10 +129,11 @@ for (const kind of ["Restore", "Backup"] as const) {
 
 /** Collects each combination of `Reconciling` and `Stalled` that the resource has from now on. */
 function watchProgress({ world }: BackupRig): Set<string> {
+  const types = ["Reconciling", "Stalled"] as const;
   const seen = new Set<string>();
   world.store.listen(() =>
     seen.add(
-      ["Reconciling", "Stalled"].filter((type) => world.condition("orders", type).startsWith("True")).join(),
+      types.filter((type) => world.condition("orders", type).startsWith("True")).join(),
     )
   );
   return seen;
