@@ -1,6 +1,6 @@
 /**
  * The Kubernetes requests that one create and one delete take. A user waits for each of them, so a new one needs
- * a reason. docs/reference/performance.md explains these.
+ * a reason.
  *
  * @module
  */
