@@ -563,6 +563,10 @@ function adoptionProblem(
   const repoints = (object.status?.providerId ?? id) !== id;
   if (repoints && record.engine.toLowerCase() !== object.spec.engine) return rejected;
   if (record.state === "Failed") return undefined; // A failed database rejects tag changes.
+  // A copy that lost its resource halfway stays incomplete, so it must not be published (S9).
+  const isRefusedAsIncomplete = object.spec.providerId === id && world.transfers?.isIncomplete(id) &&
+    condition(object, "Synced") === "False/Pending";
+  if (isRefusedAsIncomplete) return undefined;
   return `does not adopt ${record.id} (${record.state}): ${condition(object, "Synced")}`;
 }
 
