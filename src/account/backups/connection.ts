@@ -103,7 +103,7 @@ export class BucketConnection {
     });
   }
 
-  /** Whether the class's status still depends on unread documents of this cluster or a previous one. */
+  /** Whether the operator is still reading the backup metadata that it needs for the class's status. */
   get isReading(): boolean {
     return this.checkedAt === LONG_AGO || this.#awaited.has("survey") || this.#awaited.has("routine");
   }

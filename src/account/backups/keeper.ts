@@ -76,7 +76,7 @@ export class BackupKeeper {
     this.connect(this.#open);
   }
 
-  /** Requests a round that removes expired backups, and returns without waiting for it. */
+  /** Schedules the removal of expired backups, which runs in the background. */
   requestSweep(): void {
     this.#connection?.requestRound();
   }

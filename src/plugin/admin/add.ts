@@ -35,7 +35,7 @@ export async function addServer(invocation: Invocation): Promise<void> {
   if (!listed && replace) throw new Error(`${address} is not listed. To add it, leave out --replace.`);
 
   const line = listed ? withOptionsOf(listed, url) : url;
-  // With --replace, the server's own databases are the ones that get other modes.
+  // Compare a new server with all listed ones. With --replace, compare the server with its previous URL.
   const compared = listed ? servers.filter((each) => each.address === address) : servers;
   const modesInUse = compared.length > 0 ? compared : await publishedModes(invocation);
   const warning = tlsWarning(parseUrl(line, format, invalid), modesInUse);

@@ -7,7 +7,7 @@ import type { Clock } from "../../util/clock.ts";
 import type { Row, Step } from "./step.ts";
 import type { Streams } from "./streams.ts";
 
-/** How long a step must last before its detail is printed, in milliseconds. */
+/** The delay before the plugin explains what a slow step is waiting for, in milliseconds. */
 const LASTING_MS = 5_000;
 
 /** The label of a batch's last row. */

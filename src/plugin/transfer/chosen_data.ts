@@ -72,7 +72,7 @@ function chosenCopy(invocation: Invocation, target: ExternalDatabase, source: Ex
   }
   if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
   if (!isItsCopy) warn(`${copy} is not a copy of ${name}.`);
-  // Repeat the warnings from when the copy was made. The operator's check cannot detect what it left out.
+  // A copy can lack objects of its source. Only the warnings from its creation name them, so show those again.
   const made = source.status?.transferHistory?.find(({ kind, phase }) =>
     kind === "Copy" && phase === "Complete"
   );

@@ -136,9 +136,8 @@ function windowEnd(data: KeptData): WindowEnd | undefined {
   }
   const { windowSeconds: promised, replacedAt, ageSeconds } = data.replaced;
   if (promised === undefined) return undefined;
-  // The restore recorded the recovery window that applied at that time. Use the longer of that and the
-  // current window, so that reducing `spec.recoveryWindow` does not drop the data earlier than the user was
-  // told.
+  // The restore told the user how long the replaced data stays. A later edit of `spec.recoveryWindow` can
+  // extend that time, but must not shorten it.
   const seconds = Math.max(promised, data.resource.windowSeconds ?? 0);
   return { expiresAt: Date.parse(replacedAt) + seconds * 1_000, isDue: ageSeconds >= seconds };
 }

@@ -24,7 +24,10 @@ export function factsWhenReady(object: ExternalDatabase): ResourceFacts {
   return { windowSeconds: replacedWindowSeconds(object), isReady: true };
 }
 
-/** Returns the input for `keptUntil` from `status.policies`, for a caller that lacks the class's defaults. */
+/**
+ * Returns a resource's readiness, and how long it keeps replaced data. It takes the class's defaults from
+ * `status.policies`, so the caller does not need the class.
+ */
 export function publishedFacts(object: ExternalDatabase): ResourceFacts {
   return {
     windowSeconds: secondsOf(replacedWindow(specOf(object), object.status?.policies)),

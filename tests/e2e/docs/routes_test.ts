@@ -239,7 +239,7 @@ Deno.test("the administrator's and the developer's guides work one after another
     await reader.follow(GET_BACK, "A table was dropped", await newest(reader, "Moved"));
     await reader.follow(MOVE, "Move an imported database");
     await reader.run("kubectl delete edb billing");
-    // The guide to renaming has set this field, and says to remove it.
+    // An earlier step renamed this resource by setting spec.providerId. Remove the field, as that guide advises.
     await reader.run("kubectl patch edb shop -n store --type=merge -p 'spec: {providerId: null}'");
     // The imports that were deleted above remain, so the drain fails after it has moved the rest.
     await assertRejects(() => reader.follow(MOVE, "Drain a server"), Error, "No resource uses");

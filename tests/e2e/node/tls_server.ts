@@ -8,7 +8,10 @@ import { until } from "../support/namespace.ts";
 import { run } from "../support/process.ts";
 import { POD_TIMEOUT_MS } from "./cluster.ts";
 
-/** Stores a certificate for all Services in the operator's namespace, and returns the path of its CA. */
+/**
+ * Creates the TLS Secret `server`, with a wildcard certificate for the Services in the operator's namespace.
+ * Returns the path of the CA's certificate file.
+ */
 export async function issueCertificate(kube: Kube): Promise<string> {
   const dir = await Deno.makeTempDir({ dir: kube.dir });
   await makeCertificates(dir, `DNS:*.${SYSTEM}.svc`);

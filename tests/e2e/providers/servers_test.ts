@@ -206,7 +206,8 @@ async function scenario(t: Deno.TestContext, open: (stack: AsyncDisposableStack)
 
   // The remaining steps wait for calls to time out.
   await cluster.restart();
-  // A create waits until the new process has read every server. If `a` stopped before that, it would hold up creates.
+  // The restarted operator creates no database until it has read every server. Create one here, so that the
+  // next step stops server `a` only after it has been read.
   await cluster.create("first", { ...spec, recoveryWindow: "0s" });
   await cluster.delete("first");
 
