@@ -107,7 +107,10 @@ export class ActorStores implements Stores {
     log.followStatus(object);
     this.#trackUsers();
     if (isUserChange(before, object)) { for (const secret of this.secrets) secret.backoff.reset(now); }
-    if (reconcileDue(object) && reconcileRequest(object) !== reconcileRequest(before)) cache.invalidate(now);
+    if (reconcileDue(object) && reconcileRequest(object) !== reconcileRequest(before)) {
+      cache.invalidate(now);
+      for (const { published } of this.secrets) published.invalidate(now);
+    }
     if (incarnationOf(object) > incarnationOf(before) && object.status?.providerId === undefined) {
       cache.clear(now);
       backoff.forgetDatabase();

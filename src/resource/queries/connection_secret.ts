@@ -350,6 +350,8 @@ export function secretWriteDueAt(ctx: Context): number {
     return published || hasObsoleteSecret(ctx) ? NOW : NEVER;
   }
   if (boundDatabase(ctx) === undefined) return NEVER;
+  // Without a watch, only the read that starts a write shows that the Secret was deleted or edited.
+  if (secret.published.invalid && !view.secretsListed) return NOW;
   if (isSecretInSync(ctx)) return hasObsoleteSecret(ctx) ? NOW : rotationDueAt(ctx);
   const known = secret.published.observed !== undefined || view.secretsListed || resource.seenSinceNew;
   return known || storedCondition(object, "Ready")?.status !== "True"

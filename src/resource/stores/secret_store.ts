@@ -36,7 +36,19 @@ export class SecretCache {
   /** The newest state of the Secret, or `undefined` if it has not been read. */
   observed: ObservedSecret | undefined;
   #watchedAt = LONG_AGO;
+  #readAt = LONG_AGO;
+  #invalidatedAt = LONG_AGO;
   #gone: { readonly uid: string; readonly at: number } | undefined;
+
+  /** Whether the cache was invalidated and the Secret has not been read since. */
+  get invalid(): boolean {
+    return this.#readAt < this.#invalidatedAt;
+  }
+
+  /** Marks the Secret as stale. Its last known state is kept, so that the resource stays ready meanwhile. */
+  invalidate(now: number): void {
+    this.#invalidatedAt = now;
+  }
 
   /** Takes the Secret from the informer's cache, unless something is already known about it. */
   seed(watched: readonly OwnSecret[], isWanted: (secret: OwnSecret) => boolean): void {
@@ -69,6 +81,7 @@ export class SecretCache {
   /** Stores the response to a request sent at `sentAt`, unless the watch has reported something newer since. */
   put(secret: ObservedSecret, sentAt: number): void {
     const known = this.observed;
+    this.#readAt = sentAt;
     if (secret.kind !== "ours") this.observed = secret;
     else if (this.#gone?.uid === secret.uid && this.#gone.at >= sentAt) this.observed = { kind: "absent" };
     else {

@@ -1,5 +1,5 @@
 /** Runs the operator with each of the chart's options for restricting its permissions. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { serveCloud } from "../../../src/providers/simulated/server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
@@ -82,6 +82,19 @@ Deno.test("restricted installations", { ignore: !LONG }, async (t) => {
     await createDatabase(kube, "team-b", "orders");
     await admin.ok("delete edb --all -A --timeout=30s");
     assertEquals(cloud.databases(), []);
+    await terminate(operator);
+  });
+
+  await step("a reconcile replaces a deleted Secret that the operator may not watch", async () => {
+    const operator = await install(openServer.url, HTTP_PROVIDER, SECRETS_IN_TEAM_A);
+    await createDatabase(kube, "team-a", "leaked");
+    const password = () => admin.ok("get secret leaked-connection -n team-a -o jsonpath={.data.password}");
+    const leaked = await password();
+    await admin.ok("delete secret leaked-connection -n team-a");
+    await admin.ok("annotate edb leaked -n team-a db.my.domain/reconcile=1");
+    await admin.ok("wait --for=create secret/leaked-connection -n team-a");
+    assertNotEquals(await password(), leaked);
+    await admin.ok("delete edb leaked -n team-a --timeout=30s");
     await terminate(operator);
   });
 

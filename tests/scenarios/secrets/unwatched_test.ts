@@ -1,24 +1,83 @@
 /** An operator that may access Secrets only in some namespaces cannot watch them. @module */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertExists, assertNotEquals } from "@std/assert";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { KubeError } from "../../../src/kube/port.ts";
-import { POLL_INTERVAL, provision } from "../../support/fleet.ts";
-import { inWorld } from "../../support/world.ts";
-import { LoginsRig } from "./logins_rig.ts";
+import { MINUTE, POLL_INTERVAL, provision } from "../../support/fleet.ts";
+import { inWorld, type World } from "../../support/world.ts";
+import { LoginsRig, MAIN, READER, REPORTS } from "./logins_rig.ts";
 
-const NAME = "orders-connection";
+function forbid(): never {
+  throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
+}
+
+function forbidWatch({ secrets }: World): void {
+  secrets.fault = ({ verb }) => {
+    if (verb === "list") forbid();
+  };
+}
+
+/** Returns the data that the Secret had. */
+function deleteSecret({ secrets }: World, name: string): Record<string, string> {
+  const data = secrets.read(name)!;
+  secrets.store.delete({ namespace: "default", name }, undefined, "user");
+  return data;
+}
+
+/** Requests a reconcile, and waits for much less than a poll. */
+async function reconcile(world: World): Promise<void> {
+  world.cluster.annotate("default", "orders", { [ANNOTATION.reconcile]: `${world.clock.now()}` });
+  await world.run(MINUTE);
+}
 
 Deno.test("without a watch, the login check replaces a deleted Secret and its password", () =>
   inWorld({ passwords: "always" }, async (world) => {
-    world.secrets.fault = ({ verb }) => {
-      if (verb === "list") throw new KubeError("forbidden", "secrets is forbidden", { status: 403 });
-    };
+    forbidWatch(world);
     const rig = new LoginsRig(world);
     await provision(world, "orders");
     await world.run(POLL_INTERVAL);
-    const leaked = world.secrets.read(NAME)!;
-
-    world.secrets.store.delete({ namespace: "default", name: NAME }, undefined, "user");
+    const leaked = deleteSecret(world, MAIN);
     await world.run(2 * POLL_INTERVAL);
     assertEquals(rig.works(leaked), false);
-    assertEquals(rig.works(world.secrets.read(NAME)!), true);
+    assertEquals(rig.works(rig.secret()), true);
+  }));
+
+Deno.test("without a watch or a login check, as on RDS, a reconcile replaces a deleted Secret", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    forbidWatch(world);
+    world.start();
+    await provision(world, "orders");
+    await world.run(POLL_INTERVAL);
+    const leaked = deleteSecret(world, MAIN);
+    await reconcile(world);
+    await world.available("orders"); // An oracle checks that the Secret of a ready resource works.
+    assertExists(world.secrets.read(MAIN));
+    assertNotEquals(world.secrets.read(MAIN)!.password, leaked.password);
+  }));
+
+Deno.test("without a watch, a reconcile replaces only the deleted Secret of a user", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    forbidWatch(world);
+    const rig = new LoginsRig(world);
+    await provision(world, "orders", { users: [REPORTS] });
+    await world.run(POLL_INTERVAL + 2 * MINUTE);
+    const changes = rig.watch(MAIN);
+    const leaked = deleteSecret(world, READER);
+    await reconcile(world);
+    assertEquals([rig.works(leaked), rig.works(rig.secret(READER))], [false, true]);
+    assertEquals([changes, rig.works(rig.secret(MAIN))], [[], true]);
+  }));
+
+Deno.test("without a watch, a reconcile that cannot read the Secret leaves it working, and is retried", () =>
+  inWorld({ passwords: "always" }, async (world) => {
+    forbidWatch(world);
+    const rig = new LoginsRig(world);
+    await provision(world, "orders");
+    const changes = rig.watch();
+    const statuses = () => ["Ready", "Synced"].map((type) => world.condition("orders", type).split("/")[0]);
+    world.secrets.fault = forbid;
+    await reconcile(world);
+    assertEquals(statuses(), ["True", "Unknown"]);
+    forbidWatch(world);
+    await world.run(2 * POLL_INTERVAL);
+    assertEquals([statuses(), changes], [["True", "True"], []]);
   }));
