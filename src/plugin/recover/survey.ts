@@ -8,6 +8,7 @@ import { serverOf } from "../../api/provider_id.ts";
 import { offersRecovery } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { currentCondition, isLost } from "../cluster/resource.ts";
+import { outageOf } from "../cluster/transfer_status.ts";
 import type { Invocation } from "../invocation.ts";
 import { runningPoint } from "../transfer/recovery.ts";
 import { poll, watchedClass } from "../waiting/poll.ts";
@@ -85,6 +86,11 @@ function isUndecided(resource: ExternalDatabase, { servers = [] }: ClassStatus):
   if (providerId === undefined || metadata.deletionTimestamp || spec.managementPolicy === "ObserveOnly") {
     return false;
   }
+  // Its server is back, and its status does not show that yet.
+  const isReachable = servers.some(({ identity, reachable }) =>
+    reachable && identity === serverOf(providerId)
+  );
+  if (isReachable) return outageOf(resource) !== undefined;
   // Its server is gone, and its status does not show that yet.
   return servers.every(({ identity }) => identity !== undefined && identity !== serverOf(providerId));
 }

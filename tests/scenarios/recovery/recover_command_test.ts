@@ -110,6 +110,15 @@ lossTest("recover names a server that has just crashed, even one without resourc
   }
 });
 
+lossTest("recover does not report an outage that has just ended", async (rig) => {
+  rig.server("a").stop();
+  await rig.world.run(2 * SWEEP);
+  // The resource's status then lags behind the class's, as it does among many resources.
+  rig.world.cluster.latencyMs = 5_000;
+  rig.server("a").start();
+  await exitsWith(0, rig);
+});
+
 lossTest("recover works before the operator has noticed the loss", async (rig) => {
   rig.server("a").lose();
   await exitsWith(0, rig);
