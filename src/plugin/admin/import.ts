@@ -9,13 +9,13 @@ import type { ClassServer, ExternalDatabaseClass } from "../../api/class_schema.
 import { API_VERSION, KIND, OWN_FIELD_MANAGER } from "../../api/constants.ts";
 import { majorVersionParts } from "../../api/engines.ts";
 import { databaseNameIn, lastingId, serverOf } from "../../api/provider_id.ts";
-import { escapeUnsafe } from "../../util/text.ts";
+import { escapeUnsafe, shellQuote } from "../../util/text.ts";
 import type { Invocation } from "../invocation.ts";
 import { mysqlImportSql, postgresImportSql } from "./import_sql.ts";
 import { managingTool } from "./managing_tool.ts";
 import { namedServer } from "./named_server.ts";
 import { readServers } from "./server_secret.ts";
-import { kubectlCommand, shellQuote } from "../terminal/shell.ts";
+import { kubectlCommand } from "../terminal/shell.ts";
 
 /** The form of an ID on a server, as opposed to a database's name. */
 const ID = /^\d{15,20}\//;

@@ -3,12 +3,7 @@
  *
  * @module
  */
-
-/** Quotes a text as one word for a POSIX shell, if it needs that. */
-export function shellQuote(text: string): string {
-  if (/^[\w./:=-]+$/.test(text)) return text;
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}
+import { shellQuote } from "../../util/text.ts";
 
 /** Returns a kubectl command for the cluster and namespace that the user selected. It omits flags that can hold credentials. */
 export function kubectlCommand({ kubectlFlags }: { kubectlFlags: readonly string[] }, args: string): string {
