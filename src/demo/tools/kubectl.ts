@@ -16,7 +16,7 @@ import { BUILT_IN } from "../kube_api/resources/builtin.ts";
 import { CRDS, customResource } from "../kube_api/resources/custom.ts";
 import { type Column, pathOf, type Resource } from "../kube_api/resources/resource.ts";
 import type { KubeObject } from "../kube_api/types.ts";
-import { DemoClient, type ToolEnvironment } from "./tool.ts";
+import { askDemo, DemoClient, type ToolEnvironment } from "./tool.ts";
 
 const COMMANDS = [
   "get",
@@ -184,6 +184,8 @@ class Kubectl {
 
   async wait(operands: string[]): Promise<void> {
     const { path, type, name } = this.#selectOne(operands);
+    // Without client programs, the demo takes no backups. This request then fails, and says what to install.
+    if (this.flags.for === "condition=BackedUp") await askDemo(this.environment.directory, "client-path");
     await this.#waitFor(path, this.flags.for);
     await this.environment.print(`${type}/${name} condition met\n`);
   }

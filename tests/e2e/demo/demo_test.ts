@@ -7,11 +7,12 @@ import { runTool as runEdb } from "../../../src/demo/tools/edb.ts";
 import { runTool as runLoseServer } from "../../../src/demo/tools/lose_server.ts";
 import { runTool as runPsql } from "../../../src/demo/tools/psql.ts";
 import { runDocument, shellEnv } from "../../docs/run.ts";
-import { read } from "../../docs/support.ts";
+import { codeBlocks, read } from "../../docs/support.ts";
 import { eventually } from "../../support/eventually.ts";
 import { LONG } from "../../support/long.ts";
 import { type Child, denoArgs, tempDirectory } from "../../unit/cli/support.ts";
 import { parseManifests, ROOT } from "../support/helm.ts";
+import { run } from "../support/process.ts";
 import { inOrder } from "../support/steps.ts";
 import { assertRefused } from "../support/refusals.ts";
 import { demoIn, folderOf, remainsOf } from "./support.ts";
@@ -109,12 +110,23 @@ Deno.test("the demo on PostgreSQL, without client programs", async (t) => {
     const main = denoArgs([], ["-A"]).map((arg) => `'${arg}'`).join(" ");
     const prelude = `npx() { shift 4; deno ${main} "$@"; }`;
     const shell = { directory: clone.path, env: shellEnv(), prelude };
-    // terminal_test.ts runs the rest, which needs client programs.
-    await runDocument("README.md", readme.split("Now **drop the table")[0]!, shell);
+    const [undeletion, restore] = readme.split("Now **drop the table");
+    await runDocument("README.md", undeletion!, shell);
+
+    // The restore needs client programs, so terminal_test.ts runs it. Here, pasting it must keep the table.
+    const [defineDemo] = /^demo\(\).*/m.exec(readme)!;
+    const script = [prelude, defineDemo, codeBlocks(restore!)[0]!.text].join("\n");
+    const { stdout } = await run("bash", ["-c", script], { cwd: clone.path, env: shell.env });
+    assertStringIncludes(stdout, "still here");
   });
 
   await step("the demo and the commands that need client programs say what to install", async () => {
     await demo.line((line) => line.includes("postgresql-client"));
+    await assertRejects(
+      () => kubectl("wait edb/inventory --for=condition=BackedUp"),
+      Error,
+      "postgresql-client",
+    );
     await assertRejects(() => tool(runEdb)("copy inventory"), Error, "postgresql-client");
     await assertRejects(() => tool(runLoseServer)("inventory"), Error, "postgresql-client");
   });
