@@ -183,3 +183,20 @@ lossTest("a lost database's last backup stays until a new one is verified", asyn
   await rig.skip(8 * DAY);
   assert(!rig.stored().includes(backup));
 });
+
+lossTest(
+  "a full trial that may have killed a server waits for an administrator after the recovery",
+  async (rig) => {
+    const { world, jobs } = rig;
+    jobs.fate = () => ["fillsDisk", 2_000];
+    rig.configure({ verifyMaxSizeGb: 1 });
+    await world.reaches("orders", "BackedUp", "False/TrialFailed", 2 * SWEEP);
+    jobs.fate = () => ["succeeds", 0];
+    await rig.lose();
+    await rig.recover();
+    await world.run(2 * SWEEP);
+    assertEquals(world.condition("orders", "BackedUp"), "False/TrialFailed");
+    rig.configure({ verifyMaxSizeGb: 0 });
+    await world.reaches("orders", "BackedUp", "True/BackedUp", 2 * SWEEP);
+  },
+);
