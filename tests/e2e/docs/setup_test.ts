@@ -23,6 +23,10 @@ import { LONG } from "../../support/long.ts";
 const SETUP = await read("docs/tasks/administrator/set-up-server.md");
 const IMPORT = await readSection("docs/tasks/administrator/import.md", "Import a database");
 const CLOSE = await readSection("docs/tasks/administrator/import.md", "Close the database to other tenants");
+const VERIFY = await readSection(
+  "docs/tasks/administrator/prepare-for-production.md",
+  "Verify the server's certificate",
+);
 const blocks = (page: string, wanted: string) =>
   codeBlocks(page).filter(({ language }) => language === wanted).map(({ text }) => text);
 
@@ -31,6 +35,8 @@ interface Subject {
   readonly engine: "postgres" | "mysql";
   readonly version: string;
   readonly port: number;
+  /** The CA of the server's certificate. Only MySQL has one, because route_test.ts covers TLS on PostgreSQL. */
+  readonly caFile?: string;
   admin(text: string, database?: string): Promise<unknown>;
   query(uri: string, text: string): Promise<unknown>;
   /** Creates a database with the table `t`, for the login `NAME_owner` with the password `old`. */
@@ -166,6 +172,41 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
     }
     assertEquals((await ns.kubectl("get secrets -o name")).match(/.*archive.*/g), null);
   });
+
+  if (subject.caFile !== undefined) {
+    await step("the production guide's steps to verify-full expose an application without TLS", async () => {
+      // The guide's commands apply to the imported database, and use MariaDB's client.
+      const page = adapt(VERIFY).replaceAll("orders", "legacy");
+      const [publish, changeMode] = blocks(page, "sh");
+      const inline = (start: string) => page.split("`").find((text) => text.startsWith(start))!;
+      const check = inline("mysql -h").replace(/--ssl-mode\S+/, inline("--ssl-verify"))
+        .replace(" -p ", ` -p${OPERATOR_PASSWORD} `);
+      const publishFor = (host: string) =>
+        run(
+          `HOST=${host} PORT=${port} CA_FILE=${subject.caFile}\n${
+            publish!.replace(/.*psql.*/, `${check} &&`)
+          }`,
+        );
+      const connectWithoutTls = async () => {
+        await query(await uriOf("legacy"), "TABLE t"); // MySQL must first have the password in its cache.
+        using session = await connect({ uri: await uriOf("legacy") });
+        return await session.sql("TABLE t");
+      };
+
+      await assertRejects(() => publishFor("127.0.0.2"), Error, "TLS");
+      await publishFor("127.0.0.1");
+      await run(changeMode!);
+      await connectWithoutTls();
+      await run(inline("kubectl edb rotate"));
+      await assertRejects(connectWithoutTls, Error, "denied");
+      const { uri, sslmode, "ca.crt": ca } = (await ns.secret("legacy-connection"))!;
+      using verified = await connect({ uri: uri!, ssl: { ca: ca!, verifyIdentity: true } });
+      assertEquals([sslmode, await verified.sql("TABLE t")], ["verify-full", [{ n: 1 }]]);
+
+      await run(changeMode!.split("&&")[0]!.replace("verify-full", "prefer"));
+      await until("TLS is optional again", () => connectWithoutTls().then(() => true, () => false), 90_000);
+    }, { ignore: !LONG });
+  }
 
   const other = await Namespace.create(kube);
   await step("a granted name selects no database that is created, recorded or reserved", async () => {
@@ -323,6 +364,7 @@ Deno.test("an administrator sets up MySQL with Helm", async (t) => {
     engine: "mysql",
     version: server.version,
     port: server.port,
+    caFile: server.caFile,
     admin: server.sql,
     async query(uri, text) {
       using session = await connect({ uri, ssl: { rejectUnauthorized: false } });
