@@ -7,6 +7,12 @@ permissions:
   contents: read
 jobs:
   long:
+    name: ${{ matrix.part }}
+    # Together, the parts of tests/long/run can take longer than GitHub allows for one job.
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [unit, bugs, simulation, e2e, workload, node, old_kubernetes, old_mysql]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     # The same container as in checks.yaml.
@@ -20,4 +26,4 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/ci
         with:
-          group: long
+          group: long ${{ matrix.part }}

@@ -2,7 +2,7 @@ name: Run .ci/run
 description: Runs one group of .ci/run with cached downloads, and uploads its logs.
 inputs:
   group:
-    description: The argument of .ci/run
+    description: The arguments of .ci/run
     required: true
 runs:
   using: composite
@@ -21,7 +21,7 @@ runs:
           ~/.cache/deno
           ~/.cache/pip
           ~/.cache/conda/*.conda
-    - run: CONDA_PKGS_DIRS="$HOME/.cache/conda" CI_LOGS=/tmp/logs .ci/run "$GROUP"
+    - run: CONDA_PKGS_DIRS="$HOME/.cache/conda" CI_LOGS=/tmp/logs .ci/run $GROUP
       shell: bash
       env:
         GROUP: ${{ inputs.group }}
