@@ -340,7 +340,7 @@ const INFORMER_TIMEOUT_MS = 60_000;
 
 /** Returns when the Secret must be written or removed, ignoring backoff. */
 export function secretWriteDueAt(ctx: Context): number {
-  const { object, resource, secret, view } = ctx;
+  const { object, secret, view } = ctx;
   if (isObserveOnly(object)) return NEVER; // Leave any Secret alone: it may hold the only copy of the password.
   // Wait until the database has been read, because its settings can determine whether a Secret is needed.
   if (object.status?.providerId !== undefined && presentDatabase(ctx) === undefined) return NEVER;
@@ -353,6 +353,11 @@ export function secretWriteDueAt(ctx: Context): number {
   // Without a watch, only the read that starts a write shows that the Secret was deleted or edited.
   if (secret.published.invalid && !view.secretsListed) return NOW;
   if (isSecretInSync(ctx)) return hasObsoleteSecret(ctx) ? NOW : rotationDueAt(ctx);
+  return informerWaitEndsAt(ctx);
+}
+
+/** Returns until when a resource that is ready after a restart waits for the informer to report its Secret. */
+function informerWaitEndsAt({ object, resource, secret, view }: Context): number {
   const known = secret.published.observed !== undefined || view.secretsListed || resource.seenSinceNew;
   return known || storedCondition(object, "Ready")?.status !== "True"
     ? NOW
