@@ -73,7 +73,8 @@ Deno.test("without a watch, a reconcile that cannot read the Secret leaves it wo
     const rig = new LoginsRig(world);
     await provision(world, "orders");
     const changes = rig.watch();
-    const statuses = () => ["Ready", "Synced"].map((type) => world.condition("orders", type).split("/")[0]);
+    const statuses = () =>
+      (["Ready", "Synced"] as const).map((type) => world.condition("orders", type).split("/")[0]);
     world.secrets.fault = forbid;
     await reconcile(world);
     assertEquals(statuses(), ["True", "Unknown"]);
