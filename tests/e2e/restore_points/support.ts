@@ -21,9 +21,9 @@ export async function statusOf(app: App, name = "db") {
   return { points, deletion: /^Deletion: +(.*(?:\n .*)*)/m.exec(text)![1]!.replace(/\n +/g, " ") };
 }
 
-/** Runs the first command that a message advises. */
+/** Runs the first restore that a message advises. */
 export async function follow({ rig }: App, message: string): Promise<void> {
-  const [, command] = /"(kubectl .*?)"/.exec(message) ?? [];
+  const [, command] = /"(kubectl edb restore .*?)"/.exec(message) ?? [];
   assert(command, `No command in: ${message}`);
   await succeeds(rig.shell(`${command} --yes`));
 }
