@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { shellQuote } from "../util/text.ts";
+import { shellWord } from "../util/text.ts";
 
 /** The format of a backup's ID: when it began, and a suffix that makes it unique. */
 export const BACKUP_ID = /^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$/;
@@ -50,5 +50,5 @@ export interface BackupSettings {
 /** Returns the shell command that removes a folder of the bucket, given its `s3://` or `file://` URL. */
 export function removalCommand(folder: string): string {
   if (folder.startsWith("s3:")) return `aws s3 rm --recursive ${folder}`;
-  return `rm -r ${shellQuote(folder.slice("file://".length))}`;
+  return `rm -r ${shellWord(folder.slice("file://".length))}`;
 }

@@ -62,9 +62,3 @@ export function quoteAll(ids: readonly string[]): string {
 export function shellWord(text: string): string {
   return /^[\w.,/:=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
-
-/** Quotes a text as one word for a POSIX shell, if it needs that. */
-export function shellQuote(text: string): string {
-  if (/^[\w./:=-]+$/.test(text)) return text;
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}

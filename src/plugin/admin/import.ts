@@ -9,7 +9,7 @@ import type { ClassServer, ExternalDatabaseClass } from "../../api/class_schema.
 import { API_VERSION, KIND, OWN_FIELD_MANAGER } from "../../api/constants.ts";
 import { majorVersionParts } from "../../api/engines.ts";
 import { databaseNameIn, lastingId, serverOf } from "../../api/provider_id.ts";
-import { escapeUnsafe, shellQuote } from "../../util/text.ts";
+import { escapeUnsafe, shellWord } from "../../util/text.ts";
 import type { Invocation } from "../invocation.ts";
 import { mysqlImportSql, postgresImportSql } from "./import_sql.ts";
 import { managingTool } from "./managing_tool.ts";
@@ -40,7 +40,7 @@ export async function importDatabase(invocation: Invocation): Promise<void> {
   }
   const { spec } = await grant(invocation, databaseClass, namespace, target);
   tell(`-- The class ${className} lets the namespace ${namespace} take ${target}.`);
-  const patch = shellQuote(JSON.stringify(withdrawal(spec, namespace, target)));
+  const patch = shellWord(JSON.stringify(withdrawal(spec, namespace, target)));
   const command = kubectlCommand(
     invocation,
     `patch edbclass ${className} --type=json -p ${patch} ${OWN_FIELD_MANAGER}`,
