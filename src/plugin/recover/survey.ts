@@ -86,12 +86,12 @@ function isUndecided(resource: ExternalDatabase, { servers = [] }: ClassStatus):
   if (providerId === undefined || metadata.deletionTimestamp || spec.managementPolicy === "ObserveOnly") {
     return false;
   }
-  // Its server is back, and its status does not show that yet.
+  // The class reports that the server is reachable, so an outage in the resource's status may be out of date.
   const isReachable = servers.some(({ identity, reachable }) =>
     reachable && identity === serverOf(providerId)
   );
   if (isReachable) return outageOf(resource) !== undefined;
-  // Its server is gone, and its status does not show that yet.
+  // If the class no longer has the server, the resource is about to report its database as lost.
   return servers.every(({ identity }) => identity !== undefined && identity !== serverOf(providerId));
 }
 

@@ -72,7 +72,8 @@ function chosenCopy(invocation: Invocation, target: ExternalDatabase, source: Ex
   }
   if (unreadiness(source)) throw new Error(`${copy} is not ready. ${unreadiness(source)}`);
   if (!isItsCopy) warn(`${copy} is not a copy of ${name}.`);
-  // A copy can lack objects of its source. Only the warnings from its creation name them, so show those again.
+  // Some SQL objects may have been left out when the copy was made, so the restore would lack them too.
+  // Repeat the warnings that name them.
   const made = source.status?.transferHistory?.find(({ kind, phase }) =>
     kind === "Copy" && phase === "Complete"
   );

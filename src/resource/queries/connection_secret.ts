@@ -350,13 +350,17 @@ export function secretWriteDueAt(ctx: Context): number {
     return published || hasObsoleteSecret(ctx) ? NOW : NEVER;
   }
   if (boundDatabase(ctx) === undefined) return NEVER;
-  // Without a watch, only the read that starts a write shows that the Secret was deleted or edited.
+  // A user has requested a reconcile, and no watch reports changes to the Secret. The write operation reads
+  // the Secret first, so it finds a deletion or an edit.
   if (secret.published.invalid && !view.secretsListed) return NOW;
   if (isSecretInSync(ctx)) return hasObsoleteSecret(ctx) ? NOW : rotationDueAt(ctx);
   return informerWaitEndsAt(ctx);
 }
 
-/** Returns until when a resource that is ready after a restart waits for the informer to report its Secret. */
+/**
+ * Returns when to stop waiting for the Secret informer to sync. After an operator restart, a ready resource
+ * waits for it, so that the operator does not have to read every Secret separately.
+ */
 function informerWaitEndsAt({ object, resource, secret, view }: Context): number {
   const known = secret.published.observed !== undefined || view.secretsListed || resource.seenSinceNew;
   return known || storedCondition(object, "Ready")?.status !== "True"

@@ -35,7 +35,10 @@ interface Subject {
   readonly engine: "postgres" | "mysql";
   readonly version: string;
   readonly port: number;
-  /** The CA of the server's certificate. Only MySQL has one, because route_test.ts covers TLS on PostgreSQL. */
+  /**
+   * The path of the server's CA certificate. If set, the test also follows the production guide's TLS steps.
+   * For PostgreSQL, tests/e2e/node/route_test.ts follows them instead.
+   */
   readonly caFile?: string;
   admin(text: string, database?: string): Promise<unknown>;
   query(uri: string, text: string): Promise<unknown>;
@@ -175,18 +178,15 @@ async function follow(t: Deno.TestContext, stack: AsyncDisposableStack, subject:
 
   if (subject.caFile !== undefined) {
     await step("the production guide's steps to verify-full expose an application without TLS", async () => {
-      // The guide's commands apply to the imported database, and use MariaDB's client.
+      // Adapt the guide's commands to the imported database `legacy`, and to MariaDB's client, which CI installs.
       const page = adapt(VERIFY).replaceAll("orders", "legacy");
       const [publish, changeMode] = blocks(page, "sh");
       const inline = (start: string) => page.split("`").find((text) => text.startsWith(start))!;
       const check = inline("mysql -h").replace(/--ssl-mode\S+/, inline("--ssl-verify"))
         .replace(" -p ", ` -p${OPERATOR_PASSWORD} `);
+      const checkAndPublish = publish!.replace(/.*psql.*/, `${check} &&`);
       const publishFor = (host: string) =>
-        run(
-          `HOST=${host} PORT=${port} CA_FILE=${subject.caFile}\n${
-            publish!.replace(/.*psql.*/, `${check} &&`)
-          }`,
-        );
+        run(`HOST=${host} PORT=${port} CA_FILE=${subject.caFile}\n${checkAndPublish}`);
       const connectWithoutTls = async () => {
         await query(await uriOf("legacy"), "TABLE t"); // MySQL must first have the password in its cache.
         using session = await connect({ uri: await uriOf("legacy") });

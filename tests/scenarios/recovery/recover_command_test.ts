@@ -113,7 +113,7 @@ lossTest("recover names a server that has just crashed, even one without resourc
 lossTest("recover does not report an outage that has just ended", async (rig) => {
   rig.server("a").stop();
   await rig.world.run(2 * SWEEP);
-  // The resource's status then lags behind the class's, as it does among many resources.
+  // Slow down the API server, so that the class reports the end of the outage before the resource does.
   rig.world.cluster.latencyMs = 5_000;
   rig.server("a").start();
   await exitsWith(0, rig);

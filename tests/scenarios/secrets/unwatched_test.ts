@@ -16,7 +16,7 @@ function forbidWatch({ secrets }: World): void {
   };
 }
 
-/** Returns the data that the Secret had. */
+/** Deletes a Secret, and returns the data that it had. */
 function deleteSecret({ secrets }: World, name: string): Record<string, string> {
   const data = secrets.read(name)!;
   secrets.store.delete({ namespace: "default", name }, undefined, "user");

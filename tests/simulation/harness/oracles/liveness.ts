@@ -563,7 +563,8 @@ function adoptionProblem(
   const repoints = (object.status?.providerId ?? id) !== id;
   if (repoints && record.engine.toLowerCase() !== object.spec.engine) return rejected;
   if (record.state === "Failed") return undefined; // A failed database rejects tag changes.
-  // A copy that lost its resource halfway stays incomplete, so it must not be published (S9).
+  // If a resource is removed during a copy, its database has only part of the data. The operator is right
+  // not to adopt it, because applications must never get incomplete data (oracle S9).
   const isRefusedAsIncomplete = object.spec.providerId === id && world.transfers?.isIncomplete(id) &&
     condition(object, "Synced") === "False/Pending";
   if (isRefusedAsIncomplete) return undefined;
