@@ -729,7 +729,7 @@ spec:
                           - id
                           - paths
                           - lastBackupAt
-                      description: The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into another database or replaced.
+                      description: The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into a resource with their name, or replaced.
                       x-kubernetes-list-type: atomic
                     otherClusters:
                       maxItems: 20
@@ -765,6 +765,14 @@ spec:
                           - databases
                           - bytes
                       description: The other clusters that have backups in the bucket, except for those in previousClusters.
+                      x-kubernetes-list-type: atomic
+                    missingClusters:
+                      description: The entries of previousClusters that have no backups below the URL. Either the URL is wrong, or they took none.
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 256
                       x-kubernetes-list-type: atomic
                   required:
                     - complete

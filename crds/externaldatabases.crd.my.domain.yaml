@@ -889,6 +889,24 @@ spec:
                   description: While the resource awaits a recovery, why it has no recoveryPoint, and what to do.
                   type: string
                   maxLength: 1024
+                recoveryBlock:
+                  description: Set instead of recoveryPoint if clusters outside the class's previousClusters have used the database since its newest restore point.
+                  type: object
+                  properties:
+                    clusters:
+                      maxItems: 20
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 63
+                      description: IDs of those clusters.
+                      x-kubernetes-list-type: atomic
+                    point:
+                      description: The restore point that kubectl edb recover uses if --ignore-cluster names them all.
+                      type: string
+                      maxLength: 63
+                  required:
+                    - clusters
                 providerState:
                   description: State of the database as reported by the provider.
                   type: string

@@ -3,16 +3,18 @@
  *
  * @module
  */
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { guardedBucket } from "../../../src/account/backups/guarded_bucket.ts";
+import { ANNOTATION } from "../../../src/api/constants.ts";
 import { END_MARKER, FILES } from "../../../src/backups/layout.ts";
+import { KubeError } from "../../../src/kube/port.ts";
 import { MINUTE } from "../../support/fleet.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { followSkipAdvice } from "../../support/skips.ts";
 import { FakeBucket } from "../../support/transfers/bucket.ts";
 import { NEIGHBOR, type NeighborOptions, startNeighbor } from "../../support/transfers/neighbor.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
-import { type LossRig, lossTest } from "../recovery/loss_rig.ts";
+import { exitsWith, type LossRig, lossTest } from "../recovery/loss_rig.ts";
 import { DAY, LIST, SWEEP } from "./backup_rig.ts";
 
 const FIRST = "cluster-1";
@@ -57,9 +59,44 @@ lossTest("a rehearsal that erases its resource leaves production's data", async 
   assertEquals(folder(rig, FIRST), before);
   assertEquals(folder(rig, NEIGHBOR).map(([key]) => key.split("/").at(-1)), [END_MARKER]);
   rig.loseAll();
-  await rig.waits();
-  assertEquals(rig.status().recoveryPoint, `backup/${backup}`);
-  await rig.recover();
+  await exitsWith(1, rig);
+  assertEquals(rig.status().recoveryBlock, { clusters: [NEIGHBOR], point: `backup/${backup}` });
+  await exitsWith(0, rig, `--ignore-cluster=${NEIGHBOR}`);
+});
+
+lossTest("recover notices a rehearsal's backup that is newer than the status", async (rig) => {
+  await rig.lose();
+  using _ = await rehearse(rig);
+  assert(rig.status().recoveryPoint);
+  // The class answers the command's request long before the resource has written its status.
+  const { cluster } = rig.world;
+  cluster.fault = ({ verb, phase }) => {
+    const isAsked = ANNOTATION.transfer in (rig.world.get("orders")!.metadata.annotations ?? {});
+    if (verb === "patchStatus" && phase === "before" && !isAsked) throw new KubeError("network", "reset");
+  };
+  assertStringIncludes(await exitsWith(1, rig), NEIGHBOR);
+  assertEquals(rig.open(), ["a"]);
+});
+
+lossTest("a marker with another key blocks a recovery only if it is newer than the backup", async (rig) => {
+  using staging = await neighborWith(rig, "orders", { ageIdentity: "another" });
+  await followSkipAdvice(staging.world);
+  await staging.world.available("orders");
+  await rig.lose();
+  await exitsWith(1, rig);
+  await rig.bringBack("a");
+  await rig.ask({ kind: "Backup" });
+  await rig.lose();
+  await exitsWith(0, rig);
+});
+
+lossTest("recover takes nothing while another cluster's folder cannot be listed", async (rig) => {
+  using _ = await neighborWith(rig, "sales");
+  await rig.lose();
+  rig.bucket.fails = (request) => request.includes(NEIGHBOR);
+  await exitsWith(1, rig);
+  rig.bucket.fails = () => false;
+  await exitsWith(0, rig);
 });
 
 lossTest(
@@ -86,9 +123,12 @@ lossTest("a new resource finds another cluster's backups that the last list lack
 
 lossTest(
   "beside a running staging cluster, a rebuilt one names both, and gets production's data",
-  async (rig, backup) => {
+  async (rig) => {
     using staging = await neighborWith(rig, "orders");
     await followSkipAdvice(staging.world);
+    await rig.world.run(MINUTE);
+    await rig.ask({ kind: "Backup" });
+    const backup = rig.listed().at(-1);
     await staging.world.reaches("orders", "BackedUp", "True/BackedUp", SWEEP);
     rig.loseAll();
     rig.configure({});

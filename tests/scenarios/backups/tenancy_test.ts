@@ -5,8 +5,10 @@
  */
 import { assertEquals } from "@std/assert";
 import { TAG } from "../../../src/api/constants.ts";
+import type { ExternalDatabaseSpec } from "../../../src/api/schema.ts";
 import { END_MARKER } from "../../../src/backups/layout.ts";
 import type { Manifest } from "../../../src/backups/manifest.ts";
+import { backupsIn } from "../../support/points.ts";
 import { provisionSkipping } from "../../support/skips.ts";
 import { type BackupRig, backupTest, DAY, LIST, SWEEP } from "./backup_rig.ts";
 
@@ -113,6 +115,79 @@ backupTest(
       backup,
       "Complete",
     ]);
+  },
+);
+
+/** Backs up `orders`, and lets a new cluster take it over under this name. Returns the first cluster's backup. */
+async function inherited(rig: BackupRig, name: string, spec: Partial<ExternalDatabaseSpec>) {
+  const { world } = rig;
+  const { backup, providerId } = await retained(rig);
+  world.replaceCluster();
+  const recovery = { previousClusters: [...world.kube.previousClusters] };
+  rig.configure({}, { recovery });
+  rig.start();
+  rig.create(name, { providerId, ...spec });
+  await world.available(name);
+  return { backup, providerId, recovery };
+}
+
+/** Ways in which a team that has inherited a database leaves its namespace. */
+const DEPARTURES: Record<string, [name: string, spec: Partial<ExternalDatabaseSpec>]> = {
+  "erases it": ["orders", { deletionPolicy: "Delete", recoveryWindow: "0s", backupPolicy: "None" }],
+  "renames it, backs it up and retains it": ["sales", { deletionPolicy: "Retain" }],
+};
+for (const [what, [name, spec]] of Object.entries(DEPARTURES)) {
+  backupTest(`a previous cluster's backups stay with the tenant that ${what}`, {}, async (rig) => {
+    const { world } = rig;
+    const { backup, recovery } = await inherited(rig, name, spec);
+    if (spec.backupPolicy !== "None") await rig.ask({ kind: "Backup" }, name);
+    assertEquals(rig.listed(name)[0], backup);
+    await world.delete(name);
+    world.kube.recreateNamespace("default");
+    world.processes[0]!.crash("restarted");
+    rig.start();
+    rig.create("orders", { connectionSecretRef: { name: "theirs" } });
+    await rig.verified();
+    await assertHidden(rig, backup);
+    rig.configure({}, { recovery: { ...recovery, namespaceMatch: "Name" } });
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }), "Complete");
+  });
+}
+
+backupTest(
+  "a tenant that adopts an inherited database does not get a previous cluster's backups",
+  {},
+  async (rig) => {
+    const { backup, providerId, recovery } = await inherited(rig, "orders", { deletionPolicy: "Retain" });
+    await rig.ask({ kind: "Backup" });
+    await rig.world.delete("orders");
+    rig.world.kube.recreateNamespace("default");
+    rig.configure({}, { recovery, adoption: [{ namespace: "default", providerIds: [providerId] }] });
+    await rig.backedUp("orders", { providerId });
+    await assertHidden(rig, backup);
+  },
+);
+
+backupTest(
+  "the status promises no expiry for another class's backups, or a lost database's",
+  {},
+  async (rig) => {
+    const { world, classes } = rig;
+    const expiring = () => backupsIn(rig.status())!.filter(({ expiresAt }) => expiresAt).map(({ id }) => id);
+    const { providerId } = await retained(rig);
+    classes.apply("silver", {
+      ...classes.get("gold")!.spec,
+      adoption: [{ namespace: "default", providerIds: [providerId] }],
+    });
+    rig.create("orders", { className: "silver", providerId });
+    await world.available("orders");
+    for (const _ of [1, 2, 3]) await rig.ask({ kind: "Backup" });
+    await rig.skip(8 * DAY);
+    const own = rig.listed().slice(1, -1);
+    assertEquals(expiring(), own);
+    rig.transfers.servers.of(providerId)!.lose();
+    await world.run(2 * SWEEP);
+    assertEquals(expiring(), []);
   },
 );
 

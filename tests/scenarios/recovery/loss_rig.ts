@@ -3,9 +3,10 @@
  *
  * @module
  */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { serverOf } from "../../../src/api/provider_id.ts";
 import { recover as recoverClass } from "../../../src/plugin/commands/recover.ts";
+import { restore } from "../../../src/plugin/commands/restore.ts";
 import { type Invocation } from "../../../src/plugin/invocation.ts";
 import { runPlugin } from "../../support/plugin.ts";
 import { recoveryOf, requestTransfer } from "../../support/transfers/requests.ts";
@@ -46,6 +47,11 @@ function setUpLoss(world: World) {
       rig.configure({}, { recovery: { previousClusters: [...world.kube.previousClusters] } });
       return rig.start();
     },
+    /** Sets the class's `previousClusters` to the clusters with these numbers. The first has the number 0. */
+    list(...numbers: number[]) {
+      const previousClusters = numbers.map((n) => world.kube.previousClusters[n]!);
+      rig.configure({}, { recovery: { previousClusters } });
+    },
     /** Recovers `orders`, and returns the ID of its database once that is available. */
     async recover(intent = advised()) {
       assertEquals(await rig.ask(intent), "Complete", status().transfer?.message);
@@ -79,10 +85,23 @@ export function lossTest(name: string, body: (rig: LossRig, backup: string) => P
 }
 
 /** Runs the command, checks its exit code, and returns its output. */
-export async function exitsWith(expected: number, { world, classes }: LossRig): Promise<string> {
+export async function exitsWith(expected: number, { world, classes }: LossRig, flags = ""): Promise<string> {
   let code: number | undefined;
   const recover = async (invocation: Invocation) => code = await recoverClass(invocation);
-  const output = await runPlugin(world, recover, "gold --yes", [], classes);
+  const output = await runPlugin(world, recover, `gold --yes ${flags}`.trim(), [], classes);
   assertEquals(code, expected, output);
   return output;
+}
+
+/** Runs the first restore command in a message, or the one at `index`. Returns the ID of the backup that it loaded. */
+export async function follow(
+  { world, status }: LossRig,
+  message: string,
+  index = 0,
+): Promise<string | undefined> {
+  const [, args] = [...message.matchAll(/"kubectl edb restore (.*?)"/g)][index] ?? [];
+  assert(args, message);
+  await runPlugin(world, restore, `${args} --yes`);
+  await world.reaches("orders", "Ready", "True/Available");
+  return status().transferHistory![0]!.source.backup;
 }

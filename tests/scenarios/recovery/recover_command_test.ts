@@ -3,21 +3,13 @@
  *
  * @module
  */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { UNLOADABLE_ADVICE } from "../../../src/api/restore_points.ts";
-import { restore } from "../../../src/plugin/commands/restore.ts";
+import type { Trial } from "../../../src/backups/manifest.ts";
 import { HOUR, MINUTE } from "../../support/fleet.ts";
-import { runPlugin } from "../../support/plugin.ts";
+import { annotateArguments, skipping } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
-import { exitsWith, type LossRig, lossTest } from "./loss_rig.ts";
-
-/** Runs the restore command in a message. */
-async function follow({ world }: LossRig, message: string): Promise<void> {
-  const [, args] = /"kubectl edb restore (.*?)"/.exec(message) ?? [];
-  assert(args, message);
-  await runPlugin(world, restore, `${args} --yes`);
-  await world.available("orders");
-}
+import { exitsWith, follow, type LossRig, lossTest } from "./loss_rig.ts";
 
 /** Takes the server of a resource back to before its database was created. */
 function loseWithRecord({ world, transfers: { storage, oracle }, status }: LossRig, name = "orders"): string {
@@ -28,39 +20,79 @@ function loseWithRecord({ world, transfers: { storage, oracle }, status }: LossR
   return id;
 }
 
-const FLAWS: Record<string, (rig: LossRig) => Promise<unknown>> = {
-  "failed its trial"(rig) {
-    rig.jobs.fate = () => ["unloadable", 2_000];
-    return rig.skip(8 * DAY);
+/** Each spoils the newest backup, and returns the backups that the advice must offer, in its order. */
+const FLAWS: Record<string, (rig: LossRig) => Promise<("newest" | "older")[]>> = {
+  async "failed its trial"(rig) {
+    await rig.skip(8 * DAY);
+    const key = rig.fileOf(rig.stored().at(-1)!, "trial");
+    const value = { ...rig.bucket.objects.get(key)!.value as Trial, error: "The server lacked a library." };
+    rig.bucket.tamper(key, { value });
+    return ["newest", "older"];
   },
-  "is empty"(rig) {
+  async "is empty"(rig) {
     rig.dropTables();
-    return rig.skip(DAY);
+    await rig.skip(DAY);
+    return ["older", "newest"];
   },
-  "is of a database that was created again by hand"(rig) {
+  async "is of a database that was created again by hand"(rig) {
     rig.transfers.recreate(rig.status().providerId!);
-    return rig.skip(DAY);
+    await rig.skip(DAY);
+    return ["newest", "older"];
+  },
+  async "is of a database that was created again by hand, and left empty"(rig) {
+    rig.transfers.recreate(rig.status().providerId!);
+    rig.dropTables();
+    await rig.skip(DAY);
+    return ["older", "newest"];
   },
   async "is unreadable"(rig) {
     await rig.skip(DAY);
     rig.bucket.objects.delete(rig.fileOf(rig.stored().at(-1)!, "description"));
+    return ["older"];
   },
 };
 for (const [flaw, spoil] of Object.entries(FLAWS)) {
   for (const loss of ["lose", "loseAll"] as const) {
     const where = loss === "lose" ? "" : ", in a new cluster";
     lossTest(`recover takes nothing if the newest backup ${flaw}${where}`, async (rig, older) => {
-      await spoil(rig);
+      const order = await spoil(rig);
+      const offered = order.map((which) => which === "older" ? older : rig.stored().at(-1));
       await rig[loss]();
       const output = await exitsWith(1, rig);
       assertStringIncludes(output, rig.stored().at(-1)!);
       assertEquals([rig.status().transfer, rig.open()], [undefined, ["a"]]);
-      await follow(rig, output);
-      assertEquals(rig.status().transferHistory![0]!.source.backup, older);
+      assertEquals(output.match(/(?<=--from=backup.)\S+/g), offered);
+      // One run of each pair follows the first command, and the other the last.
+      const index = loss === "lose" ? 0 : offered.length - 1;
+      assertEquals(await follow(rig, output, index), offered[index]);
       await exitsWith(0, rig);
     });
   }
 }
+
+lossTest(
+  "the advice for a dropped database starts with a newer backup that failed its trial",
+  async (rig, older) => {
+    await FLAWS["failed its trial"]!(rig);
+    const newest = rig.stored().at(-1);
+    rig.world.cloud.remove(rig.status().providerId!);
+    const output = await exitsWith(1, rig);
+    assertEquals(output.match(/(?<=--from=backup.)\S+/g), [newest, older]);
+    assertEquals(await follow(rig, output), newest);
+  },
+);
+
+lossTest(
+  "a database that its server seems to lack offers no recovery once that server fails",
+  async (rig) => {
+    rig.edit({ onMissing: "Report" });
+    loseWithRecord(rig);
+    await rig.world.waitFor(() => rig.status().recoveryPoint !== undefined, 2 * SWEEP, 1_000);
+    rig.server("a").stop();
+    await rig.world.run(2 * SWEEP);
+    assertEquals([rig.status().recoveryPoint, await rig.ask(rig.advised())], [undefined, "Refused"]);
+  },
+);
 
 lossTest("recover tries no older backup after the newest has failed to load", async (rig, older) => {
   rig.jobs.fate = () => ["unloadable", 2_000];
@@ -195,6 +227,24 @@ lossTest(
     const [, folder] = /aws s3 rm --recursive s3:..bucket.prefix.(\S+)/.exec(await loseRetained(rig))!;
     for (const key of rig.bucket.objects.keys()) if (key.startsWith(folder!)) rig.bucket.objects.delete(key);
     await exitsWith(0, rig);
+  },
+);
+
+lossTest(
+  "recover fails for data that was copied to another name, until a person skips it",
+  async (rig, backup) => {
+    const { world } = rig;
+    await loseRetained(rig);
+    rig.create("sales", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
+    await world.available("sales");
+    assertEquals(await rig.ask({ kind: "Restore", point: `backup/${backup}` }, "sales"), "Complete");
+    const [, id] = annotateArguments(await exitsWith(1, rig))!.at(-1)!.split("=");
+    rig.create();
+    world.store.annotate(world.get("orders")!.metadata, skipping(id!).annotations);
+    await world.available("orders");
+    await world.delete("orders");
+    await exitsWith(0, rig);
+    assertEquals(rig.stored()[0], backup);
   },
 );
 

@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { restore } from "../../../src/plugin/commands/restore.ts";
 import { runPlugin } from "../../support/plugin.ts";
-import { followSkipAdvice, removeSkip, skipping } from "../../support/skips.ts";
+import { annotateArguments, followSkipAdvice, removeSkip, skipping } from "../../support/skips.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
-import { exitsWith, type LossRig, lossTest } from "./loss_rig.ts";
+import { exitsWith, follow, type LossRig, lossTest } from "./loss_rig.ts";
 
 const unrecovered = ({ classes }: LossRig) => classes.get("gold")!.status!.backups!.unrecoveredCount ?? 0;
 
@@ -56,7 +56,7 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
         await world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
         await rig.skip(15 * DAY);
         assertEquals([world.condition("orders", "Ready"), unrecovered(rig)], ["True/Available", 1]);
-        await exitsWith(1, rig);
+        assertNotMatch(await exitsWith(1, rig), /\brm\b/);
 
         await answer(rig, backup);
         await world.available("orders");
@@ -70,6 +70,85 @@ for (const [why, startEmpty] of Object.entries(EMPTY_STARTS)) {
     );
   }
 }
+
+/** Lets `orders` start empty in a new cluster, and waits until it reports its backups. */
+async function startEmptyAndReport(rig: LossRig): Promise<void> {
+  rig.loseAll();
+  await EMPTY_STARTS["the class lacked its bucket"]!(rig);
+  await rig.world.reaches("orders", "Synced", "False/DatabaseExists", SWEEP);
+}
+
+lossTest("a look at a backup does not end the report of backups", async (rig, backup) => {
+  const { world } = rig;
+  await startEmptyAndReport(rig);
+  const point = `backup/${backup}`;
+  rig.create("look", { restoreFrom: { database: { name: "orders" }, point } });
+  await world.available("look");
+  assertEquals(await rig.ask({ kind: "Restore", point }, "look"), "Complete");
+  await world.delete("look");
+  await world.run(SWEEP);
+  assertEquals([world.condition("orders", "Synced"), unrecovered(rig)], ["False/DatabaseExists", 1]);
+  assertEquals(await follow(rig, await exitsWith(1, rig)), backup);
+  await exitsWith(0, rig);
+});
+
+lossTest(
+  "recover tells a resource of another class how to skip, and not to remove, its backups",
+  async (rig) => {
+    const { world, classes } = rig;
+    rig.edit({ deletionPolicy: "Retain" });
+    await world.delete("orders");
+    rig.server("a").lose();
+    const { spec } = classes.get("gold")!;
+    world.waive("await-recovery", "The class has no bucket");
+    classes.apply("silver", { ...spec, backups: undefined });
+    await world.run(SWEEP);
+    rig.create("orders", { className: "silver" });
+    await world.available("orders");
+    const output = await exitsWith(1, rig);
+    assertNotMatch(output, /\brm\b/);
+    classes.apply("silver", spec);
+    world.store.annotate(
+      world.get("orders")!.metadata,
+      skipping(annotateArguments(output)!.at(-1)!.split("=")[1]!).annotations,
+    );
+    await world.run(SWEEP);
+    await exitsWith(0, rig);
+  },
+);
+
+for (const loss of ["lose", "loseAll"] as const) {
+  const where = loss === "lose" ? "its server" : "its cluster";
+  lossTest(
+    `a restored backup is offered again if ${where} is lost before the next backup`,
+    async (rig, backup) => {
+      const { world, jobs } = rig;
+      await startEmptyAndReport(rig);
+      await rig.ask({ kind: "Backup" });
+      const { fate } = jobs;
+      jobs.fate = () => [rig.status().internal?.scheduledTransfer ? "fails" : "succeeds", 2_000];
+      await follow(rig, world.message("orders"));
+      await world.run(SWEEP);
+      rig.server(rig.status().providerId!).lose();
+      if (loss === "loseAll") rig.loseAll();
+      jobs.fate = fate;
+      assertEquals(await follow(rig, await exitsWith(1, rig)), backup);
+    },
+  );
+}
+
+lossTest(
+  "a skip ends the wait of a resource whose providerId has only the lost database's name",
+  async (rig) => {
+    const id = rig.status().providerId!;
+    rig.edit({ providerId: id.split("/")[1] });
+    rig.loseAll();
+    await rig.waits();
+    await followSkipAdvice(rig.world);
+    await rig.world.run(SWEEP);
+    assertEquals(rig.world.condition("orders", "Ready"), "False/Conflict");
+  },
+);
 
 lossTest("neither a restart nor an undelete ends the report of backups", async (rig) => {
   const { world } = rig;
@@ -177,14 +256,14 @@ lossTest("a waiting resource lists each other cluster that has backups of its na
 });
 
 lossTest(
-  "a copy of a lost database's backup is recorded, but the waiting resource goes on waiting",
+  "after a copy of a lost database's backup, the waiting resource goes on waiting",
   async (rig, backup) => {
     rig.loseAll();
     await rig.waits();
     rig.create("opened", { restoreFrom: { database: { name: "orders" }, point: `backup/${backup}` } });
     await rig.world.available("opened");
     await rig.world.run(SWEEP);
-    assertEquals([rig.world.condition("orders", "Ready"), unrecovered(rig)], ["False/AwaitingRecovery", 0]);
+    assertEquals([rig.world.condition("orders", "Ready"), unrecovered(rig)], ["False/AwaitingRecovery", 1]);
     await rig.recover();
   },
 );

@@ -20,6 +20,9 @@ import { sleep } from "../../../src/util/wait.ts";
 export const BUCKET_FAULTS = ["down", "slow", "full", "deniesDeletes", "losesResponses"] as const;
 export type BucketFault = (typeof BUCKET_FAULTS)[number];
 
+/** Leads to an empty bucket, which no Job reaches. */
+export const MISTYPED_URL = "s3://bucket/perfix";
+
 type Verb = "list" | "read" | "write" | "delete" | "abort";
 
 export interface StoredObject {
@@ -29,6 +32,7 @@ export interface StoredObject {
   readonly identity: string;
   readonly bytes: number;
   readonly version: string;
+  readonly writtenAt: number;
 }
 
 /** What `streamerEnv` passes to a simulated Job. */
@@ -60,8 +64,9 @@ export class FakeBucket {
     return new FakeBucket(this.clock, this.objects);
   }
 
-  /** Every URL leads to this bucket. Any words are keys in `ageIdentity`. */
-  readonly open: OpenBucket = (_url, { ageIdentity }) => {
+  /** Every URL but {@linkcode MISTYPED_URL} leads to this bucket. Any words are keys in `ageIdentity`. */
+  readonly open: OpenBucket = (url, { ageIdentity }) => {
+    if (url === MISTYPED_URL) return new FakeBucket(this.clock).open("", { ageIdentity: ageIdentity! });
     if (ageIdentity === undefined) return Promise.reject(new Error("The Secret has no ageIdentity."));
     const identities = ageIdentity.split(/\s+/);
     return Promise.resolve({
@@ -121,7 +126,9 @@ export class FakeBucket {
 
   #list(folder: string): ObjectList {
     const objects = [...this.objects].filter(([key]) => key.startsWith(folder))
-      .map(([key, { bytes, version }]) => ({ key, bytes, version })).sort((a, b) => a.key < b.key ? -1 : 1);
+      .map(([key, { bytes, version, writtenAt }]) => ({ key, bytes, version, writtenAt })).sort((a, b) =>
+        a.key < b.key ? -1 : 1
+      );
     return { objects: objects.slice(0, this.maxListed), isComplete: objects.length <= this.maxListed };
   }
 
@@ -133,6 +140,7 @@ export class FakeBucket {
       identity,
       bytes: text.length,
       version: `${++this.#versions}`,
+      writtenAt: this.clock.now(),
     };
     this.objects.set(path, object);
     return object;
