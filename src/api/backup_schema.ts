@@ -89,7 +89,7 @@ export const classBackupsStatusSchema = z.object({
     paths: z.array(z.string().max(1024)).max(MAX_PATHS).describe("URLs of the folders with its backups."),
     lastBackupAt: time.describe("When its last backup began."),
   })).max(MAX_UNRECOVERED).describe(
-    "The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into another database or replaced.",
+    "The databases that no resource has, and that exist only as backups of this cluster or a previous one. It omits those that were purged, skipped, restored into a resource with their name, or replaced.",
   ),
   otherClusters: z.array(z.object({
     id: z.string().max(63).describe("ID of the cluster."),
@@ -102,10 +102,21 @@ export const classBackupsStatusSchema = z.object({
   })).max(MAX_OTHER_CLUSTERS).describe(
     "The other clusters that have backups in the bucket, except for those in previousClusters.",
   ),
+  missingClusters: z.array(z.string().max(256)).max(64).optional().describe(
+    "The entries of previousClusters that have no backups below the URL. Either the URL is wrong, or they took none.",
+  ),
 });
 
 /** A class's `status.backups`. */
 export type ClassBackupsStatus = z.infer<typeof classBackupsStatusSchema>;
+
+/** Schema of a resource's `status.recoveryBlock`. */
+export const recoveryBlockSchema = z.object({
+  clusters: z.array(z.string().max(63)).max(MAX_OTHER_CLUSTERS).describe("IDs of those clusters."),
+  point: z.string().max(63).optional().describe(
+    "The restore point that kubectl edb recover uses if --ignore-cluster names them all.",
+  ),
+});
 
 /** Schema of the kind of a trial. */
 export const trialKindSchema = z.enum(TRIAL_KINDS).describe(

@@ -11,6 +11,9 @@ export const BACKUP_ID = /^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$/;
 /** Starts the name of a backup as a restore point. */
 export const BACKUP_PREFIX = "backup/";
 
+/** Stands for the newest backup in the plugin's commands. The operator takes only exact IDs. */
+export const LATEST_BACKUP = `${BACKUP_PREFIX}latest`;
+
 /** The defaults of a class's `spec.backups`. */
 export const BACKUP_DEFAULTS = {
   interval: "24h",

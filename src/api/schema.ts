@@ -8,7 +8,7 @@
  * @module
  */
 import * as z from "zod";
-import { diskFullSchema, scheduledFailureSchema } from "./backup_schema.ts";
+import { diskFullSchema, recoveryBlockSchema, scheduledFailureSchema } from "./backup_schema.ts";
 import { restoreFromSchema } from "./copy.ts";
 import { durationSchema, intervalSchema, POLL_INTERVAL } from "./duration_schema.ts";
 import { DATABASE_NAME, ENGINE, ENGINE_VERSION, OBJECT_NAME, OPTIONAL_NAME } from "./formats.ts";
@@ -354,6 +354,9 @@ export const statusSchema = z.object({
   ),
   recoveryProblem: z.string().max(1024).optional().describe(
     "While the resource awaits a recovery, why it has no recoveryPoint, and what to do.",
+  ),
+  recoveryBlock: recoveryBlockSchema.optional().describe(
+    "Set instead of recoveryPoint if clusters outside the class's previousClusters have used the database since its newest restore point.",
   ),
   providerState: z.string().max(253).optional().describe(
     "State of the database as reported by the provider.",

@@ -13,8 +13,13 @@ import type { ExternalDatabase } from "./schema.ts";
 /** Later entries are ignored, because a tenant can write any number, and each is compared on every reconcile. */
 const MAX_ENTRIES = 100;
 
+/** A resource, which may not exist yet. */
+interface Named {
+  readonly metadata: Pick<ExternalDatabase["metadata"], "namespace" | "name" | "annotations">;
+}
+
 /** Returns the entries of the annotation. */
-export function skipEntries({ metadata }: Pick<ExternalDatabase, "metadata">): string[] {
+export function skipEntries({ metadata }: Named): string[] {
   return metadata.annotations?.[ANNOTATION.skipDatabase]?.split(/[\s,]+/, MAX_ENTRIES).filter(Boolean) ?? [];
 }
 
@@ -27,7 +32,7 @@ export function endsWait(object: ExternalDatabase): boolean {
 }
 
 /** Returns the command that adds these IDs to the annotation. */
-export function skipCommand(object: ExternalDatabase, ids: readonly string[]): string {
+export function skipCommand(object: Named, ids: readonly string[]): string {
   const entries = new Set([...skipEntries(object), ...ids]);
   return annotateCommand(object, `--overwrite ${ANNOTATION.skipDatabase}=${shellWord([...entries].join())}`);
 }
@@ -37,6 +42,6 @@ export function unskipCommand(object: ExternalDatabase): string {
   return annotateCommand(object, `${ANNOTATION.skipDatabase}-`);
 }
 
-function annotateCommand({ metadata: { name, namespace } }: ExternalDatabase, change: string): string {
+function annotateCommand({ metadata: { name, namespace } }: Named, change: string): string {
   return `kubectl annotate edb ${name} -n ${namespace} ${OWN_FIELD_MANAGER} ${change}`;
 }

@@ -41,6 +41,8 @@ export interface ListedObject {
   readonly bytes: number;
   /** Changes whenever the object is written, like an ETag. */
   readonly version: string;
+  /** When it was written, by the bucket's clock, in milliseconds since the epoch. */
+  readonly writtenAt?: number | undefined;
 }
 
 /** The objects below a folder, with those of each subfolder next to each other. */

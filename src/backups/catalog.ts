@@ -275,18 +275,14 @@ export class Catalog {
   }
 
   async #load(series: Series, entry: Entry, signal: AbortSignal): Promise<void> {
-    const { key, bytes, version } = entry;
+    const { key, bytes, version, writtenAt } = entry;
+    const listed = { key, bytes, version, writtenAt };
     let found: Entry | undefined;
     try {
-      found = {
-        key,
-        bytes,
-        version,
-        value: schemaOf(key)?.safeParse(await this.bucket.read(key, signal)).data,
-      };
+      found = { ...listed, value: schemaOf(key)?.safeParse(await this.bucket.read(key, signal)).data };
     } catch (error) {
       if (!(error instanceof BucketError) || error.kind === "unavailable") throw error;
-      if (error.kind === "unreadable") found = { key, bytes, version };
+      if (error.kind === "unreadable") found = listed;
     }
     if (this.objectsOf(series).get(key) === entry) this.#listing.set(key, found);
   }

@@ -106,6 +106,8 @@ export function schemaOf(key: string): z.ZodType | undefined {
 /** A complete backup. */
 export interface Backup extends Folder, Manifest {
   readonly trial?: Trial | undefined;
+  /** For a previous cluster's backup, the tags of the tenant that has since taken its database in this cluster. */
+  readonly heirTags?: Manifest["database"]["tags"] | undefined;
 }
 
 /** Returns whether the last trial of a backup loaded it. */

@@ -26,6 +26,8 @@ export interface SeriesContents extends Series {
   readonly reading: "unread" | "outdated" | "read";
   /** When the newest backup began, readable or not, in RFC 3339 format. The list alone tells this. */
   readonly lastBackupAt: string | undefined;
+  /** When its own newest marker was written, readable or not, in milliseconds since the epoch, or 0. */
+  readonly lastMarkerTime: number;
   /** Whether the database has a later backup under another name. */
   readonly isRenamed: boolean;
   /** Newest first. With the origin `other`, only the newest is known. */
@@ -61,6 +63,14 @@ export function lastBackupTime(...series: Pick<SeriesContents, "lastBackupAt">[]
   return Math.max(0, ...series.map(({ lastBackupAt = "" }) => Date.parse(lastBackupAt) || 0));
 }
 
+/** Returns when a backup in these series was last restored into another database, like {@linkcode lastBackupTime}. */
+export function lastRestoreTime(series: readonly SeriesContents[]): number {
+  const restores = series.flatMap(({ dismissals }) => dismissals).filter(({ reason }) =>
+    reason === "Restored"
+  );
+  return Math.max(0, ...restores.map(({ time }) => Date.parse(time)));
+}
+
 /** Describes all the series of one database. */
 export function contentsOf(
   listed: readonly ListedSeries[],
@@ -71,7 +81,7 @@ export function contentsOf(
     return { ...series, origin: originOf(series.place.cluster), lastBackupAt: id && timeInBackupId(id) };
   });
   const trusted = all.filter(isTrusted);
-  return all.map((series) => {
+  const contents = all.map((series): SeriesContents => {
     const { place, origin, lastBackupAt } = series;
     const hasName = (each: ListedSeries) => keyText(each.place) === keyText(place);
     const history = isTrusted(series) ? trusted : all.filter((each) => each.place.cluster === place.cluster);
@@ -86,12 +96,37 @@ export function contentsOf(
       origin,
       reading: readingOf(series),
       lastBackupAt,
+      lastMarkerTime: lastMarkerTime(series),
       isRenamed: lastBackupTime(...history) > lastBackupTime(...history.filter(hasName)),
       ended: valuesOf<EndMarker>([series], END_MARKER)[0] ?? endedElsewhere,
       dismissals: valuesOf<Dismissal>(recorders, DISMISSAL)
         .filter(({ time }) => Date.parse(time) >= lastBackupTime(...trusted)),
     };
   });
+  return contents.map((each) => each.origin === "previous" ? withHeirs(each, contents) : each);
+}
+
+/** Gives each backup of a previous cluster the tags of this cluster's next backup or end marker. */
+function withHeirs(previous: SeriesContents, all: readonly SeriesContents[]): SeriesContents {
+  const own = all.filter(({ origin }) => origin === "own").flatMap(({ backups, ended }) => [
+    ...backups.map(({ dataTime, database }) => ({ time: dataTime, tags: database.tags })),
+    ...(ended === undefined ? [] : [ended]),
+  ]).sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  const backups = previous.backups.map((backup) => {
+    // An end marker is never dated before the second in which the last backup began.
+    const heir = own.find(({ time }) => Date.parse(time) >= Date.parse(timeInBackupId(backup.id)));
+    return { ...backup, heirTags: heir?.tags };
+  });
+  return { ...previous, backups };
+}
+
+/** Another cluster can have its own key. The bucket's clock then tells when it wrote a marker. */
+function lastMarkerTime({ place, objects }: ListedSeries): number {
+  const markers = [END_MARKER, DISMISSAL].flatMap((file) => objects.get(`${place.series}/${file}`) ?? []);
+  const times = markers.map(({ value, writtenAt = 0 }) =>
+    value === undefined ? writtenAt : Date.parse((value as EndMarker | Dismissal).time)
+  );
+  return Math.max(0, ...times);
 }
 
 /**

@@ -33,6 +33,8 @@ export interface Command {
   readonly className: string | undefined;
   /** The roles that a backup names, and that it is to be loaded without. */
   readonly withoutRoles: readonly string[];
+  /** The clusters whose later or missing backups do not stop this run of `recover`. */
+  readonly ignoredClusters: readonly string[];
   /** The value of `--confirm`: the address of a server to remove although it responds. */
   readonly confirmedAddress: string | undefined;
   readonly output: "json" | undefined;

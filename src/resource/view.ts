@@ -87,6 +87,9 @@ interface ProviderView extends Pick<ProviderInfo, "account" | "validate" | Capab
   readonly name?: string | undefined;
 }
 
+/** The state of the operator's attempt to list a class's databases or to read its bucket. */
+export type Reading = "read" | "pending" | "failing";
+
 /** What the statechart knows about its class's bucket. */
 export interface BackupsView {
   readonly settings: BackupSettings;
@@ -102,6 +105,10 @@ export interface BackupsView {
    * no database.
    */
   readonly unended?: readonly SeriesContents[];
+  /** What clusters outside `previousClusters` have of the resource's database and of those in `series`, under any name. */
+  readonly elsewhere?: readonly SeriesContents[];
+  /** Whether the folders of those clusters have been listed, so that `elsewhere` is complete. */
+  readonly otherFolders?: Reading;
 }
 
 /** A snapshot of the clock, provider and account. Times are monotonic milliseconds unless noted. */

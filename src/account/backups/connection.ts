@@ -10,6 +10,7 @@ import { ANY_LIST, Catalog, type Depth } from "../../backups/catalog.ts";
 import type { Folder } from "../../backups/layout.ts";
 import type { Tick } from "../../backups/listing.ts";
 import { isTrusted, type SeriesContents } from "../../backups/series.ts";
+import type { Reading } from "../../resource/view.ts";
 import { backoffMs } from "../../util/backoff.ts";
 import { LONG_AGO } from "../../util/clock.ts";
 import type { Random } from "../../util/random.ts";
@@ -19,7 +20,7 @@ import { PollTrigger } from "../polling/poll_trigger.ts";
 import { guardedBucket } from "./guarded_bucket.ts";
 import { type Lane, type ReadQueue, readQueues } from "./read_queue.ts";
 import { ResourceReader } from "./resource_reader.ts";
-import { type Survey, survey } from "./survey.ts";
+import { missingClusters, type Survey, survey } from "./survey.ts";
 import { sweep, type SweepOptions } from "./sweep.ts";
 
 /** The object in the cluster's folder that tests the permissions. No namespace can have its name. */
@@ -61,11 +62,15 @@ export class BucketConnection {
   isDown = false;
   /** Why the folders of other clusters cannot be listed. */
   othersProblem: string | undefined;
+  /** Whether the last round listed those folders to their end. */
+  otherFolders: Reading = "pending";
   /** Why nothing can be removed. */
   expiryProblem: string | undefined;
   /** The number of objects in this cluster's folder. */
   ownObjects = 0;
   survey: Survey | undefined;
+  /** The entries of `previousClusters` that the last list did not find. */
+  missingClusters: readonly string[] = [];
   /** The start time of the last list that was surveyed or failed, in monotonic milliseconds. */
   checkedAt: number = LONG_AGO;
   readonly #trigger: PollTrigger;
@@ -155,6 +160,7 @@ export class BucketConnection {
     const isInformed = catalog !== undefined && await this.#becomesInformed();
     this.#awaited.clear();
     this.survey = this.#survey(isInformed ? catalog : undefined);
+    if (catalog !== undefined) this.missingClusters = missingClusters(this.options, catalog);
     this.checkedAt = at;
     onChecked();
     if (catalog !== undefined && this.#isTested) {
@@ -194,6 +200,7 @@ export class BucketConnection {
       return catalog;
     } catch (error) {
       this.isDown = true;
+      if (this.otherFolders === "pending") this.otherFolders = "failing";
       this.fail(error);
       return undefined;
     }
@@ -232,7 +239,9 @@ export class BucketConnection {
     try {
       await catalog.listOthers(since, this.signal);
       this.othersProblem = undefined;
+      this.otherFolders = catalog.isFullyListed ? "read" : "failing";
     } catch (error) {
+      this.otherFolders = "failing";
       this.othersProblem = sentence(messageOf(error));
       this.#warn("Cannot list the backups of other clusters", error);
     }

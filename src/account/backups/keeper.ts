@@ -42,6 +42,8 @@ export interface BucketReport {
   /** The folders that have a manifest, but no usable backup. */
   readonly unreadable: readonly string[];
   readonly survey: Survey | undefined;
+  /** The entries of `previousClusters` that have no backups in the bucket. */
+  readonly missingClusters: readonly string[];
 }
 
 /** The backups of one class. */
@@ -106,6 +108,7 @@ export class BackupKeeper {
       othersProblem,
       expiryProblem,
       survey,
+      missingClusters = [],
       ownObjects = 0,
       unreadable = [],
       isReading = true,
@@ -122,6 +125,7 @@ export class BackupKeeper {
       warning: limitWarning(this.settings, databases.length),
       unreadable: unreadable.map(({ folder }) => folder),
       survey,
+      missingClusters,
     };
   }
 
@@ -132,10 +136,13 @@ export class BackupKeeper {
   view(object: ExternalDatabase): BackupsView | undefined {
     const { settings } = this;
     if (settings === undefined) return undefined;
-    const { opened, problem, isDown = false, ownObjects = 0 } = this.#connection ?? {};
+    const { opened, problem, isDown = false, ownObjects = 0, otherFolders = "pending" } = this.#connection ??
+      {};
     if (!opened?.catalog.isListed) return { settings, problem, series: undefined };
     const read = opened.reader.view(this.#latest(object), isDown);
-    if (read !== undefined) return { settings, problem, limitProblem: limitProblem(ownObjects), ...read };
+    if (read !== undefined) {
+      return { settings, problem, limitProblem: limitProblem(ownObjects), otherFolders, ...read };
+    }
     // If only writes fail, the queued read can still succeed, so do not report the bucket's problem yet.
     return { settings, problem: isDown ? problem : opened.reader.problemOf(object), series: undefined };
   }

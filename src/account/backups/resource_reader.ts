@@ -39,6 +39,18 @@ interface Need {
   problem?: string | undefined;
 }
 
+/** The series that concern one resource. */
+interface ResourceSeries {
+  /** The trusted series of its database. */
+  readonly own: readonly SeriesContents[];
+  /** The series of other databases with its name. */
+  readonly earlier: readonly SeriesContents[];
+  /** Every series of its database and of the trusted earlier ones, in any folder and under any name. */
+  readonly related: readonly SeriesContents[];
+  /** The series whose documents must be read. */
+  readonly all: readonly SeriesContents[];
+}
+
 /** The resources' access to one listed catalog. */
 export class ResourceReader {
   readonly #needs = new Map<string, Need>();
@@ -51,10 +63,13 @@ export class ResourceReader {
   ) {}
 
   /** Returns a resource's series if they have been read. It queues what is missing, and wakes the resource after that. */
-  view(object: ExternalDatabase, isBucketDown: boolean): Pick<BackupsView, "series" | "unended"> | undefined {
+  view(
+    object: ExternalDatabase,
+    isBucketDown: boolean,
+  ): Pick<BackupsView, "series" | "unended" | "elsewhere"> | undefined {
     const { uid } = object.metadata;
     const need = this.#needOf(object);
-    const { all, earlier } = this.#seriesOf(object, need);
+    const { own, earlier, related, all } = this.#seriesOf(object, need);
     if (!this.#isLoaded(object, need, all)) {
       this.queues[laneOf(object, need, all)].add(uid, () => this.#serve(uid), () => this.resources.wake(uid));
     }
@@ -67,7 +82,11 @@ export class ResourceReader {
       const hasList = need.loadedSince !== ANY_LIST || (isBucketDown && this.catalog.isFullyListed);
       if (!hasList || all.some(({ reading }) => reading === "outdated")) return undefined;
     }
-    return { series: all.filter(isTrusted), unended: earlier.filter(isUnended) };
+    return {
+      series: [...own, ...earlier.filter(isTrusted)],
+      unended: earlier.filter(isUnended),
+      elsewhere: related.filter((each) => !isTrusted(each)),
+    };
   }
 
   /**
@@ -111,16 +130,18 @@ export class ResourceReader {
     return need;
   }
 
-  /** `earlier` has the series of other databases with the resource's name. */
-  #seriesOf(object: ExternalDatabase, { isNew }: Need): Record<"all" | "earlier", SeriesContents[]> {
+  #seriesOf(object: ExternalDatabase, { isNew }: Need): ResourceSeries {
     const firstId = recordedFirstId(object);
-    const own = firstId === undefined
-      ? []
-      : this.catalog.ofDatabase(databaseKeyOf(firstId)).filter(isTrusted);
+    const ownKeys = firstId === undefined ? [] : [databaseKeyOf(firstId)];
+    const own = ownKeys.flatMap((key) => this.catalog.ofDatabase(key)).filter(isTrusted);
     const earlier = this.catalog.named(object.metadata).filter((each) =>
       (isNew || isTrusted(each)) && !own.includes(each)
     );
-    return { all: [...own, ...earlier], earlier };
+    const keys = new Set([...ownKeys, ...earlier.filter(isTrusted).map(({ databaseKey }) => databaseKey)]);
+    const related = [...keys].flatMap((key) => this.catalog.ofDatabase(key));
+    // This cluster's series under another name say which tenant has taken an inherited database.
+    const all = new Set([...own, ...earlier, ...related.filter(({ origin }) => origin === "own")]);
+    return { own, earlier, related, all: [...all] };
   }
 
   #isLoaded({ metadata }: ExternalDatabase, need: Need, series: readonly SeriesContents[]): boolean {

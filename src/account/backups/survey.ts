@@ -10,6 +10,7 @@ import { keyText } from "../../api/schema.ts";
 import type { Catalog } from "../../backups/catalog.ts";
 import { databaseKeyOf, FILES } from "../../backups/layout.ts";
 import { isTrusted, isUnended, lastBackupTime, type SeriesContents } from "../../backups/series.ts";
+import { lastRecovery } from "../../providers/database.ts";
 import { rfc3339 } from "../../util/clock.ts";
 import { liveDatabases, type SweepOptions } from "./sweep.ts";
 
@@ -63,6 +64,20 @@ export function survey(
     });
   }
   return { complete, unrecovered, unclaimed, otherClusters: otherClusters(catalog, require) };
+}
+
+/** Returns the entries of `previousClusters` that have written nothing to a listed bucket. */
+export function missingClusters({ scope, inventory, resources }: SweepOptions, catalog: Catalog): string[] {
+  const live = liveDatabases(inventory);
+  // A rebuilt cluster can have the lost one's ID, so the backups of its new databases prove nothing.
+  const isNewHere = ({ origin, databaseKey }: SeriesContents) => {
+    const database = inventory.get(live.get(databaseKey) ?? "");
+    if (origin !== "own" || database === undefined) return false;
+    const wasTakenOver = TAG.undeletedFrom in database.tags || lastRecovery(database) !== undefined;
+    return !wasTakenOver && resources.isKnown(database.tags[TAG.uid] ?? "");
+  };
+  const found = new Set(catalog.all.filter((each) => !isNewHere(each)).map(({ cluster }) => cluster));
+  return scope.recovery?.previousClusters?.filter((id) => !found.has(id)) ?? [];
 }
 
 function otherClusters(catalog: Catalog, require: Require): Survey["otherClusters"] {

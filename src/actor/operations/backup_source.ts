@@ -8,6 +8,7 @@ import { TAG } from "../../api/constants.ts";
 import { keyText, type ObjectKey } from "../../api/schema.ts";
 import type { TransferSource } from "../../api/transfer.ts";
 import type { Backup } from "../../backups/manifest.ts";
+import { isTrusted } from "../../backups/series.ts";
 import type { NamespaceInfo } from "../../kube/port.ts";
 import { isBackupOf } from "../../resource/model/backups.ts";
 import { presentDatabase } from "../../resource/queries/observation.ts";
@@ -43,8 +44,11 @@ export async function findBackup(
     if (find().length === 0 && of.namespace === namespace) {
       await catalog.listName(of, "trusted", catalog.tick(), signal);
     }
-    await catalog.readSeries(find(), "all", signal);
-    return find();
+    // The database's other series say which tenant has taken it since.
+    const related = () =>
+      find().flatMap(({ databaseKey }) => catalog.ofDatabase(databaseKey)).filter(isTrusted);
+    await catalog.readSeries(related(), "all", signal);
+    return related();
   });
   const backups = series.flatMap((each) => each.backups);
   const known = [
@@ -53,7 +57,7 @@ export async function findBackup(
     backups.map(({ database }) => database),
   ].flat();
   const mayRead = (backup: Backup) => isBackupOf(tenant, backup, env.view(uid).class.recovery, known);
-  const backup = backups.find((each) => each.id === id && mayRead(each));
+  const backup = backups.find((each) => each.id === id && each.namespace === of.namespace && mayRead(each));
   if (backup === undefined) {
     // The same text for every cause, so that it reveals nothing about another tenant.
     throw notAllowed(

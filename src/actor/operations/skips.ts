@@ -7,9 +7,10 @@
 import { TAG } from "../../api/constants.ts";
 import { firstIdOf } from "../../api/provider_id.ts";
 import type { ExternalDatabaseStatus } from "../../api/schema.ts";
-import type { TransferSource } from "../../api/transfer.ts";
+import type { OpenTransfer } from "../../api/transfer.ts";
 import { BucketError } from "../../backups/bucket.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
+import { isTrusted, lastBackupTime, lastRestoreTime } from "../../backups/series.ts";
 import type { Database } from "../../providers/provider.ts";
 import { tenantIn } from "../../resource/model/backups.ts";
 import { skipRecord } from "../../resource/model/skips.ts";
@@ -57,25 +58,26 @@ export async function recordForeignSkips(
 }
 
 /**
- * If a transfer loaded a lost database's backup into a different database, marks the lost one as restored in
- * the bucket. If the lost database had this resource's name, returns a status change that records it as
- * skipped.
+ * If a transfer loaded the backup of a lost database with this resource's name into a different database, marks
+ * the lost one as restored in the bucket, and returns a status change that records it as skipped. A copy decides
+ * nothing, and neither does a restore into a resource with another name, because either can be a mere look.
  */
 export async function recordRestored(
   run: OperationRun,
-  { backup }: TransferSource,
+  { kind, source: { backup } }: OpenTransfer,
   target: Database,
 ): Promise<ExternalDatabaseStatus> {
   const { env, stores, ctx: { object, view }, signal } = run;
-  if (backup === undefined) return {};
+  if (backup === undefined || kind === "Copy") return {};
   const isOther = ({ databaseKey }: { databaseKey: string }) =>
     databaseKey !== databaseKeyOf(firstIdOf(target));
   try {
-    const [series] = await env.backups.use(
-      object,
-      signal,
-      (catalog) => catalog.withBackup(object.metadata.namespace, backup),
-    );
+    const series = await env.backups.use(object, signal, (catalog) => {
+      const [loaded] = catalog.withBackup(object.metadata.namespace, backup);
+      return catalog.named(object.metadata).find((each) =>
+        each.databaseKey === loaded?.databaseKey && isTrusted(each) && !each.isRenamed
+      );
+    });
     if (series !== undefined && isOther(series) && !view.isHeld?.(series.databaseKey)) {
       await env.backups.dismiss(series, "Restored", tenantIn(target), signal);
     }
@@ -89,8 +91,13 @@ export async function recordRestored(
     });
   }
   const { lost } = situationOf(stores.context());
-  const restored = lost.filter(isOther).filter(({ series }) =>
+  const loaded = lost.find(({ series }) =>
     series.some(({ backups }) => backups.some(({ id }) => id === backup))
+  );
+  // If the same database was restored before, that has already replaced the data of the ones that it went into.
+  const restoredAt = lastRestoreTime(loaded?.series ?? []);
+  const restored = lost.filter(isOther).filter((each) =>
+    each === loaded || lastBackupTime(...each.series) < restoredAt
   );
   return restored.length === 0
     ? {}

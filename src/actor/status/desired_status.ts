@@ -6,6 +6,7 @@
 import { ANNOTATION, TAG } from "../../api/constants.ts";
 import { withPoints } from "../../api/listed_points.ts";
 import { outdatedCrdMessage } from "../../api/dropped_fields.ts";
+import { offersRecovery } from "../../api/restore_points.ts";
 import type {
   Condition,
   ExternalDatabase,
@@ -20,7 +21,7 @@ import { backedUp } from "../../resource/conditions/backups.ts";
 import { type ConditionValue, oneLine, unknown } from "../../resource/conditions/condition.ts";
 import { isOnlyBackingUp, progressOf } from "../../resource/conditions/progress.ts";
 import { isSameMessage } from "../../resource/conditions/provider_messages.ts";
-import { whyNoRecoveryPoint } from "../../resource/conditions/recovery_advice.ts";
+import { recoveryOffer } from "../../resource/conditions/recovery_advice.ts";
 import { type Context, forSecret } from "../../resource/context.ts";
 import { UNRESOLVED_CLASS } from "../../resource/model/class.ts";
 import { connectionsStatus } from "../../resource/model/connections.ts";
@@ -253,11 +254,7 @@ function setRestorePoints(status: Draft, ctx: Context): void {
   if (unlisted !== undefined) status.internal.lastBackupAt = unlisted;
   else drop(status.internal, "lastBackupAt");
   const newest = newestData(ctx);
-  const problem = whyNoRecoveryPoint(ctx.object, newest);
-  if (newest?.kind === "usable") status.recoveryPoint = newest.point.name;
-  else drop(status, "recoveryPoint");
-  if (problem !== undefined) status.recoveryProblem = problem;
-  else drop(status, "recoveryProblem");
+  if (newest !== undefined || offersRecovery(ctx.object)) Object.assign(status, recoveryOffer(ctx, newest));
 }
 
 function setBindings(status: Draft, ctx: Context): void {

@@ -26,7 +26,8 @@ export class FolderStore implements Store {
       const info = await this.#explain(() => Deno.lstat(join(this.root, key)).catch(ignoreMissing));
       if (info?.isDirectory) yield* this.list(`${key}/`, signal);
       if (!info?.isFile || name.endsWith(PARTIAL)) continue;
-      yield { key, bytes: info.size, version: `${info.ino}-${info.mtime?.getTime()}-${info.size}` };
+      const writtenAt = info.mtime?.getTime();
+      yield { key, bytes: info.size, version: `${info.ino}-${writtenAt}-${info.size}`, writtenAt };
     }
   }
 

@@ -70,10 +70,11 @@ export class S3Store implements Store {
         );
       // Without the copy, each string would keep the text of its whole page in memory.
       yield structuredClone({
-        objects: Contents.map(({ Key, Size = 0, ETag = "" }) => ({
+        objects: Contents.map(({ Key, Size = 0, ETag = "", LastModified }) => ({
           key: relative(Key),
           bytes: Size,
           version: ETag,
+          writtenAt: LastModified?.getTime(),
         })),
         folders: CommonPrefixes.map(({ Prefix }) => relative(Prefix).slice(0, -1)),
       });

@@ -32,7 +32,10 @@ export function backupsReady(bucket: BucketReport): Verdict {
     reason,
     message: message + unclaimedNote(bucket),
   });
-  if (problem !== undefined) return result("False", "BucketUnavailable", normalize(problem));
+  // The note's command removes backups, so it needs a current survey.
+  if (problem !== undefined) {
+    return { status: "False", reason: "BucketUnavailable", message: normalize(problem) };
+  }
   if (!isListed) return PENDING;
   if (unreadable.length > 0) {
     return result(
@@ -62,13 +65,14 @@ export function knowsLess(bucket: BucketReport, stored: Verdict): boolean {
 }
 
 /** Returns `status.backups`, once the bucket has responded or failed. */
-export function backupsStatusOf({ survey }: BucketReport): ClassBackupsStatus | undefined {
+export function backupsStatusOf({ survey, missingClusters }: BucketReport): ClassBackupsStatus | undefined {
   return survey && {
     complete: survey.complete,
     unrecoveredCount: survey.unrecovered.length,
     unrecovered: survey.unrecovered.slice(0, MAX_UNRECOVERED),
     otherClusters: survey.otherClusters.toSorted((a, b) => b.lastBackupAt.localeCompare(a.lastBackupAt))
       .slice(0, MAX_OTHER_CLUSTERS),
+    ...(missingClusters.length > 0 && { missingClusters: [...missingClusters] }),
   };
 }
 

@@ -8,6 +8,7 @@ import { findPredecessors } from "../../account/databases/predecessors.ts";
 import { parseDuration } from "../../api/duration.ts";
 import { canonicalEngine } from "../../api/engines.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
+import { isLeftBehind } from "../../providers/database.ts";
 import {
   expectedPredecessors,
   matchesAmong,
@@ -55,9 +56,12 @@ export class Views {
       classesWithEngine: object && (() => this.#classesWithEngine(object, others)),
       takenTurns: () => this.parts.waiting.turns.taken(uid),
       // An inventory keeps the databases of an unlisted server until a poll has reached all the others.
+      // Until its own next poll, another class also misses this one's moves.
       isHeld: (databaseKey) =>
         [account, ...others].some((each) =>
-          each.inventory.holdersOf(databaseKey).some((id) => !isGone(each.view(uid), id))
+          each.inventory.holdersOf(databaseKey).some((id) =>
+            !isGone(each.view(uid), id) && !isLeftBehind(account.inventory.get(id) ?? {})
+          )
         ),
       databasesWithKey: (key) =>
         account.inventory.holdersOf(key).flatMap((id) => account.inventory.get(id) ?? []),

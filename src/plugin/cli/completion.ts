@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { BACKUP_PREFIX } from "../../api/backups.ts";
+import { LATEST_BACKUP } from "../../api/backups.ts";
 import { restorePointsOf } from "../../api/restore_points.ts";
 import type { ClusterAccess } from "../cluster/kubectl.ts";
 import type { Option, Parser } from "../libraries.ts";
@@ -94,7 +94,7 @@ const LOOKUPS: Readonly<Record<string, Lookup>> = {
     const database = resources.find(({ metadata }) => metadata.name === name);
     const all = database === undefined ? [] : restorePointsOf(database, resources);
     const points = verb === "copy" ? all.filter(({ kind }) => kind !== "Copy" && kind !== "Replaced") : all;
-    const latest = points.some(({ kind }) => kind === "Backup") ? [`${BACKUP_PREFIX}latest`] : [];
+    const latest = points.some(({ kind }) => kind === "Backup") ? [LATEST_BACKUP] : [];
     return [...latest, ...points.map((point) => point.name)];
   },
 };

@@ -83,6 +83,7 @@ function flagsOf(parser: Parser) {
     className: flags.class,
     from: flags.from && bare(flags.from),
     withoutRoles: flags.withoutRole ?? [],
+    ignoredClusters: flags.ignoreCluster ?? [],
     confirmedAddress: flags.confirm,
     output: flags.output,
     undo: flags.undo === true,

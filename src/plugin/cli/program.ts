@@ -99,7 +99,8 @@ function withRules(option: Option): Option {
     case "version":
       return option.argParser(parseMajor);
     case "without-role":
-      return option.argParser((role: string, earlier: string[] = []) => [...earlier, role]);
+    case "ignore-cluster":
+      return option.argParser((value: string, earlier: string[] = []) => [...earlier, value]);
     default:
       return option;
   }

@@ -130,7 +130,12 @@ const DEFINITIONS = {
   "recover": {
     summary: "Recover all databases of a class whose server is lost",
     operands: ["<CLASS>"],
-    flags: { "--version <MAJOR>": "recover to this major version", ...WITHOUT_ROLE, ...SWITCH_FLAGS },
+    flags: {
+      "--version <MAJOR>": "recover to this major version",
+      "--ignore-cluster <ID>": "disregard this cluster in this run (repeatable)",
+      ...WITHOUT_ROLE,
+      ...SWITCH_FLAGS,
+    },
     timeout: LONG,
     role: "administrator",
     examples: { "Review the plan, recover, and restart the applications": "postgres --restart" },

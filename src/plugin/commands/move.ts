@@ -81,6 +81,9 @@ function printWayBack(invocation: Invocation, { spec, status }: ExternalDatabase
   const window = replacedWindow(spec, status?.policies);
   const kept = window ? `for at least ${window}` : "until an administrator drops it";
   print(`  The old database is locked, and kept as a restore point ${kept}.`);
+  if (window) {
+    print("  If you delete the resource, it is purged with the new database, even if that is sooner.");
+  }
   const running = Number.parseInt(status?.observed?.version ?? spec.version);
   if (Number(version) > running) {
     warn(

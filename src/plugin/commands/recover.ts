@@ -11,6 +11,7 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { messageOf } from "../../util/text.ts";
 import { refreshClass } from "../admin/refresh.ts";
 import type { Invocation } from "../invocation.ts";
+import { bucketNotes, missingClusters } from "../recover/bucket.ts";
 import { printPlan } from "../recover/plan.ts";
 import { type Attempts, isSettled, printSummary } from "../recover/summary.ts";
 import { awaitSurvey, chosenPoint, type Survey } from "../recover/survey.ts";
@@ -32,7 +33,8 @@ export async function recover(invocation: Invocation): Promise<number> {
   const width = REQUESTS_PER_SERVER * Math.max(1, servers.length);
   const attempts: Attempts = { planned: new Map(), failures: new Map() };
   const isNew = (resource: ExternalDatabase) => isLost(resource) && !attempts.planned.has(nameOf(resource));
-  const startable = ({ resources }: Survey) => resources.filter(isNew).filter(chosenPoint);
+  const startable = ({ resources }: Survey) =>
+    resources.filter(isNew).filter((each) => chosenPoint(invocation, each));
   const mayGoOn = (survey: Survey) => {
     const { length } = startable(survey);
     // The operator needs minutes to read the backups of a large class. With --yes, start as soon as a batch
@@ -42,7 +44,14 @@ export async function recover(invocation: Invocation): Promise<number> {
   };
 
   let survey = await awaitSurvey(invocation, mayGoOn);
+  for (const line of bucketNotes(survey)) invocation.print(line);
   while (startable(survey).length > 0) {
+    const missing = missingClusters(invocation, survey);
+    // The newest backups may be where the operator does not look, so it must not load older ones.
+    if (missing.length > 0) {
+      for (const line of [...missing, "Until then, no recovery starts."]) invocation.print(line);
+      return 1;
+    }
     const planned = startable(survey);
     printPlan(invocation, survey.resources.filter(isNew));
     for (const each of planned) attempts.planned.set(nameOf(each), each);
@@ -77,7 +86,7 @@ async function recoverAll(
   width: number,
 ): Promise<Map<string, string>> {
   // A copy can be in another class.
-  const hasCopies = planned.some((each) => isCopyName(chosenPoint(each)!));
+  const hasCopies = planned.some((each) => isCopyName(chosenPoint(invocation, each)!));
   const copies = hasCopies ? await invocation.kubectl.listAll() : [];
   if (!invocation.yes) {
     const refusals = await forEachLost(
@@ -113,8 +122,7 @@ async function forEachLost(
       // Earlier recoveries can take hours.
       const resource = await each.databases.read(planned);
       if (resource === undefined || !isLost(resource)) return;
-      // The user has seen this point, even if the operator would now choose another.
-      await work({ ...each, from: chosenPoint(planned), yes: true }, resource);
+      await work({ ...each, from: chosenPoint(invocation, planned), yes: true }, resource);
     } catch (error) {
       failures.set(nameOf(planned), messageOf(error));
     }

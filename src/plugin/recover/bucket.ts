@@ -1,17 +1,37 @@
 /**
- * Describes what a class's bucket has besides the backups of its resources.
+ * Describes what a class's bucket has besides the backups of its resources, and what it lacks.
  *
  * @module
  */
+import type { ClassBackupsStatus } from "../../api/backup_schema.ts";
 import { removalCommand } from "../../api/backups.ts";
 import { formatQuantity } from "../../api/quantity.ts";
-import { isLost, nameOf } from "../cluster/resource.ts";
+import { skipCommand } from "../../api/skip_request.ts";
+import { currentCondition, isLost, nameOf } from "../cluster/resource.ts";
+import type { Invocation } from "../invocation.ts";
 import { table } from "../status/format.ts";
 import type { Survey } from "./survey.ts";
 
 /** Returns whether the operator has compared the whole bucket with the servers, or the class has no bucket. */
-export function isBucketChecked({ status, hasBucket }: Survey): boolean {
-  return !hasBucket || status.backups?.complete === true;
+export function isBucketChecked({ spec, status }: Survey): boolean {
+  return spec.backups === undefined || status.backups?.complete === true;
+}
+
+/** Returns lines about the clusters in `previousClusters` whose backups cannot be found, unless they are ignored. */
+export function missingClusters(
+  { ignoredClusters }: Invocation,
+  { spec, status }: Survey,
+): string[] {
+  const missing = spec.backups === undefined
+    ? spec.recovery?.previousClusters
+    : status.backups?.missingClusters;
+  return (missing ?? []).filter((id) => !ignoredClusters.includes(id)).flatMap((id) => [
+    spec.backups === undefined
+      ? `The class lists the previous cluster ${id}, but has no spec.backups.`
+      : `The class lists the previous cluster ${id}, but ${spec.backups.url} has none of its backups.`,
+    "  Set spec.backups.url to the URL that the cluster used, check the ID, and repeat the command.",
+    `  Only if that cluster took no backups, add --ignore-cluster=${id}.`,
+  ]);
 }
 
 /**
@@ -19,38 +39,52 @@ export function isBucketChecked({ status, hasBucket }: Survey): boolean {
  * finished looking for them. Any line means that the recovery is incomplete.
  */
 export function bucketProblems(survey: Survey): string[] {
-  const { status: { backups, conditions }, resources } = survey;
+  const { backups, conditions } = survey.status;
   const { unrecovered = [], unrecoveredCount = 0 } = backups ?? {};
-  const byName = new Map(resources.map((each) => [nameOf(each), each]));
-  const lines = unrecovered.flatMap((database) => {
-    const { id, lastBackupAt, paths } = database;
-    const name = `${database.namespace}/${database.name}`;
-    const resource = byName.get(name);
-    // The summary already has that resource.
-    if (resource !== undefined && isLost(resource)) return [];
-    return [
-      `${name} (${id}) exists only in the bucket. Its last backup is from ${lastBackupAt}.`,
-      resource === undefined
-        ? "  To recover it, apply its manifest again, and repeat the command."
-        : "  A resource has its name, but not its data. To restore or skip that, follow its Synced condition.",
-      `  If nobody needs it, remove its backups: ${paths.map(removalCommand).join(" && ")}`,
-    ];
-  });
+  const lines = unrecovered.flatMap((each) => unrecoveredLines(survey, each));
   if (unrecoveredCount > unrecovered.length) {
     lines.push(`In all, ${unrecoveredCount} databases exist only in the bucket. A later run names the rest.`);
   }
   if (!isBucketChecked(survey)) {
-    const failure = conditions?.find(({ type, status }) => type === "BackupsReady" && status === "False");
+    const failure = conditions?.find(({ reason }) => reason === "BucketUnavailable");
     const advice = failure?.message ?? "Repeat the command once it has read the bucket and every server.";
     lines.push(`The operator cannot tell yet whether more databases exist only in the bucket. ${advice}`);
   }
   return lines;
 }
 
-/** Returns lines about the backups that the command has not considered. */
-export function bucketNotes({ status, hasBucket }: Survey): string[] {
-  if (!hasBucket) {
-    return ["Note: The class has no spec.backups, so no bucket was checked for lost databases."];
+function unrecoveredLines(
+  { resources, all }: Survey,
+  database: ClassBackupsStatus["unrecovered"][number],
+): string[] {
+  const { namespace, name, id, lastBackupAt, paths } = database;
+  const resource = all.find((each) => nameOf(each) === `${namespace}/${name}`);
+  const heading =
+    `${namespace}/${name} (${id}) exists only in the bucket. Its last backup is from ${lastBackupAt}.`;
+  const skip = skipCommand(resource ?? { metadata: database }, [id]);
+  if (resource === undefined) {
+    return [
+      heading,
+      "  To recover it, apply its manifest again, and repeat the command.",
+      `  If its data now lives under another name, apply the manifest, run "${skip}", ` +
+      "and delete the resource once it is ready. That keeps the backups.",
+      `  If nobody needs it, remove its backups: ${paths.map(removalCommand).join(" && ")}`,
+    ];
+  }
+  // The summary already has that resource, with the commands in its condition.
+  const isReported = isLost(resource) || currentCondition(resource, "Synced")?.reason === "DatabaseExists";
+  if (isReported && resources.includes(resource)) return [];
+  return [
+    heading,
+    `  A resource has its name, but not its data. To choose a backup, run "kubectl edb restore ${name} -n ${namespace}".`,
+    `  If nobody needs that data, or it now lives under another name, run "${skip}".`,
+  ];
+}
+
+/** Returns lines about the backups that the command does not consider. */
+export function bucketNotes({ spec, status }: Survey): string[] {
+  if (spec.backups === undefined) {
+    return ["Note: The class has no spec.backups, so no bucket is checked for lost databases."];
   }
   const rows = status.backups?.otherClusters.map((
     { id, lastBackupAt, databases, bytes, server = "unknown" },

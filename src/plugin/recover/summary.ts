@@ -13,7 +13,7 @@ import { currentCondition, isLost, nameOf, problemOf, unreadiness } from "../clu
 import { outageOf } from "../cluster/transfer_status.ts";
 import type { Invocation } from "../invocation.ts";
 import { kubectlCommand } from "../terminal/shell.ts";
-import { bucketNotes, bucketProblems, isBucketChecked } from "./bucket.ts";
+import { bucketProblems, isBucketChecked, missingClusters } from "./bucket.ts";
 import { hasOnlyEmptyBackups } from "./plan.ts";
 import type { Survey } from "./survey.ts";
 
@@ -50,7 +50,7 @@ export function printSummary(
 ): boolean {
   const { name: className, print } = invocation;
   for (const [name, resource] of planned) {
-    if (hasOnlyEmptyBackups(resource) && !failures.has(name)) {
+    if (hasOnlyEmptyBackups(invocation, resource) && !failures.has(name)) {
       print(`${name} is empty, because it had only empty backups.`);
     }
   }
@@ -58,6 +58,7 @@ export function printSummary(
     print(`Note: ${nameOf(resource)} does not get the data in its annotation ${ANNOTATION.skipDatabase}.`);
   }
   const problems = [
+    ...missingClusters(invocation, survey),
     ...remainingResources(survey, failures),
     ...bucketProblems(survey),
     ...unreachableServers(survey.status).map(({ address }) => {
@@ -65,7 +66,7 @@ export function printSummary(
       return `${address} is unreachable. If it is lost, run "${remove}", and repeat the command.`;
     }),
   ];
-  for (const line of [...bucketNotes(survey), ...problems]) print(line);
+  for (const line of problems) print(line);
   if (problems.length === 0) print(`No resource of the class ${className} awaits a recovery.`);
   return problems.length === 0;
 }

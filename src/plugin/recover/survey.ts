@@ -10,17 +10,19 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { currentCondition, isLost } from "../cluster/resource.ts";
 import { outageOf } from "../cluster/transfer_status.ts";
 import type { Invocation } from "../invocation.ts";
-import { runningPoint } from "../transfer/recovery.ts";
+import { offeredPoint, runningPoint } from "../transfer/recovery.ts";
 import { poll, watchedClass } from "../waiting/poll.ts";
 
 /** How long the operator may go without deciding about another resource, in milliseconds. */
 const DECISION_TIMEOUT_MS = 60_000;
 
-/** A class's status and its resources. */
+/** A class and its resources. */
 export interface Survey {
+  readonly spec: ExternalDatabaseClass["spec"];
   readonly status: ClassStatus;
-  readonly hasBucket: boolean;
   readonly resources: readonly ExternalDatabase[];
+  /** The resources of every class. */
+  readonly all: readonly ExternalDatabase[];
   /** The resources for which the operator has not yet said whether they are lost, or which data they get. */
   readonly undecided: readonly ExternalDatabase[];
 }
@@ -59,8 +61,8 @@ export async function awaitSurvey(
 }
 
 /** Returns the name of the point that `recover` takes for a resource, if it takes any. */
-export function chosenPoint(resource: ExternalDatabase): string | undefined {
-  return runningPoint(resource) ?? resource.status?.recoveryPoint;
+export function chosenPoint(invocation: Invocation, resource: ExternalDatabase): string | undefined {
+  return runningPoint(resource) ?? offeredPoint(invocation, resource);
 }
 
 function surveyOf(
@@ -72,9 +74,10 @@ function surveyOf(
     return className === undefined ? isPending(each) : className === name;
   });
   return {
+    spec,
     status,
-    hasBucket: spec.backups !== undefined,
     resources,
+    all,
     undecided: resources.filter((each) => isUndecided(each, status)),
   };
 }

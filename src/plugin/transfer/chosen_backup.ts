@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { BACKUP_ID, BACKUP_PREFIX } from "../../api/backups.ts";
+import { BACKUP_ID, LATEST_BACKUP } from "../../api/backups.ts";
 import { backupIdOf } from "../../api/point_names.ts";
 import { isBackupWithData, restorePointsOf } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
@@ -29,7 +29,7 @@ export function chooseBackup(
 ): ChosenBackup | undefined {
   const { name, clock, warn } = invocation;
   const points = restorePointsOf(database, []);
-  const isLatest = from === `${BACKUP_PREFIX}latest`;
+  const isLatest = from === LATEST_BACKUP;
   const point = points.find((each) => isLatest ? each.kind === "Backup" : each.name === from);
   if (point?.kind === "Backup") {
     const { bytes = 0, empty, trialFailedAt } = point;

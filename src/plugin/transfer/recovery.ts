@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { LATEST_BACKUP } from "../../api/backups.ts";
 import { pointNameOf } from "../../api/restore_points.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import type { IntentOf } from "../../api/transfer_request.ts";
@@ -32,6 +33,8 @@ export async function recoverOne(
   const applications = await findApplications(invocation, database);
   const intent = recoveryOf(invocation, point);
   const checked = await check(invocation, database, intent);
+  const current = await invocation.databases.read(database) ?? database;
+  requireNewest(invocation, current);
   // `recover` has shown one plan for all databases.
   if (verb !== "recover") {
     print(`This recovers ${nameOf(database)} from ${description}.`);
@@ -39,8 +42,8 @@ export async function recoverOne(
     print("  Every later write is lost.");
     print("  The Secrets get the new address. Only a lost Secret gets a new password.");
     announceRestart(invocation, applications);
+    if (current.status?.recoveryProblem) warn(current.status.recoveryProblem);
   }
-  if (database.status?.recoveryProblem) warn(database.status.recoveryProblem);
   for (const notice of checked.notices ?? []) warn(notice);
   if (!yes && !await confirm("Recover?")) throw new Error("Nothing was changed. In a script, add --yes.");
   const requested = await start(invocation, database, { ...intent, target: checked.target }, checked);
@@ -49,6 +52,28 @@ export async function recoverOne(
     applications,
     description: verb === "recover" ? undefined : description,
   });
+}
+
+/** Throws if the command would pass over newer data, although the user has not named the older point. */
+function requireNewest(invocation: Invocation, resource: ExternalDatabase): void {
+  const { verb, from } = invocation;
+  const { recoveryBlock, recoveryProblem } = resource.status ?? {};
+  if (verb === "recover" && offeredPoint(invocation, resource) !== from) {
+    throw new Error(recoveryProblem ?? "Its newest restore point has changed. Repeat the command.");
+  }
+  if (from === LATEST_BACKUP && recoveryBlock !== undefined) {
+    throw new Error(`${recoveryProblem} To use an older backup, name it in --from.`);
+  }
+}
+
+/** Returns the name of the point that the operator chooses, given the command's `--ignore-cluster`. */
+export function offeredPoint(
+  { ignoredClusters }: Invocation,
+  { status }: ExternalDatabase,
+): string | undefined {
+  const { recoveryPoint, recoveryBlock } = status ?? {};
+  const isIgnored = recoveryBlock?.clusters.every((id) => ignoredClusters.includes(id));
+  return isIgnored ? recoveryBlock?.point : recoveryPoint;
 }
 
 /** Has the operator check the recovery, and prints its warnings. Throws if it cannot work. */

@@ -4,10 +4,8 @@
  * @module
  */
 import { ANNOTATION } from "../../api/constants.ts";
-import { BACKUP_PREFIX } from "../../api/backups.ts";
 import { restoreCommand } from "../../api/restore_points.ts";
 import { skipCommand, unskipCommand } from "../../api/skip_request.ts";
-import { hasData } from "../../backups/manifest.ts";
 import { isLeftBehind } from "../../providers/provider.ts";
 import { quote, quoteAll } from "../../util/text.ts";
 import type { Context } from "../context.ts";
@@ -16,10 +14,12 @@ import { isNamed, type Skippable } from "../model/skips.ts";
 import { backupsOf } from "../queries/backups.ts";
 import { situationOf } from "../queries/choice.ts";
 import { presentDatabase } from "../queries/observation.ts";
+import { newestDataOf } from "../queries/recovery_point.ts";
 import { lateLostDatabases, latePredecessors } from "../queries/skips.ts";
 import { type ConditionValue, no, storedCondition } from "./condition.ts";
 import { backupObstacle } from "./loss.ts";
 import { causeThen } from "./provider_failure.ts";
+import { laterClusterAdvice, listAdvice, READING_BACKUPS, whyNoRecoveryPoint } from "./recovery_advice.ts";
 
 /**
  * Returns a `Synced` condition if earlier data was found after the resource got a new database, or if the
@@ -54,18 +54,24 @@ function backupsFound(ctx: Context): ConditionValue | undefined {
 }
 
 function lostBackupAdvice(ctx: Context, late: readonly LostDatabase[]): string | undefined {
-  const backups = backupsOf(ctx)?.filter((each) =>
-    late.some(({ databaseKey }) => databaseKey === each.databaseKey)
-  );
-  const backup = backups?.find(hasData) ?? backups?.[0];
-  if (backup === undefined) return undefined;
-  const command = restoreCommand(ctx.object, { name: BACKUP_PREFIX + backup.id });
-  return [
-    `To replace this resource's data with that of ${backup.dataTime}, run "${command}".`,
-    backup !== backups?.[0] && "The later backups are empty.",
-    !hasData(backup) && "That backup is empty, and so are the others.",
-    backup.trial?.error !== undefined && "That backup failed its trial. kubectl edb status lists the others.",
-  ].filter(Boolean).join(" ");
+  const { object } = ctx;
+  const keys = late.map(({ databaseKey }) => databaseKey)
+    .filter((key) => backupsOf(ctx)?.some(({ databaseKey }) => databaseKey === key));
+  if (keys.length === 0) return undefined;
+  const newest = newestDataOf(ctx, keys);
+  if (newest?.kind === "blocked") {
+    return `${
+      laterClusterAdvice(ctx, newest.clusters)
+    } Only if it is a rehearsal or still runs, restore older data. ` +
+      listAdvice(object);
+  }
+  if (newest?.kind !== "usable") return whyNoRecoveryPoint(ctx, newest) ?? READING_BACKUPS;
+  const { point } = newest;
+  const caveat = point.empty ? " That backup is empty, and so are the others." : "";
+  return `To replace this resource's data with that of ${point.dataTime}, run "${
+    restoreCommand(object, point)
+  }".` +
+    caveat;
 }
 
 function undecided({ object }: Context, cause: string, earlier: readonly Skippable[]): ConditionValue {

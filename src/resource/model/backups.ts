@@ -37,20 +37,24 @@ export function backupPolicyOf(object: ExternalDatabase): "Scheduled" | "None" {
  * A backup from before the namespace was re-created has the old namespace's UID. It also belongs to the
  * tenant if one of the `known` databases shows that the tenant has since undeleted the database that was
  * backed up.
+ *
+ * Every namespace with the right name inherits from a previous cluster. Once a tenant has taken the database
+ * in this cluster, that tenant's tags must therefore pass too.
  */
 export function isBackupOf(
   tenant: Tenant & { readonly namespaceUid: string },
-  { database }: Backup,
+  { database, heirTags }: Backup,
   recovery: ClassRecovery | undefined,
   known: readonly Pick<Database, "id" | "tags">[],
 ): boolean {
-  const isTenants = ({ tags }: Pick<Database, "tags">) =>
-    tenancyOf(tags, true, tenant, recovery) !== undefined;
-  return isTenants(database) ||
+  const isTenants = (tags: Database["tags"]) => tenancyOf(tags, true, tenant, recovery) !== undefined;
+  const mayUse = (tags: Database["tags"]) =>
+    isTenants(tags) ||
     known.some((later) =>
-      wasUndeletedFrom(later.tags, database.tags) && isSameDatabase(firstIdOf(later), firstIdOf(database)) &&
-      isTenants(later)
+      wasUndeletedFrom(later.tags, tags) && isSameDatabase(firstIdOf(later), firstIdOf(database)) &&
+      isTenants(later.tags)
     );
+  return mayUse(database.tags) && (heirTags === undefined || mayUse(heirTags));
 }
 
 /** Returns the tenant that a database's tags name. */

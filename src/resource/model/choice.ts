@@ -19,20 +19,17 @@ import type { ExternalDatabase } from "../../api/schema.ts";
 import { endsWait } from "../../api/skip_request.ts";
 import { type Database, isLeftBehind } from "../../providers/provider.ts";
 import { quote } from "../../util/text.ts";
-import type { ClassView, Predecessor } from "../view.ts";
+import type { ClassView, Predecessor, Reading } from "../view.ts";
 import { isReleased } from "./database.ts";
 import { driftOf, isServerNewer } from "./drift.ts";
 import type { LostDatabase } from "./lost_databases.ts";
 import { isOriginal } from "./ownership.ts";
 import { belongsTo, type Candidate, hasSameName, isRequested, sharedSecret } from "./predecessors.ts";
 import { incarnationOf } from "./resource.ts";
-import { hasSkipped, type Skippable, skips } from "./skips.ts";
+import { hasSkipped, isNamed, type Skippable, skips } from "./skips.ts";
 import { desiredSpec, requestedId, specOf, specProblem } from "./spec.ts";
 import type { Tenant } from "./tenancy.ts";
 import { matchVersion } from "./versions.ts";
-
-/** The state of the operator's attempt to list a class's databases or to read its bucket. */
-export type Reading = "read" | "pending" | "failing";
 
 /** A resource, and what the operator knows about earlier data. */
 export interface Situation {
@@ -164,8 +161,9 @@ function expectedLost(situation: Situation): LostDatabase[] {
   return lost.filter((each) => {
     if (each.newest === undefined) return !endsWait(object) && !isSkipped(each, situation); // It cannot be read.
     if (requested === undefined) return !isSkipped(each, situation);
-    return [each.id, databaseNameIn(each.id)].includes(requested) ||
-      isSameDatabase(firstIdOf(each), requested);
+    // An ID in the spec is the way back after a skip. A mere name can also mean a database on another server.
+    if (each.id === requested || isSameDatabase(firstIdOf(each), requested)) return true;
+    return databaseNameIn(each.id) === requested && !isNamed(object, each);
   });
 }
 

@@ -67,7 +67,12 @@ export function inheritedPolicies(
   { status }: ExternalDatabase,
   database: Tagged,
 ): InternalStatus["rememberedPolicies"] {
-  return { ...status?.internal?.rememberedPolicies, ...taggedPolicies(database) };
+  const remembered = status?.internal?.rememberedPolicies;
+  const policies = { ...remembered, ...taggedPolicies(database) };
+  // An inherited window does not result from this resource's spec, so it must not override that.
+  return policies.recoveryWindow === remembered?.recoveryWindow
+    ? policies
+    : { ...policies, requestedRecoveryWindow: undefined };
 }
 
 /** Returns the short checksums of the names of the Secrets that lead to the database, or last did. */

@@ -144,7 +144,7 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
       bytes: digests.dump.bytes,
       ...(!wasScheduled(backup) && { requested: true }),
       ...(!hasData(backup) && { empty: true }),
-      ...(expiresAt !== NEVER && backup.cluster === view.clusterId && { expiresAt: rfc3339(expiresAt) }),
+      ...(expiresAt !== NEVER && isSweptHere(ctx, backup) && { expiresAt: rfc3339(expiresAt) }),
       ...(trial &&
         {
           trial: trial.kind,
@@ -152,6 +152,19 @@ export function backupsStatus(ctx: Context): readonly ListedPoint[] {
         }),
     };
   });
+}
+
+/** Returns whether the class removes a backup once it has expired. See `account/backups/expiry.ts`. */
+function isSweptHere(
+  { object, view }: Context,
+  { id, cluster, series, databaseKey, database }: Backup,
+): boolean {
+  if (cluster !== view.clusterId || database.tags[TAG.className] !== view.class.name) return false;
+  if (view.isHeld?.(databaseKey)) return true;
+  if (view.backups?.series?.some((each) => each.series === series && each.ended !== undefined)) return true;
+  // The backups of a lost database stay. Until every server has been read, the status keeps its answer.
+  const stored = object.status?.restorePoints?.find(({ name }) => name === BACKUP_PREFIX + id);
+  return view.predecessors === undefined && stored?.expiresAt !== undefined;
 }
 
 /** Returns the earliest time at which each backup can expire. */

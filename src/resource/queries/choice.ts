@@ -7,11 +7,11 @@ import { TAG } from "../../api/constants.ts";
 import { firstIdOf, isSameDatabase } from "../../api/provider_id.ts";
 import type { Context } from "../context.ts";
 import { isOfSuccessor } from "../model/backups.ts";
-import { type Choice, chooseDatabase, type Reading, type Situation } from "../model/choice.ts";
+import { type Choice, chooseDatabase, type Situation } from "../model/choice.ts";
 import { databasesIn, type LostDatabase } from "../model/lost_databases.ts";
 import { isObserveOnly } from "../model/spec.ts";
 import type { Tenant } from "../model/tenancy.ts";
-import { isGone, type View } from "../view.ts";
+import { isGone, type Reading, type View } from "../view.ts";
 import { presentDatabase } from "./observation.ts";
 
 /** Returns what the resource gets, or `undefined` if it has a database or only observes one. */

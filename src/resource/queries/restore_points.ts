@@ -94,7 +94,13 @@ export function restoreAdvice(ctx: Context): string | undefined {
   };
   const points = restorePointsOf(current, view.neighbors?.() ?? []);
   const point = suggestedPoint(points);
-  if (point === undefined) return undefined;
   const caveat = point === points[0] ? "" : " That is not the newest restore point.";
-  return `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".${caveat}`;
+  const advice = point &&
+    `To get back the data of ${point.dataTime}, run "${restoreCommand(object, point)}".${caveat}`;
+  // A backup that failed its trial may load once the cause is fixed.
+  const doubtful = points.find((each) => each === point || each.trialFailedAt !== undefined);
+  if (doubtful === undefined || doubtful === point) return advice;
+  const attempt = `To try the backup of ${doubtful.dataTime}, which failed its trial, ` +
+    `run "${restoreCommand(object, doubtful)}".`;
+  return advice === undefined ? attempt : `${attempt} ${advice}`;
 }

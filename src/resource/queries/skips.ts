@@ -9,6 +9,7 @@ import { copyRequestOf } from "../../api/copy_request.ts";
 import { isSameDatabase } from "../../api/provider_id.ts";
 import type { ExternalDatabase } from "../../api/schema.ts";
 import { databaseKeyOf } from "../../backups/layout.ts";
+import { lastRestoreTime } from "../../backups/series.ts";
 import { isLeftBehind } from "../../providers/provider.ts";
 import type { Context } from "../context.ts";
 import { expectedPredecessors, isSkipped, isSkippedInBucket, type Situation } from "../model/choice.ts";
@@ -18,6 +19,7 @@ import { belongsTo, hasSameName } from "../model/predecessors.ts";
 import { incarnationOf } from "../model/resource.ts";
 import { skipRecord, successionRecord } from "../model/skips.ts";
 import type { Predecessor } from "../view.ts";
+import { backupFacts } from "./backups.ts";
 import { situationOf, tenantOf } from "./choice.ts";
 import { presentDatabase } from "./observation.ts";
 
@@ -82,12 +84,21 @@ export function unrecordedDismissals(ctx: Context): Dismissed[] {
   if (ctx.view.backups?.problem !== undefined) return [];
   const situation = situationOf(ctx);
   return situation.lost.flatMap((lost): Dismissed[] => {
-    if (isSkippedInBucket(lost, situation)) return [];
+    if (isSkippedInBucket(lost, situation) || hasOnlyCopyOfRestore(ctx, lost)) return [];
     if (isSkipped(lost, situation)) return [{ lost, reason: "Skipped" }];
     return hasRecreated(ctx.object, lost) && !isRestoredOrReplaced(lost)
       ? [{ lost, reason: "Replaced" }]
       : [];
   });
+}
+
+/**
+ * Returns whether a lost database was restored into the resource, which has had no backup since. After another
+ * loss, its backups would be the only data, so it does not count as skipped yet.
+ */
+function hasOnlyCopyOfRestore(ctx: Context, { series }: LostDatabase): boolean {
+  const restoredAt = lastRestoreTime(series);
+  return restoredAt > 0 && !(Date.parse(backupFacts(ctx)?.newest?.dataTime ?? "") > restoredAt);
 }
 
 /**

@@ -18,6 +18,7 @@ import { recoveryWindowOf } from "../../resource/model/recovery_window.ts";
 import { hasFinalizer, isTerminating } from "../../resource/model/resource.ts";
 import { snapshotOf } from "../../resource/model/snapshot.ts";
 import { isObserveOnly, specOf } from "../../resource/model/spec.ts";
+import { openTransfer } from "../../resource/model/transfer.ts";
 import { isAbsenceConfirmed } from "../../resource/queries/absence.ts";
 import {
   consistentAt,
@@ -79,6 +80,8 @@ export function nothingToCleanUp(ctx: Context): boolean {
   }
   if (isAbandoned(ctx)) return true;
   if (specOf(object).paused) return false;
+  // A resource that now only observes must still end its transfer, which needs the provider.
+  if (openTransfer(object) !== undefined && isCleanupSuspended(ctx)) return false;
   // An adoption tags the database, and the provider can apply that request late. Conclude that the adoption
   // failed only if the tags are still missing after the longest possible delay.
   const neverAdopted = isAdoptionUnfinished(ctx) && ctx.cache.readAt >= consistentAt(ctx) &&

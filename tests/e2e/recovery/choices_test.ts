@@ -75,6 +75,7 @@ Deno.test("on a bad day", async (t) => {
       await sql(old, `CREATE ROLE ${identifier(role)}`);
       await site.query("orders", `${grant} ${identifier(role)}`);
     }
+    await sql(old, "ALTER ROLE on_database LOGIN; CREATE ROLE a_member LOGIN IN ROLE on_database");
     // Another tenant's role never stops a recovery.
     await ns.provision("other", {
       className: "shared",
@@ -102,7 +103,8 @@ Deno.test("on a bad day", async (t) => {
     await sql(next, statements);
     const restore = "restore orders --from=backup/latest";
     assertStringIncludes(await site.refused(`${restore} --version=18 --yes`), "--without-role=unwanted");
-    await site.edb(`${restore} ${flags}`);
+    const [, lostLogins] = /do not return.*?: (.*?)\./.exec(await site.edb(`${restore} ${flags}`)) ?? [];
+    assertEquals(lostLogins, "a_member");
     const named = await sql(next, "SELECT DISTINCT pg_get_userbyid(refobjid) AS role FROM pg_shdepend");
     const lost = [...Object.keys(GRANTS), "db_other"].filter((name) =>
       !named.some(({ role }) => role === name)

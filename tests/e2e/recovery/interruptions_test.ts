@@ -48,6 +48,8 @@ Deno.test("a lost server", async (t) => {
 
   await step("leaves the old database to reopen if it was a move's target, after the switch", async () => {
     await moveUntilOnly(old);
+    // With the old server's endpoint, that server would count as the lost one's replacement, and be closed.
+    assertEquals((await site.awaitsRecovery("db")).status!.endpoint, `127.0.0.1:${next.port}`);
     await site.followAdvice("db");
     await assertOn(old);
     await rig.configure();

@@ -8,7 +8,7 @@ import { ProviderError } from "../../../src/providers/provider.ts";
 import { sample } from "../../support/sample.ts";
 import { undoOf } from "../../support/transfers/requests.ts";
 import { DAY, SWEEP } from "../backups/backup_rig.ts";
-import { type LossRig, lossTest } from "./loss_rig.ts";
+import { exitsWith, type LossRig, lossTest } from "./loss_rig.ts";
 
 const OUTAGE = new ProviderError("retryable", "Connection refused");
 
@@ -64,6 +64,30 @@ for (const [lost, kept] of [["a", "b"], ["b", "a"]] as const) {
     await rig.world.available("orders");
     assertEquals([rig.open(), rig.transfers.leftovers()], [[kept], []]);
   });
+}
+
+for (const phase of ["Finishing", "CleaningUp"]) {
+  lossTest(
+    `a move's old database is reopened if the new server is lost in the phase ${phase}`,
+    async (rig) => {
+      const { world, classes, transfers } = rig;
+      // This class last saw the old database in service.
+      classes.apply("silver", { provider: "postgres", defaults: { pollInterval: "24h" } });
+      await world.run(SWEEP);
+      const { providerId, endpoint } = rig.status();
+      const mixed: unknown[] = [];
+      world.store.listen(({ object: { status } }) => {
+        if (status?.endpoint === endpoint && status?.providerId !== providerId) mixed.push(status);
+      });
+      transfers.errors.set(phase === "Finishing" ? "finish" : "close", OUTAGE);
+      await rig.begin({ kind: "Move" }, phase);
+      rig.server("b").lose();
+      transfers.errors.clear();
+      await rig.ends("Complete");
+      await exitsWith(0, rig);
+      assertEquals([rig.status().providerId, mixed], [providerId, []]);
+    },
+  );
 }
 
 lossTest("a copy whose server is lost is never published, and its source is recovered", async (rig) => {

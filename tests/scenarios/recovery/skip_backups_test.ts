@@ -133,6 +133,7 @@ for (const loss of ["lose", "loseAll"] as const) {
       if (loss === "loseAll") rig.loseAll();
       jobs.fate = fate;
       assertEquals(await follow(rig, await exitsWith(1, rig)), backup);
+      await exitsWith(0, rig);
     },
   );
 }

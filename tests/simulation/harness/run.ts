@@ -7,6 +7,7 @@ import { RetryTracker } from "./oracles/retries.ts";
 import type { Plan } from "./plans/plan.ts";
 import { Trace } from "./trace.ts";
 import { perform } from "./world/actions.ts";
+import { Administrator } from "./world/administrator.ts";
 import { drive } from "./world/event_loop.ts";
 import { PlannedWorld, type WorldObserver, type WorldOptions } from "./world/planned_world.ts";
 
@@ -109,13 +110,21 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
     trace.add(world.time, "kube", `${c.type} ${name} rv ${c.rv} by ${c.by}${describe(c.object)}`);
   });
   options.onWorld?.(world, fail);
+  const administrator = plan.disasters && new Administrator(world, fail);
+  void administrator?.run(plan.disasters!);
+  const checkConvergence: typeof checkOperatorConvergence = (...args) => {
+    if (administrator?.isDone === false) {
+      return [{ oracle: "L1", what: "the administrator is still at work" }];
+    }
+    return only === undefined ? checkOperatorConvergence(...args) : [];
+  };
   const end = new FinalPhases(
     plan,
     world,
     world.oracles.safety,
     retries,
     fail,
-    only === undefined ? checkOperatorConvergence : () => [],
+    checkConvergence,
   );
   let steps = 0;
   const onRejection = (event: PromiseRejectionEvent) => {

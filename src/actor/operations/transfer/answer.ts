@@ -9,10 +9,12 @@ import type { TransferRequest } from "../../../api/transfer_request.ts";
 import { BucketError } from "../../../backups/bucket.ts";
 import { ProviderError, TIMED_OUT } from "../../../providers/provider.ts";
 import { MAX_LINE, oneLine } from "../../../resource/conditions/condition.ts";
+import { recoveryOffer } from "../../../resource/conditions/recovery_advice.ts";
 import { headline, kindOf, TRANSFER_WORDS } from "../../../resource/conditions/transfer.ts";
 import { currentRequestId, isUnanswered, MAX_ATTEMPTS, requestOf } from "../../../resource/model/transfer.ts";
 import { backupFacts, backupsOf } from "../../../resource/queries/backups.ts";
 import { databaseOf } from "../../../resource/queries/observation.ts";
+import { newestData } from "../../../resource/queries/recovery_point.ts";
 import { nextScheduled } from "../../../resource/queries/schedule.ts";
 import { serverView } from "../../../resource/queries/servers.ts";
 import { asSource, refusalOf } from "../../../resource/queries/transfer.ts";
@@ -71,14 +73,13 @@ export function checkTransfer(run: OperationRun): Promise<void> {
       if (result === undefined) continue;
       const message = server && `The new server is ${server.endpoint}, with PostgreSQL ${server.version}.`;
       const time = timestamp(run.env.clock);
-      return await writeTransfer(run, {
-        phase: "Checked",
-        ...described,
-        ...result,
-        time,
-        message,
-        sourceBytes: bytes,
-      });
+      // The plugin compares the offer with its plan, which it may have made from an older status.
+      const ctx = run.stores.context();
+      return await writeTransfer(
+        run,
+        { phase: "Checked", ...described, ...result, time, message, sourceBytes: bytes },
+        recoveryOffer(ctx, newestData(ctx)),
+      );
     }
     throw new OperationError("rejected", refusals.join(" "));
   });

@@ -83,10 +83,13 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
     return void await advance(run, transfer, cleaningUp);
   }
   const database = observation.kind === "present" ? observation.database : undefined;
+  const endpoint = hasMoved ? database?.endpoint ?? await addressOfLostTarget(run, transfer) : undefined;
   const status: ExternalDatabaseStatus = {
-    ...(database && await recordRestored(run, source, database)),
+    ...(database && await recordRestored(run, transfer, database)),
     ...(kind === "Recovery" && database && recoveredStatus(stores.context(), database)),
     providerId: target,
+    // Beside the new ID, the old endpoint would make the old server look like a replacement of the new one.
+    ...(endpoint !== undefined && { endpoint }),
     restorePoints: withPoints(object.status, { replaced: replacedStatus(object, database?.transfers) }),
   };
   const origin = { copiedFrom: dataTime ? { time: dataTime } : undefined, internal: { copySource: source } };
@@ -95,6 +98,16 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   if (observation.kind !== "gone") storeRead(run, observation);
   // The poll shows that the old database is out of use, and the next move is placed by the servers' counts.
   if (hasMoved) env.requestPoll();
+}
+
+/** Returns the address that a move's old database has recorded for the new server. */
+async function addressOfLostTarget(
+  run: OperationRun,
+  { kind, source }: OpenTransfer,
+): Promise<string | undefined> {
+  if (kind !== "Move" || isGone(run.ctx.view, source.providerId)) return undefined;
+  const old = await readById(run, source.providerId, "urgent");
+  return old.kind === "present" ? old.database.transfers?.move?.address : undefined;
 }
 
 /** If the target's server is gone, the resource records the target all the same, and then awaits its recovery. */

@@ -19,6 +19,7 @@ import { databaseKeyOf } from "../../../backups/layout.ts";
 import type { NamespaceInfo } from "../../../kube/port.ts";
 import { type Database, isLiveSide, patched } from "../../../providers/database.ts";
 import type { RecoveryPlan } from "../../../providers/provider.ts";
+import { recoveryOffer } from "../../../resource/conditions/recovery_advice.ts";
 import type { Context } from "../../../resource/context.ts";
 import { desiredSpec } from "../../../resource/model/spec.ts";
 import { secretName, usersOf } from "../../../resource/model/users.ts";
@@ -206,10 +207,5 @@ export function recoveredStatus(ctx: Context, database: Database): ExternalDatab
   const first = object.status?.providerId === undefined
     ? statusWithId(ctx, database, view.provider?.account)
     : {};
-  return mergeStatus(first, {
-    endpoint: database.endpoint,
-    recoveryPoint: undefined,
-    recoveryProblem: undefined,
-    internal: earlierIds(object, database),
-  });
+  return mergeStatus(first, { ...recoveryOffer(ctx, undefined), internal: earlierIds(object, database) });
 }

@@ -6,7 +6,6 @@
 import { TAG } from "../../../api/constants.ts";
 import { shortChecksum } from "../../../util/checksum.ts";
 import type { RecoveryPlan, TransferRef } from "../../capabilities/transfers.ts";
-import { printable } from "../../classify.ts";
 import { loginName } from "../../sql/names.ts";
 import { checkUsername } from "../../sql/usernames.ts";
 import { GROUPS, isCreated, keyOf } from "../catalog/rows.ts";
@@ -29,18 +28,14 @@ export function blueprintFor(step: Step, transfer: TransferRef, source: Descript
     );
   }
   const base = isOwnBackup(source, key) ? source : withNewRoles(step, plan, source);
-  const { owner, globals, otherLogins } = base;
+  const { owner, globals } = base;
   // A backup lists only the roles that the operator created, which excludes the owner of an import.
   const roles = globals.roles.some(({ name }) => name === owner)
     ? globals.roles
     : [{ name: owner, limit: -1 }, ...globals.roles];
-  const loginNames = otherLogins.map((name) => printable(name)).join(", ");
-  const lostLogins =
-    `These logins do not return, because the operator did not create them: ${loginNames}. Give their applications a connection Secret, or ask an administrator to restore their access.`;
   return {
     ...base,
     globals: { ...globals, roles },
-    notices: otherLogins.length === 0 ? base.notices : [lostLogins, ...base.notices],
     record: {
       ...base.record,
       ...presentUsers(key, base.record, plan),

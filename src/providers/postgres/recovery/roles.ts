@@ -1,8 +1,10 @@
 /**
- * Stops a recovery before it loses the grants to an administrator's role that the new server lacks.
+ * Stops a recovery before it loses the grants to an administrator's role that the new server lacks, and names the
+ * logins that lose their access.
  *
  * @module
  */
+import { printable } from "../../classify.ts";
 import { askToRun } from "../../sql/servers.ts";
 import { listed } from "../dump/fidelity.ts";
 import { IS_TENANTS_OWN } from "../dump/sharing.ts";
@@ -21,6 +23,24 @@ const POLICY_RULE = "A role in a policy must exist.";
 
 const EXISTING = `SELECT rolname::text AS name, ${IS_TENANTS_OWN("r.oid")} AS "isTenants"
   FROM pg_roles r WHERE rolname = ANY($1)`;
+
+/** Selects those of the roles $1 that have the privileges of one of the roles $2. */
+const MEMBERS = `SELECT DISTINCT r.rolname::text AS name FROM pg_roles r, pg_roles granted
+  WHERE r.rolname = ANY($1) AND granted.rolname = ANY($2) AND pg_has_role(r.oid, granted.oid, 'USAGE')`;
+
+/** Adds a notice about the logins that could connect to the lost database, and cannot connect to the new one. */
+export async function withLostLogins({ session }: Step, source: Blueprint): Promise<Blueprint> {
+  const admitted = source.globals.grants.filter(({ privilege }) => privilege === "CONNECT").map(({ role }) =>
+    role
+  );
+  const returning = await session.query<{ name: string }>(MEMBERS, [source.otherLogins, admitted]);
+  const lost = source.otherLogins.filter((login) => !returning.some(({ name }) => name === login));
+  if (lost.length === 0) return source;
+  const names = lost.map((name) => printable(name)).join(", ");
+  const notice = `These logins do not return, because the operator did not create them: ${names}. ` +
+    "Give their applications a connection Secret, or ask an administrator to restore their access.";
+  return { ...source, notices: [notice, ...source.notices] };
+}
 
 /**
  * Throws `rejected` unless the server has each role that the source needs. `waived` lists the roles from

@@ -15,7 +15,7 @@ import { hasRecord, sizeOf, Step, type Steps } from "../transfer/step.ts";
 import { blueprintFor } from "./blueprint.ts";
 import { checkRefill, commitRefill, prepareRefill, readRefillable } from "./refill.ts";
 import { preventReopening } from "./reopening.ts";
-import { requireRoles } from "./roles.ts";
+import { requireRoles, withLostLogins } from "./roles.ts";
 
 /** Returns the target that rebuilds a lost database. */
 export function recoveryTarget(
@@ -28,7 +28,8 @@ export function recoveryTarget(
       change(id, options, async (step) => {
         const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
         await requireRoles(step, blueprint, transfer.recovery?.withoutRoles);
-        return await (old ? checkRefill(step, old, transfer, source) : check(step, transfer, blueprint));
+        if (old) return await checkRefill(step, old, transfer, source);
+        return await check(step, transfer, await withLostLogins(step, blueprint));
       }),
     // There is no record to write yet. Once a request has committed, its database refuses every other.
     accept: (_, options) =>
@@ -41,7 +42,8 @@ export function recoveryTarget(
         const [blueprint, old] = [blueprintFor(step, transfer, source), await readRefillable(step)];
         await requireRoles(step, blueprint, transfer.recovery?.withoutRoles);
         if (old) return await prepareRefill(step, old, transfer, login, source);
-        return await prepare(step, transfer, login, { ...blueprint, connection: source.connection });
+        const { connection } = source;
+        return await prepare(step, transfer, login, { ...await withLostLogins(step, blueprint), connection });
       }),
     size: (options) =>
       read(id, options, async (step) => {

@@ -144,7 +144,8 @@ export class DataOracle {
       ) ?? {};
       const isReady = status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True");
       if (!live || !isReady || spec?.paused || spec?.managementPolicy === "ObserveOnly") return [];
-      return this.storage.acceptsWrites(old) ? `${old.cloud.id} is open beside ${live.cloud.id}` : [];
+      const isReachable = this.storage.acceptsWrites(old) && !this.servers.isGone(old.cloud.id);
+      return isReachable ? `${old.cloud.id} is open beside ${live.cloud.id}` : [];
     });
   }
 

@@ -535,7 +535,10 @@ function isRefused(
       ? metadata.uid === tags[TAG.uid]
       : status.providerId === id && !status.internal?.observeOnly || status.internal?.repointingTo === id)
   );
-  if (owned || !safety.provenance.isEntitled(object, id)) return true;
+  // A server's backup has brought back the database from before a move, and its resource still exists.
+  const ownerId = world.store.byUid(tags[TAG.uid] ?? "")?.status?.providerId;
+  const isRevived = ownerId !== id && isSameDatabase(ownerId, id);
+  if (owned || isRevived || !safety.provenance.isEntitled(object, id)) return true;
   // The namespace may adopt the database. Even so, the operator may refuse if the database could be a copy
   // with the original's tags, unless an administrator has allowed the adoption.
   return !world.isGranted(object.metadata.namespace, id) && tags[TAG.original] !== id &&

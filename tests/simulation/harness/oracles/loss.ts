@@ -23,6 +23,8 @@ import type { Coverage } from "../coverage.ts";
 import { SkipHistory } from "./skips.ts";
 
 export class LossOracle {
+  /** Without its bucket, a class cannot know of backups. */
+  hasBucket = true;
   /** For each confirmed recovery, the rows that its point had at that time. */
   readonly #requested = new Map<string, readonly number[]>();
   /** The databases that recoveries have replaced. */
@@ -49,7 +51,7 @@ export class LossOracle {
   creating(uid: string): void {
     const { world, storage, servers, backupOracle } = this.backend;
     const object = world.store.byUid(uid);
-    if (object === undefined) return;
+    if (object === undefined || !this.hasBucket) return;
     const { metadata } = object;
     const lost = storage.all().find(({ cloud: { id, tags } }) =>
       servers.isGone(id) && tags[TAG.namespace] === metadata.namespace &&

@@ -18,7 +18,11 @@ export class SkipHistory {
 
   add(object: ExternalDatabase): void {
     const key = keyText(object.metadata);
-    for (const entry of entriesOf(object)) {
+    // A restore of an earlier database's backup settles that database as a skip does.
+    const { kind, phase, source } = object.status?.transfer ?? {};
+    const isRestored = kind === "Restore" && phase === "Complete" && source?.name === key &&
+      !isSameDatabase(source.providerId, object.status?.providerId);
+    for (const entry of [...entriesOf(object), ...isRestored ? [source.providerId] : []]) {
       this.#named.set(key, (this.#named.get(key) ?? new Set()).add(entry));
     }
   }

@@ -168,7 +168,7 @@ export class UndeleteOracle {
     if (object === undefined || this.ledger.hasRecordedId(uid)) return;
     if (this.ledger.isTainted(uid, "restored") || plan.actions.some((a) => a.do === "switchAccount")) return;
     // Only backups reveal a lost server's database, and `loss.ts` checks those.
-    if (plan.actions.some((a) => a.do === "loseServer")) return;
+    if (plan.disasters || plan.actions.some((a) => a.do === "loseServer")) return;
     const since = this.#unchangedSince.get(uid) ?? 0;
     const locked = clouds.flatMap((cloud) => cloud.databases()).find((d) =>
       waitsFor(this.world, object, d) && !this.#skips.allowsCreate(object, d.id) &&

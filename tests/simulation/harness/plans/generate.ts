@@ -13,6 +13,7 @@ import type { CloudSettings } from "../../../../src/providers/simulated/settings
 import { HEALTHY_CLUSTER, type KubeFaults } from "../../../support/kube/faults.ts";
 import { Rng } from "../random.ts";
 import { drawBackups } from "./backups.ts";
+import { drawDisasters } from "./disasters.ts";
 import { drawLosses } from "./losses.ts";
 import {
   type Action,
@@ -34,7 +35,7 @@ import { drawTransfers } from "./transfers.ts";
 const MINUTE = 60_000;
 
 export function drawPlan(seed: number): Plan {
-  return drawLosses(drawBackups(drawTransfers(drawUndeletes(drawPlanWithoutUndeletes(seed)))));
+  return drawDisasters(drawLosses(drawBackups(drawTransfers(drawUndeletes(drawPlanWithoutUndeletes(seed))))));
 }
 
 /** Generates a plan whose provider deletes databases at once, as a cloud does. */

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Disaster } from "./disasters.ts";
 import type { ExternalDatabaseSpec, ObjectKey } from "../../../../src/api/schema.ts";
 import type { CallVerb } from "../../../../src/providers/classify.ts";
 import type { CloudSettings } from "../../../../src/providers/simulated/settings.ts";
@@ -242,6 +243,8 @@ export interface Plan {
   };
   /** Whether a second cluster uses the same bucket. It needs `backups`. */
   readonly hasNeighbor?: boolean;
+  /** They happen one after another, beside the `actions`. Their servers never return. */
+  readonly disasters?: readonly Disaster[];
   readonly missingGraceMs?: number;
   readonly pollMs: number;
   readonly hibernateAfterMs: number;

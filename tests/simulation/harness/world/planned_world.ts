@@ -34,13 +34,21 @@ export interface WorldOptions {
   readonly wrapProvider?: ((provider: DatabaseProvider) => DatabaseProvider) | undefined;
 }
 
+interface RecoverySettings {
+  readonly previousClusters: string[];
+  readonly namespaceMatch?: "Name";
+  readonly hasBucket: boolean;
+}
+
 export class PlannedWorld extends World {
   declare readonly kube: SimulatedKube;
   declare readonly plan: Plan;
   readonly origin = this.clock.monotonic();
   readonly transfers: SimulatedTransfers | undefined;
+  readonly classes: FakeClasses | undefined;
+  /** The parts of the class that decide which earlier data it finds. */
+  recovery: RecoverySettings = { previousClusters: [], hasBucket: true };
   readonly #grants: { namespace: string; providerIds: string[] }[] = [];
-  readonly #classes: FakeClasses | undefined;
   readonly #lease: SimulatedLease | undefined;
   #started = 0;
   #faultsEnded = false;
@@ -60,7 +68,7 @@ export class PlannedWorld extends World {
     const cloud = { random: new Rng(plan.seed, "cloud"), jitter: parseSettings({}).jitter, ...plan.cloud };
     super(cloud, { clock, kube, plan, fail, coverage });
     this.#lease = plan.lease ?? plan.replicas === 2 ? new SimulatedLease() : undefined;
-    this.#classes = plan.adoption === "class" || plan.backups ? new FakeClasses(clock) : undefined;
+    this.classes = plan.adoption === "class" || plan.backups ? new FakeClasses(clock) : undefined;
     this.#applyClass();
     if (plan.transfers !== undefined) {
       const rng = new Rng(plan.seed, "jobs");
@@ -70,7 +78,7 @@ export class PlannedWorld extends World {
         "lost",
         "vanishes",
         "pending",
-        ...plan.backups ? ["unloadable" as const] : [],
+        ...plan.backups && !plan.disasters ? ["unloadable" as const] : [],
       ] as const;
       this.transfers = new SimulatedTransfers(this, {
         random: rng,
@@ -139,6 +147,13 @@ export class PlannedWorld extends World {
 
   override replaceCluster(): void {
     super.replaceCluster();
+    this.configure({ previousClusters: [...this.kube.previousClusters] });
+  }
+
+  /** Edits the class. */
+  configure(change: Partial<RecoverySettings>): void {
+    this.recovery = { ...this.recovery, ...change };
+    if (this.transfers) this.transfers.lossOracle.hasBucket = this.recovery.hasBucket;
     this.#applyClass();
   }
 
@@ -150,7 +165,7 @@ export class PlannedWorld extends World {
     backupOracle.intervalMs = hasWrongClock ? undefined : parseDuration(interval);
     oracle.emptyMs = emptyMs;
     bucket.latencyMs = latencyMs;
-    this.#classes!.writeSecret("operator", "bucket", { ageIdentity: "key" });
+    this.classes!.writeSecret("operator", "bucket", { ageIdentity: "key" });
   }
 
   #applyClass(): void {
@@ -160,10 +175,12 @@ export class PlannedWorld extends World {
       secretRef: { name: "bucket" },
       ...(!this.#faultsEnded && durations),
     };
-    const spec = this.plan.backups ? { provider: "postgres", backups } : { provider: "simulated" };
-    const previousClusters = [...this.kube.previousClusters];
-    const recovery = previousClusters.length > 0 && { recovery: { previousClusters } };
-    this.#classes?.apply("standard", { ...spec, ...recovery, adoption: [...this.#grants] }, {
+    const { hasBucket, ...rules } = this.recovery;
+    const spec = this.plan.backups
+      ? { provider: "postgres", ...(hasBucket && { backups }) }
+      : { provider: "simulated" };
+    const recovery = this.kube.previousClusters.length > 0 && { recovery: rules };
+    this.classes?.apply("standard", { ...spec, ...recovery, adoption: [...this.#grants] }, {
       isDefault: true,
     });
   }
@@ -187,8 +204,8 @@ export class PlannedWorld extends World {
         lease: this.#lease && { port: this.kube.leasePort(this.#lease), state: this.#lease },
         crashPoint: this.#faultsEnded ? undefined : this.plan.crashes[n - 1] ?? undefined,
         skewMs: this.plan.skews?.[n - 1] ?? 0,
-        classes: this.#classes &&
-          { port: this.#classes, ...(this.transfers && { openBucket: this.transfers.bucket.open }) },
+        classes: this.classes &&
+          { port: this.classes, ...(this.transfers && { openBucket: this.transfers.bucket.open }) },
         deps: {
           cluster: this.kube.port(name),
           secrets: this.kube.secretsPort(name),
@@ -240,7 +257,7 @@ export class PlannedWorld extends World {
       this.transfers!.backupOracle.intervalMs = undefined;
       this.#applyClass();
     }
-    for (const server of this.transfers?.servers.all ?? []) server.bringBack();
+    if (!this.plan.disasters) { for (const server of this.transfers?.servers.all ?? []) server.bringBack(); }
     this.cloud.configure({
       account: ACCOUNT,
       loseAnswers: 0,
