@@ -91,13 +91,10 @@ export async function recordRestored(
     });
   }
   const { lost } = situationOf(stores.context());
-  const loaded = lost.find(({ series }) =>
-    series.some(({ backups }) => backups.some(({ id }) => id === backup))
-  );
-  // If the same database was restored before, that has already replaced the data of the ones that it went into.
-  const restoredAt = lastRestoreTime(loaded?.series ?? []);
-  const restored = lost.filter(isOther).filter((each) =>
-    each === loaded || lastBackupTime(...each.series) < restoredAt
+  const loaded = view.backups?.series?.filter(({ backups }) => backups.some(({ id }) => id === backup)) ?? [];
+  // If the same database was restored before, that has already replaced the data of the one that it went into.
+  const restored = lost.filter(isOther).filter(({ databaseKey, series }) =>
+    databaseKey === loaded[0]?.databaseKey || lastBackupTime(...series) < lastRestoreTime(loaded)
   );
   return restored.length === 0
     ? {}

@@ -70,9 +70,8 @@ export function inheritedPolicies(
   const remembered = status?.internal?.rememberedPolicies;
   const policies = { ...remembered, ...taggedPolicies(database) };
   // An inherited window does not result from this resource's spec, so it must not override that.
-  return policies.recoveryWindow === remembered?.recoveryWindow
-    ? policies
-    : { ...policies, requestedRecoveryWindow: undefined };
+  if (policies.recoveryWindow !== remembered?.recoveryWindow) delete policies.requestedRecoveryWindow;
+  return policies;
 }
 
 /** Returns the short checksums of the names of the Secrets that lead to the database, or last did. */

@@ -84,9 +84,11 @@ export async function finishTransfer(run: OperationRun): Promise<void> {
   }
   const database = observation.kind === "present" ? observation.database : undefined;
   const endpoint = hasMoved ? database?.endpoint ?? await addressOfLostTarget(run, transfer) : undefined;
+  const skips = database === undefined ? {} : await recordRestored(run, transfer, database);
   const status: ExternalDatabaseStatus = {
-    ...(database && await recordRestored(run, transfer, database)),
-    ...(kind === "Recovery" && database && recoveredStatus(stores.context(), database)),
+    ...(kind === "Recovery" && database
+      ? mergeStatus(recoveredStatus(stores.context(), database), skips)
+      : skips),
     providerId: target,
     // Beside the new ID, the old endpoint would make the old server look like a replacement of the new one.
     ...(endpoint !== undefined && { endpoint }),
