@@ -25,6 +25,6 @@ metadata:
 spec:
   className: mysql
   engine: mysql # Or mariadb
-  version: "9" # The server's major version
+  version: "8" # The server's major version
   sizeGb: 20
   databaseName: db_shop

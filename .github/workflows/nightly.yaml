@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [unit, bugs, simulation, e2e, workload, node, old_kubernetes, old_mysql]
+        part: [unit, bugs, simulation, e2e, workload, node, old_kubernetes, old_mysql, new_mysql]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     # The same container as in checks.yaml.

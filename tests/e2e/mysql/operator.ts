@@ -34,7 +34,7 @@ Deno.test("mysql2 needs only the Secret on a TLS-only server", { ignore: !LONG }
   stack.defer(async () => void await server.sql("SET GLOBAL require_secure_transport = 0"));
   const { version } = server;
   const mysqlExample = parseManifests(
-    (await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)).replace('"9"', `"${version}"`),
+    (await Deno.readTextFile(`${ROOT}examples/mysql.yaml`)).replace('"8"', `"${version}"`),
   );
   const address = `localhost:${server.port}`;
   const kube = stack.use(await startKube());
