@@ -10,6 +10,8 @@ import type { ExternalDatabaseSpec } from "./schema.ts";
 export interface Setting {
   /** Parses a value. The result must print as that value, because drift is found by comparing text. */
   readonly schema: z.ZodType;
+  /** Whether the result may be another name for the value. `isSameSetting` must then know both names. */
+  readonly hasAliases?: boolean;
   /** Returns why a valid value does not fit the rest of the spec, if it does not. */
   readonly conflict?: (value: string, spec: ExternalDatabaseSpec) => string | undefined;
 }
@@ -28,8 +30,10 @@ export function settingProblem(
     return `the provider's per-database parameters are: ${Object.keys(settings).join(", ") || "none"}`;
   }
   if (value === undefined) return undefined;
-  const { schema, conflict } = settings[name]!;
+  const { schema, hasAliases, conflict } = settings[name]!;
   const { data, error } = schema.safeParse(value);
   if (error !== undefined) return error.issues[0]?.message;
-  return String(data) === value ? spec && conflict?.(value, spec) : `write it as "${data}"`;
+  return hasAliases || String(data) === value
+    ? spec && conflict?.(String(data), spec)
+    : `write it as "${data}"`;
 }

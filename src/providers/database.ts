@@ -176,11 +176,21 @@ export interface Database {
  * - `DataLost`: it is `Failed` because someone began to drop it, and only a restore helps.
  * - `Conflict`: it has another owner on its server, or its record is lost. The operator does not delete it.
  * - `Unfinished`: its create was interrupted, so it stays `Provisioning` until it is repaired.
+ * - `Closed`: it is `Failed` only because it refuses connections. If it is retained, its next owner opens it again.
  * - `Blocked`: like `Unfinished`, but a repair succeeds only after an administrator has acted.
  * - `Exposed`: other tenants can connect to it, and it stays `Modifying` until it is repaired.
  */
 export type Problem =
-  | { readonly kind: "UnknownState" | "Stopped" | "StorageFull" | "Offline" | "Unfinished" | "DataLost" }
+  | {
+    readonly kind:
+      | "UnknownState"
+      | "Stopped"
+      | "StorageFull"
+      | "Offline"
+      | "Unfinished"
+      | "DataLost"
+      | "Closed";
+  }
   | { readonly kind: "Conflict" | "Blocked" | "Exposed"; readonly message: string };
 
 /** Returns whether a database's create stopped partway, and needs a repair to go on. */
@@ -236,6 +246,11 @@ export interface Configuration {
   /** The values of the settings that a resource can choose. One that is absent is not checked for drift. */
   readonly settings?: Readonly<Record<string, SettingState>> | undefined;
   /**
+   * Whether an application can change the `immutable` settings with SQL. A difference then does not show that the
+   * spec is meant for another database, so it blocks neither an undelete nor an update.
+   */
+  readonly tenantAltersSettings?: boolean | undefined;
+  /**
    * The entries of `tags` that came from the resource or its class, not from the operator or another tool.
    */
   readonly userTags?: Readonly<Record<string, string>> | undefined;
@@ -281,7 +296,7 @@ export interface SettingState {
   readonly actual: string;
   /** The value that the provider has accepted but not yet applied. */
   readonly pending?: string | undefined;
-  /** Set if the value is fixed at creation. */
+  /** Set if the provider sets the value only at creation. */
   readonly immutable?: true | undefined;
 }
 

@@ -153,7 +153,7 @@ function requireSettled(object: ExternalDatabase, id: string, database: Database
   const resumesCopy = database.copy && object.spec.restoreFrom?.database && !object.status?.providerId;
   // Only its owner repairs a database or ends its move, so waiting would not help.
   const needsRepair = problem?.kind === "Unfinished" || problem?.kind === "Exposed" ||
-    transfers?.move !== undefined;
+    (problem?.kind === "Closed" && isRetained(database)) || transfers?.move !== undefined;
   if (state !== "Available" && state !== "Locked" && !resumesCopy && !needsRepair) {
     const shown = hasUnknownState(database) ? quote(providerState) : state;
     const code = state === "Failed" ? "DatabaseFailed" : undefined;

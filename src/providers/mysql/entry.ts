@@ -72,6 +72,9 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry {
   const standing = standingOf(row);
   const exists = standing !== "missing" && standing !== "nameTaken";
   const isHandmade = !isCreated(id) && record?.request === undefined && record?.derived === undefined;
+  const settings = exists && collation !== MARKER_COLLATION
+    ? immutableSettings({ encoding: encodingOf(collation!), collation: collation! })
+    : undefined;
   const database: Database = {
     id: formatId({ ...id, derived: (record ?? id).derived }),
     databaseName: id.name,
@@ -80,13 +83,10 @@ export function toEntry(row: CatalogRow, origin: RowOrigin): CatalogEntry {
     version: origin.version,
     ...(record === undefined ? withoutRecord(row, origin) : fromRecord(record, standing, row, origin)),
     ...stateOf(standing, row),
-    configuration: configurationOf(
-      record,
-      origin.connectionLimit,
-      exists && collation !== MARKER_COLLATION
-        ? immutableSettings({ encoding: encodingOf(collation!), collation: collation! })
-        : undefined,
-    ),
+    configuration: {
+      ...configurationOf(record, origin.connectionLimit, settings),
+      tenantAltersSettings: true,
+    },
     ...(standing === "recordLost" && { problem: lostRecord(id.name) }),
   };
   return { record, exists, dropped: !exists && database.state === "Available", now, database };

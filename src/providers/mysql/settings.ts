@@ -5,13 +5,11 @@
  * @module
  */
 import * as z from "zod";
+import { mysqlCharsetName } from "../../api/charsets.ts";
 import type { Settings } from "../../api/settings.ts";
 import { connectionLimit } from "../sql/definition.ts";
 
-// Aliases become the name that the server reports: utf8mb3 for utf8, and MariaDB adds the character set to a
-// collation such as uca1400_ai_ci. A resource that uses an alias is told that name.
-const fullName = z.string().toLowerCase()
-  .overwrite((name) => name.replace(/^utf8(?=_|$)/, "utf8mb3").replace(/^uca/, "utf8mb4_uca"));
+const fullName = z.string().overwrite(mysqlCharsetName);
 const encoding = fullName.regex(/^[a-z][a-z0-9]{1,31}$/, "must be a character set, such as utf8mb4");
 const collation = fullName
   .regex(/^(binary|[a-z0-9]+_\w{1,50})$/, "must be a collation's full name, such as utf8mb4_bin")
@@ -19,11 +17,14 @@ const collation = fullName
 
 /** The parameters that `allowed.parameters` can list. */
 export const PER_DATABASE = {
-  encoding: { schema: encoding },
+  encoding: { schema: encoding, hasAliases: true },
   collation: {
     schema: collation,
+    hasAliases: true,
     conflict: (name, { parameters: { encoding = encodingOf(name) } = {} }) =>
-      encoding === encodingOf(name) ? undefined : "it does not belong to spec.parameters.encoding",
+      mysqlCharsetName(encoding) === encodingOf(name)
+        ? undefined
+        : "it does not belong to spec.parameters.encoding",
   },
   connectionLimit: { schema: connectionLimit },
 } satisfies Settings;

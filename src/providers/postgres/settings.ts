@@ -4,6 +4,7 @@
  * @module
  */
 import * as z from "zod";
+import { postgresEncodingName, postgresLocaleName } from "../../api/charsets.ts";
 import type { Settings } from "../../api/settings.ts";
 import { connectionLimit } from "../sql/definition.ts";
 
@@ -12,16 +13,16 @@ const ENCODING =
   /^(UTF8|SQL_ASCII|LATIN([1-9]|10)|ISO_8859_[5-8]|WIN(866|874|125[0-8])|KOI8[RU]|EUC_(CN|JP|JIS_2004|KR|TW))$/;
 
 // Each value is converted to the spelling that the server reports.
-const encoding = z.string().toUpperCase().overwrite((name) => name.replace("UTF-8", "UTF8"))
+const encoding = z.string().overwrite(postgresEncodingName)
   .regex(ENCODING, "must be a server encoding, such as UTF8 or LATIN1");
-const locale = z.string().overwrite((name) => name === "POSIX" ? "C" : name)
+const locale = z.string().overwrite(postgresLocaleName)
   .regex(/^[A-Za-z][\w.@-]{0,62}$/, "must be a locale name, such as C or en_US.UTF-8");
 
 /** The parameters that `allowed.parameters` can list. */
 export const PER_DATABASE = {
-  encoding: { schema: encoding },
-  locale: { schema: locale },
-  collation: { schema: locale },
+  encoding: { schema: encoding, hasAliases: true },
+  locale: { schema: locale, hasAliases: true },
+  collation: { schema: locale, hasAliases: true },
   connectionLimit: { schema: connectionLimit },
 } satisfies Settings;
 

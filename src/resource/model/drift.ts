@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { isSameSetting } from "../../api/charsets.ts";
 import { formatBudget, isLimited } from "../../api/connections.ts";
 import { TAG } from "../../api/constants.ts";
 import { originOf, parseOrigin } from "../../api/copy.ts";
@@ -99,11 +100,13 @@ function comparedSetting(name: string): ComparedField {
       if (desired === undefined && database.configuration?.parameterDrift?.[name]?.action === "wait") {
         return undefined;
       }
-      if (desired === undefined || desired === actual) return unwanted(field, actual, pending, database);
+      if (desired === undefined || isSameSetting(database.engine, name, desired, actual)) {
+        return unwanted(field, actual, pending, database);
+      }
       if (desired === pending) return { pending: true };
-      return immutable
-        ? { irreparable: `cannot change ${field} from ${quote(actual)} to ${quote(desired)}`, immutable }
-        : { change: { [field]: desired } };
+      if (!immutable) return { change: { [field]: desired } };
+      const irreparable = `cannot change ${field} from ${quote(actual)} to ${quote(desired)}`;
+      return database.configuration?.tenantAltersSettings ? { irreparable } : { irreparable, immutable };
     },
   };
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { isSameSetting } from "../../api/charsets.ts";
 import type { ExternalDatabase, ExternalDatabaseSpec } from "../../api/schema.ts";
 import { validateSpec } from "../../api/validate.ts";
 import { equal } from "../../util/equal.ts";
@@ -14,8 +15,9 @@ export function specOf(object: ExternalDatabase): Partial<ExternalDatabaseSpec> 
 
 /** Returns whether the resource's class allows an entry of `spec.parameters`. */
 export function mayOverride(object: ExternalDatabase, [name, value]: readonly [string, string]): boolean {
-  return object.class?.parameters?.some((p) => p.name === name && (p.values?.includes(value) ?? true)) ??
-    false;
+  const isValue = (allowed: string) =>
+    isSameSetting(String(specOf(object).engine), name, allowed, String(value));
+  return object.class?.parameters?.some((p) => p.name === name && (p.values?.some(isValue) ?? true)) ?? false;
 }
 
 /**

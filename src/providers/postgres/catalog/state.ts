@@ -113,7 +113,9 @@ function damage(row: CatalogRow): State | undefined {
   if (row.limit === HALF_DROPPED) {
     return { state: "Failed", providerState: "DropInterrupted", problem: { kind: "DataLost" } };
   }
-  if (!row.connectable) return { state: "Failed", providerState: "ConnectionsRefused" };
+  if (!row.connectable) {
+    return { state: "Failed", providerState: "ConnectionsRefused", problem: { kind: "Closed" } };
+  }
   return undefined;
 }
 

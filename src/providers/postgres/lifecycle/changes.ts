@@ -47,7 +47,7 @@ import { isUsablePassword, scramVerifier, UNUSABLE_PASSWORD } from "../users/pas
 import type { Server } from "../server/server.ts";
 import type { Session } from "../session.ts";
 import { raiseStamp, STEP } from "../catalog/stamp.ts";
-import { asRole, saveRecord } from "../statements.ts";
+import { asRole, reopenDatabase, saveRecord } from "../statements.ts";
 import { platformRoles } from "../catalog/store.ts";
 import { satisfies, versionOf } from "../catalog/versions.ts";
 
@@ -215,9 +215,16 @@ async function commitTags(
   let record = { ...before, tags: patched(before.tags, request.tags) };
   const newTenant = changesHands(before.tags, record.tags, request);
   if (entersService || newTenant) record = await handOver(session, found, record, newTenant).catch(explain);
-  if (!newTenant) return await commit(record);
+  if (!newTenant) return await commit(record, reopenRetained(found, record));
   const others = await otherLogins(session, found);
   return { ...await commit(record), otherLogins: shownLogins(others) };
+}
+
+/** Returns SQL that opens a retained database for its next resource if its application has closed it, as an undelete does. */
+function reopenRetained({ name, owner, row, database }: CatalogEntry, next: DatabaseRecord): string[] {
+  const returns = TAG.retained in database.tags && !(TAG.retained in next.tags);
+  const isClosed = database.problem?.kind === "Closed" || (database.state === "Available" && row.limit === 0);
+  return returns && isClosed ? [reopenDatabase(name, owner, row.limit)] : [];
 }
 
 function requireRecord({ record }: CatalogEntry): DatabaseRecord {
